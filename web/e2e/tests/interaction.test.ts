@@ -91,3 +91,20 @@ test('shortcuts and the bar format the selection, and can be undone', async () =
   await tab.page.keyboard.press('Enter');
   await tab.list.locator('em strong').waitFor();
 });
+
+test('an unnamed group has its members’ names and a direct-message badge, and is reused', async () => {
+  const cat = await api.person('Cat');
+  const group = await api.room(ben, 'group', {}, [ann, cat]);
+  await api.post(ben, group, 'Lunch?');
+  const entry = tab.page.locator(`[data-room="${group}"]`);
+  await eventually(() => entry.innerText()).toMatch(/Ben and Cat|Cat and Ben/);
+  await entry.locator('[data-mark="mention"]').waitFor();
+  await button(tab, 'New message').click();
+  const dialog = tab.page.getByRole('dialog');
+  for (const { name } of [cat, ben]) {
+    await dialog.locator('input').first().fill(name);
+    await dialog.getByText(`@${name}`).click();
+  }
+  await dialog.locator('[type="submit"]').click();
+  await tab.message('Lunch?').waitFor();
+});

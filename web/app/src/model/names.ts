@@ -1,8 +1,8 @@
-// How rooms and people are called, and in which order rooms stand. Pure but for the language of the page.
+// How rooms and people are called, and in which order rooms stand. Pure but for the language of the page and the participants of groups.
 
-import { SYSTEM_USER, type Profile, type Room, type RoomId, type UserId } from '@hubbub/sdk';
+import { SYSTEM_USER, type Profile, type Room, type RoomId, type RoomState, type UserId } from '@hubbub/sdk';
 import type { RoomPreferences } from './roomPreferences';
-import type { State } from './state';
+import { getApp, type State } from './state';
 import { listOf, say } from '../words';
 import { timelineUnread } from './threads';
 
@@ -12,9 +12,12 @@ export function roomName(room: Room, people: State['people'], members?: readonly
   const { kind, settings, peer } = room.state;
   if (kind === 'direct') return peer ? (peer === me ? say('names.self', { name: personName(people, peer) }) : personName(people, peer)) : say('names.direct');
   if (settings.name) return settings.name;
-  const others = members?.filter((member) => member.user !== me).map((member) => personName(people, member.user)).slice(0, 4);
+  const others = (members ?? getApp().participants[room.state.room])?.filter((member) => member.user !== me).map((member) => personName(people, member.user)).slice(0, 4);
   return others && others.length > 0 ? listOf(others) : say(kind === 'workspace' ? 'names.workspace' : kind === 'channel' ? 'names.channel' : 'names.group');
 }
+
+export const isUnnamedGroup = ({ kind, settings }: RoomState): boolean => kind === 'group' && !settings.name;
+export const isDirectMessage = (state: RoomState): boolean => state.kind === 'direct' || isUnnamedGroup(state);
 
 export const initials = (name: string): string => {
   const words = name.split(/[\s_.()-]+/).filter(Boolean);

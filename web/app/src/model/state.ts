@@ -30,6 +30,8 @@ export interface State {
   online: Readonly<Record<RoomId, number>>;
   drafts: Readonly<Record<RoomId, string>>;
   members: Readonly<Record<RoomId, readonly MemberEntry[]>>;
+  /** Some of the other members of each unnamed group, to name it before `members` is loaded. */
+  participants: Readonly<Record<RoomId, readonly { user: UserId }[]>>;
   workspace: RoomId | null;
   blocked: ReadonlySet<UserId>;
   updateReady: boolean;
@@ -38,7 +40,7 @@ export interface State {
 
 export const START: State = {
   phase: 'boot', why: null, me: '', admin: false, connection: 'idle', awaySince: 0, greeted: false, leads: false, rooms: {}, outbox: [], people: {}, here: {},
-  typing: {}, online: {}, drafts: {}, members: {}, workspace: null, blocked: new Set(), updateReady: false, toast: null,
+  typing: {}, online: {}, drafts: {}, members: {}, participants: {}, workspace: null, blocked: new Set(), updateReady: false, toast: null,
 };
 
 export const useApp = create<State>(() => START);

@@ -3,7 +3,7 @@
 import { createContext, useContext, useEffect, useMemo } from 'react';
 import type { Profile, UserId } from '@hubbub/sdk';
 import type { Engine } from './engine';
-import { personName } from './names';
+import { isDirectMessage, personName } from './names';
 import { useRoomPreferences } from './roomPreferences';
 import { useApp, type Here } from './state';
 import { timelineUnread } from './threads';
@@ -48,7 +48,7 @@ export function useMarks(): { unread: number; mentions: number } {
       if (preferences[state.room]?.muted || state.kind === 'workspace' || (state.kind === 'channel' && state.settings.archived)) continue;
       const count = timelineUnread(room);
       unread += count;
-      mentions += state.kind === 'direct' ? count : (state.mentions?.length ?? 0);
+      mentions += isDirectMessage(state) ? count : (state.mentions?.length ?? 0);
     }
     return { unread, mentions };
   }, [rooms, preferences]);

@@ -9,10 +9,13 @@ import { useOpenReports } from '../moderation/openReports';
 import { usePendingRequests } from '../requests/useRequestedRooms';
 import { countOf } from '../words';
 import { t } from '../words/features/alerts';
+import { useParticipants } from './useParticipants';
 
 export default function Alerts(): ReactNode {
   const requests = usePendingRequests().length;
   const reports = useOpenReports();
+  // This is the sidebar's lazy part, so the inbox client stays out of the first load.
+  useParticipants();
   return (
     <>
       <SetupDefaults />

@@ -7,6 +7,7 @@ import { Dialog } from '../components/Dialog';
 import { checkSettings } from '../model/channels';
 import { openDirectRoom } from '../model/direct';
 import { useEngine } from '../model/use';
+import { openGroup } from './openGroup';
 import { PeoplePicker } from './PeoplePicker';
 import { useBusy } from './useBusy';
 import { say } from '../words';
@@ -22,7 +23,7 @@ export function NewMessage({ onClose }: { onClose: () => void }) {
     void run(async () => {
       checkSettings({ name: name.trim() }, false);
       const ids = chosen.map((person) => person.id);
-      const room = await (ids.length === 1 ? openDirectRoom(engine, ids[0]!) : engine.client.create('group', { name: name.trim() }, ids));
+      const room = await (ids.length === 1 ? openDirectRoom(engine, ids[0]!) : openGroup(engine, ids, name.trim()));
       onClose();
       go(`/r/${room}`);
     });

@@ -6,7 +6,7 @@ import { Link, useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { Dialog } from '../components/Dialog';
 import { Icon, Logo } from '../components/Icon';
-import { listed, markOf, roomName } from '../model/names';
+import { isDirectMessage, listed, markOf, roomName } from '../model/names';
 import { canAddMembers, canBrowse, canCreateChannel } from '../model/permissions';
 import { useRoomPreferences } from '../model/roomPreferences';
 import { useApp } from '../model/state';
@@ -121,7 +121,7 @@ const Line = memo(function Line({ room, here }: { room: Room; here: boolean }) {
   const draft = useApp((app) => !here && (app.drafts[id] ?? state.draft ?? '').trim() !== '');
   const { unread, mentions } = markOf(room);
   const muted = useRoomPreferences((preferences) => preferences[id]?.muted);
-  const loud = state.kind === 'direct' && !muted ? unread : mentions;
+  const loud = isDirectMessage(state) && !muted ? unread : mentions;
   const fresh = unread > 0 && !muted;
   return (
     <Link href={`/r/${id}`} data-room={id} aria-current={here ? 'page' : undefined} data-draft={draft || undefined} className={`flex min-h-9 items-center gap-2.5 rounded-lg px-2 transition-colors pointer-coarse:min-h-11 ${here ? 'bg-accent-soft text-accent-text' : 'hover:bg-hover'} ${fresh ? 'font-semibold text-ink' : here ? 'font-medium' : 'text-ink-2'}`}>
@@ -131,7 +131,7 @@ const Line = memo(function Line({ room, here }: { room: Room; here: boolean }) {
       {muted && <><Icon name="bellOff" size={14} className="text-ink-3" /><span className="sr-only">{say('notify.muted')}</span></>}
       {loud > 0 ? <b data-mark="mention" className="min-w-5 rounded-full bg-loud px-1.5 text-center text-xs leading-5 font-semibold text-loud-ink tabular-nums">{countOf(loud, 99)}</b>
         : fresh && <b data-mark="unread" className="min-w-5 rounded-full bg-pressed px-1.5 text-center text-xs leading-5 font-semibold text-ink-2 tabular-nums">{countOf(unread, 99)}</b>}
-      {fresh && <span className="sr-only">{say(loud > 0 && state.kind !== 'direct' ? 'rooms.mentions' : 'rooms.unread')}</span>}
+      {fresh && <span className="sr-only">{say(loud > 0 && !isDirectMessage(state) ? 'rooms.mentions' : 'rooms.unread')}</span>}
     </Link>
   );
 });
