@@ -82,6 +82,10 @@ test('sign-up says the rules before, and what is wrong beside the field: the bro
   await submit();
   await eventually(() => said(name)).toContain('That username is already taken');
   await name.fill('somebody-new');
+  await tab.page.getByLabel('Display name').fill('x'.repeat(81));
+  expect(await tab.page.getByLabel('Display name').inputValue()).toHaveLength(81);
+  await submit();
+  await eventually(() => said(tab.page.getByLabel('Display name'))).toContain('too long');
   await tab.page.getByLabel('Display name').fill('evil\u202ename');
   await submit();
   await eventually(() => said(tab.page.getByLabel('Display name'))).toContain('invisible character');

@@ -63,7 +63,7 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
   return (
     <form noValidate className="space-y-4" onSubmit={(event) => void submit(event)}>
       <ErrorText>{!failure?.field && failure?.text}</ErrorText>
-      {signup && <Field {...field('display')} label={say('yourName')} hint={say('sign.displayHint')} autoComplete="name" maxLength={60} />}
+      {signup && <Field {...field('display')} label={say('yourName')} hint={say('sign.displayHint')} autoComplete="name" />}
       <Field
         {...field('name')}
         label={say('sign.userName')}
