@@ -155,6 +155,7 @@ test('an image and a file are decrypted in the browser', async () => {
   await cat.page.locator('.files-panel').getByText(`${MARKER}.txt`).waitFor();
   await looksRight(cat, 'room');
   await button(cat, 'Files').click();
+  await cat.page.getByRole('complementary').waitFor({ state: 'detached' });
 });
 
 test('search finds edited text and file names', async () => {

@@ -113,6 +113,7 @@ test('the members are drawn also when all about them was known before, and nothi
   await members.click();
   await one.page.getByRole('complementary', { name: 'Members' }).getByText('p11', { exact: true }).waitFor();
   await one.page.keyboard.press('Escape');
+  await one.page.getByRole('complementary').waitFor({ state: 'detached' });
   const drawn = await one.page.evaluate(() => new Promise<number>((resolve) => {
     const look = () => { const list = document.querySelector('aside ul'); if (list) resolve(list.children.length); else requestAnimationFrame(look); };
     document.querySelector<HTMLElement>('[aria-label^="Members"]')!.click();

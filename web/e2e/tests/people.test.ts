@@ -49,6 +49,7 @@ test('42: presence is right: here, do not disturb, gone', async () => {
   await third.close();
   await eventually(() => cats.getAttribute('data-status'), 40_000).toBe('offline');
   await a.page.keyboard.press('Escape');
+  await a.page.getByRole('complementary').waitFor({ state: 'detached' });
 });
 
 test('19: receipts are small, tell sent from read, and list who', async () => {
