@@ -66,6 +66,13 @@ test('on a phone, Enter starts a new line and a menu is a bottom sheet', async (
   await phone.page.touchscreen.tap(28, 28);
   await sheet.waitFor({ state: 'detached' });
   expect(phone.page.url()).toContain(room);
+  await button(phone, /^Members/).tap();
+  await phone.page.getByRole('complementary').getByText('Ann', { exact: true }).tap();
+  await phone.page.getByRole('menuitem').first().hover();
+  // Close panel lies under this one.
+  await phone.page.touchscreen.tap(345, 28);
+  await phone.page.getByRole('menu').waitFor({ state: 'detached' });
+  expect(phone.page.url()).toContain('panel=members');
   await phone.close();
 });
 

@@ -30,6 +30,12 @@ export function Menu({
     if (selected.current) queueMicrotask(selected.current.onSelect);
     selected.current = null;
   };
+  // A bottom sheet's backdrop must stay until the click, which would otherwise reach the page behind it.
+  const closeAfterTap = (event: Event): void => {
+    if (!(event.target instanceof Element && event.target.matches('[data-radix-popper-content-wrapper]'))) return;
+    event.preventDefault();
+    event.target.addEventListener('click', () => setOpen(false), { once: true });
+  };
   // A modal menu would inject a <style> element, which the content security policy blocks.
   return (
     <DropdownMenu.Root modal={false} open={open} onOpenChange={setOpen} dir={spoken().direction}>
@@ -52,6 +58,7 @@ export function Menu({
           sideOffset={4}
           collisionPadding={8}
           loop
+          onPointerDownOutside={closeAfterTap}
           onCloseAutoFocus={runSelected}
           className="card z-40 max-h-(--radix-dropdown-menu-content-available-height) w-64 overflow-y-auto p-1.5 outline-none"
         >

@@ -74,11 +74,11 @@ export default function FormatBar({ field, hasText }: FormatBarProps): ReactNode
         <Glyph name="toggle" />
       </button>
       {(matchMedia('(pointer: coarse)').matches ? hasText : open) && (
-        <Toolbar.Root aria-label={t('formatting')} dir={spoken().direction} className="order-first flex w-full border-b border-line pb-1">
+        <Toolbar.Root aria-label={t('formatting')} dir={spoken().direction} className="order-first flex w-full rounded-lg bg-panel">
           {FORMAT_KEYS.map(({ name, key, shift }) => (
             <Toolbar.Button
               key={name}
-              className="icon-btn max-[25rem]:last:hidden max-[22rem]:nth-3:hidden pointer-fine:shrink"
+              className="icon-btn max-[25rem]:last:hidden max-[22rem]:nth-3:hidden shrink"
               aria-label={t(name)}
               title={`${t(name)} (${shortcutLabel(key, shift)})`}
               onMouseDown={(event) => event.preventDefault()}
