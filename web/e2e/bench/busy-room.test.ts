@@ -2,12 +2,12 @@
 // pause between acknowledgements. RATE and LOAD_SECONDS set the load; the tail is fullest after about 45 s.
 
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Client, uuidv7 } from '@hubbub/sdk';
+import { Addresses, Connection, uuidv7 } from '@hubbub/sdk';
 import { expect, onTestFinished, test } from 'vitest';
 import { Actor } from '../api/support/actor';
 import { CountedNode } from '../services/cassandra/counted';
 import { exchange, pooled } from '../src/exchange';
-import { summary } from './usage';
+import { cpuMs, summary } from './usage';
 
 const RATE = Number(process.env.RATE ?? 2_000);
 const SECONDS = Number(process.env.LOAD_SECONDS ?? 65);
@@ -22,19 +22,25 @@ test('one busy room on a periodic commit log', { timeout: 900_000 }, async () =>
   const { url, admin } = counted.node;
   const users = await pooled(SENDERS, 1, async () => new Actor(url, await exchange(url)));
   const room = await users[0]!.create('group', users.slice(1));
-  const clients = await pooled(SENDERS, 1, async (index) => {
-    const client = new Client({ base: url, getToken: () => users[index]!.access });
-    onTestFinished(() => client.connection.stop());
-    client.connection.start();
-    await new Promise((resolve) => client.on('ready', resolve));
-    return client;
+  // A `Client` would keep the room's log, which at this rate costs more CPU than the server uses.
+  const connections = await pooled(SENDERS, 1, async (index) => {
+    const addresses = new Addresses([{ base: url, socket: `${url.replace('http', 'ws')}/v1/ws` }]);
+    const connection = new Connection({
+      addresses,
+      hello: () => Promise.resolve({ token: users[index]!.access, device: uuidv7(), resume: [] }),
+    });
+    onTestFinished(() => connection.stop());
+    connection.start();
+    await new Promise((resolve) => connection.on('ready', resolve));
+    return connection;
   });
+  const [serverCpu, ownCpu] = [cpuMs(counted.node), process.cpuUsage()];
 
   const [start, latencies, failures] = [performance.now(), [] as number[], [] as unknown[]];
   let [sent, head, lastAck, longestPause, tailBytes] = [0, 1, start, 0, 0];
   const post = async (number: number) => {
     // The room searches the events above `after` for an earlier attempt, so it must follow the head.
-    const { seq } = await clients[number % SENDERS]!.connection.ordered({ room, cmid: uuidv7(), after: head }, { post: { text: TEXT } });
+    const { seq } = await connections[number % SENDERS]!.ordered({ room, cmid: uuidv7(), after: head }, { post: { text: TEXT } });
     head = Math.max(head, seq ?? 0);
     const now = performance.now();
     latencies.push(now - start - (number * 1000) / RATE);
@@ -66,5 +72,7 @@ test('one busy room on a periodic commit log', { timeout: 900_000 }, async () =>
   console.log(`longest pause ${longestPause.toFixed(0)} ms; largest tail ${(tailBytes / 2 ** 20).toFixed(1)} MiB`);
   console.log('from the scheduled time to the acknowledgement:', summary(latencies));
   console.log('reading the newest page meanwhile:', summary(pageTimes));
+  const { user, system } = process.cpuUsage(ownCpu);
+  console.log(`CPU time: server ${cpuMs(counted.node) - serverCpu} ms, senders and proxy ${((user + system) / 1000).toFixed(0)} ms`);
   expect(failures.slice(0, 3)).toEqual([]);
 });

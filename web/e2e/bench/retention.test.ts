@@ -1,4 +1,5 @@
 // Measures what expiry costs and frees: CPU time and backup size for one room. BENCH_MESSAGES sets its size, in thousands.
+// The messages expire at once, or with BENCH_GRADUAL=1 mostly at 1,000 a second.
 
 import { randomBytes } from 'node:crypto';
 import { statSync } from 'node:fs';
@@ -12,8 +13,8 @@ import type { HubbubNode } from '../src/node';
 import { cpuMs } from './usage';
 
 const BATCHES = Number(process.env.BENCH_MESSAGES ?? 100);
-/** Longer than any pause between projection, indexing and purging. */
-const QUIET_MS = 6_000;
+/** Longer than any pause between projection, indexing and purging. The search index commits after 15 s. */
+const QUIET_MS = 17_000;
 const QUIET_CPU_MS = 150;
 /** A floor does not rise for fewer events. */
 const STEP_EVENTS_MIN = 64;
@@ -48,9 +49,11 @@ test('expiring every message of a room', { timeout: 600_000 }, async () => {
     }
   });
   const bytesBefore = backupBytes(node, 'before');
+  const latest = () => api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=${STEP_EVENTS_MIN}&level=4`, admin);
+  // A room's events are at least 1 ms apart, so the last ones are dated in the future. Without this wait, they expire in many small steps.
+  if (!process.env.BENCH_GRADUAL) await sleep(Math.max(0, (await latest()).events.at(-1)!.at + 1_000 - Date.now()));
   const expiryCpuMs = await cpuOf(node, async () => {
     await api.ask('PATCH', `/v1/rooms/${room}/retention`, admin, { max_age_s: 1 });
-    const latest = () => api.ask<Page>('GET', `/v1/rooms/${room}/messages?limit=${STEP_EVENTS_MIN}&level=4`, admin);
     await expect.poll(async () => hasFinalFloor(await latest()), { interval: 1_000, timeout: 400_000 }).toBe(true);
   });
   const bytesAfter = backupBytes(node, 'after');

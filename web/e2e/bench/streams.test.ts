@@ -13,7 +13,7 @@ const SECONDS = Number(process.env.BENCH_SECONDS ?? 15);
 const INTERVAL_MS = 100;
 
 test.each(['rpc', 'REST'])('streams at 10 updates a second each, over %s', { timeout: 300_000 }, async (transport) => {
-  const backend = await Backend.start();
+  const backend = await Backend.start({ HUBBUB_LIMITS_CONNECTIONS_PER_ADDRESS_MAX: String(2 * STREAMS + 10) });
   onTestFinished(() => backend.stop());
   const [bot, rooms, latencies] = [await connectedBot(backend), [] as string[], [] as number[]];
   for (const _ of range(1, STREAMS)) {
