@@ -116,6 +116,11 @@ impl Simulation {
             99 => self.inject_event()?,
             _ => {}
         }
+        // A task can wait for another one, as when two requests share the lookup of a workspace.
+        for (task, _) in self.tasks.woken() {
+            let result = self.tasks.resume(&self.net, task);
+            self.on_task_finished(result);
+        }
         match self.net.lock().oracle.violation.take() {
             Some(violation) => Err(violation),
             None => Ok(()),

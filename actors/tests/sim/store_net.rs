@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll};
 
 use bytes::Bytes;
+use futures_util::future::try_join_all;
 use parking_lot::Mutex;
 use schema::SlotId;
 use schema::record::{ERASURE_STAMP, HistoryRow, Key, Table, Watermark};
@@ -380,6 +381,17 @@ impl Records for StoreClient {
                 StoreResponse::Rows(rows) => Ok(rows),
                 _ => unreachable!("wrong response type for a scan"),
             }
+        })
+    }
+    fn scan_all(&self, ranges: Vec<Range>) -> StoreFuture<'_, Result<Vec<Vec<Row>>, Error>> {
+        Box::pin(async move {
+            let mut results = Vec::new();
+            // Beyond 30 futures, `try_join_all` polls only those that were woken, and a simulated call wakes nothing.
+            for part in ranges.chunks(30) {
+                let scans: Vec<_> = part.iter().map(|range| self.scan(range.clone())).collect();
+                results.extend(try_join_all(scans).await?);
+            }
+            Ok(results)
         })
     }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {

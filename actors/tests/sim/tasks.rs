@@ -1,5 +1,5 @@
-//! A manual executor for the production futures (loading, fact lookups, projection, reads). They wait for store calls, and in a cluster
-//! also for each other and for the clock.
+//! A manual executor for the production futures (loading, fact lookups, projection, reads). They wait for store calls and for each
+//! other, and in a cluster also for the clock.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::pin::Pin;
