@@ -22,8 +22,10 @@ const SUBSCRIPTIONS: u32 = 1_000;
 const READS_MAX: u64 = 10;
 /// More than a subscription returns.
 const EARLIER_MESSAGES: u64 = 60;
-/// The store counts as idle after this long without a read or write. Deferred writes happen within it.
+/// The store counts as idle after this long without a read or write.
 const IDLE_TIME: Duration = Duration::from_secs(4);
+/// With `IDLE_TIME`, this outlasts the deferred writes of the room's messages. The last follows the search commit, after 15 s.
+const SETTLE_TIME: Duration = Duration::from_secs(13);
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
 
@@ -87,6 +89,7 @@ async fn subscribe(nodes: &Nodes, name: &str, options: &Options) -> Result<Store
         room.publish(number).await?;
     }
     room.acknowledged().await?;
+    sleep(SETTLE_TIME).await;
     let before = wait_until_idle(nodes).await?;
     drop(Fleet::connect(room.endpoint(), options).await?);
     let after = wait_until_idle(nodes).await?;
@@ -99,7 +102,10 @@ async fn wait_until_idle(nodes: &Nodes) -> Result<StoreCalls> {
     let (mut last, mut since) = (None, started);
     loop {
         let writes = node.metric("hubbub_store_appends_total").await? + node.metric("hubbub_store_rows_total").await?;
-        let calls = StoreCalls { reads: node.metric("hubbub_store_reads_total").await? as u64, writes: writes as u64 };
+        // An idle node polls the job indexes too often for a measurement to avoid them. Scheduling a job would count as a write.
+        let tables = node.metric_by_labels("hubbub_store_reads_total").await?;
+        let reads: f64 = tables.iter().filter(|(labels, _)| !labels.contains("job_indexes")).map(|(_, reads)| reads).sum();
+        let calls = StoreCalls { reads: reads as u64, writes: writes as u64 };
         if last != Some(calls) || node.metric("hubbub_actors_tail_bytes").await? > 0.0 {
             (last, since) = (Some(calls), Instant::now());
         } else if since.elapsed() >= IDLE_TIME {
