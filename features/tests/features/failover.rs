@@ -63,6 +63,16 @@ pub fn queue(host: &features::Host, name: &'static str, clock: &Arc<AtomicU64>) 
     Queue::new(host.clone(), name).with_clock(move || clock.load(Ordering::Relaxed))
 }
 
+/// Waits while the clock advances. The nodes have no links, so hints between them are lost, and a job that is added to a bucket which its
+/// worker has already read runs only when that bucket ends.
+#[track_caller]
+pub fn advance_until(clock: &AtomicU64, what: &str, mut condition: impl FnMut() -> bool) {
+    until(what, || {
+        clock.fetch_add(50, Ordering::Relaxed);
+        condition()
+    });
+}
+
 pub fn run(connect: impl Fn() -> Store) {
     let (mut cluster, clock) = (Cluster::start(3, connect), Arc::new(AtomicU64::new(0)));
     let (healthy, stuck) = (Recorder::new("healthy", false), Recorder::new("stuck", true));
@@ -97,13 +107,16 @@ pub fn run(connect: impl Fn() -> Store) {
     cluster.assign([1, 2, 1, 2]);
     traffic(&cluster, &rooms[..6]);
     cluster.assign([2, 1, 2, 1]);
-    clock.fetch_add(5_000, Ordering::Relaxed);
 
-    let has_everything = |recorder: &Recorder| {
-        heads.iter().all(|(room, head)| recorder.head(*room) == *head) && (0..jobs).all(|job| recorder.jobs.lock().contains(&job))
+    let catch_up = |recorder: &Recorder| {
+        until(&format!("the {} consumer has every event", recorder.name), || {
+            heads.iter().all(|(room, head)| recorder.head(*room) == *head)
+        });
+        let has_every_job = || (0..jobs).all(|job| recorder.jobs.lock().contains(&job));
+        advance_until(&clock, &format!("the {} queue has run every job", recorder.name), has_every_job);
     };
-    until("the healthy consumer and queue have everything", || has_everything(&healthy));
+    catch_up(&healthy);
     assert!(stuck.events.lock().is_empty() && stuck.jobs.lock().is_empty());
     stuck.paused.send_replace(false);
-    until("the stuck consumer and queue catch up", || has_everything(&stuck));
+    catch_up(&stuck);
 }

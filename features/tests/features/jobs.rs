@@ -10,7 +10,7 @@ use schema::level::FeatureLevel;
 use schema::record::{JobIndex, JobMigration, Key, Record, Table};
 use store::{RecordsExt, SimStore};
 
-use crate::failover::{Recorder, queue};
+use crate::failover::{Recorder, advance_until, queue};
 use crate::fixture::{Cluster, Process, store, until};
 
 /// No test could read every 10 s of it.
@@ -120,7 +120,23 @@ fn jobs_run_at_the_previous_level_and_from_a_node_that_missed_the_migration() {
     until("the migration is done", || migration().is_some_and(|(state, _)| state.is_done));
     // These nodes have no link, so the hint is lost and the owner has to find the job in the index.
     schedule(1);
-    until("the second job has run", || sorted(&recorder).contains(&1));
+    advance_until(&clock, "the second job has run", || sorted(&recorder).contains(&1));
+}
+
+#[test]
+fn a_job_whose_hint_is_lost_runs_when_its_bucket_ends() {
+    let shared = Arc::<SimStore>::default();
+    let (cluster, recorder, clock) = (Cluster::start(2, || store(shared.clone())), Recorder::default(), Arc::new(AtomicU64::new(0)));
+    let (owner, other) = (&cluster.nodes[0], &cluster.nodes[1]);
+    let schedule = |job| _ = other.runtime.block_on(queue(&other.host, "timers", &clock).schedule(0, vec![job].into())).unwrap();
+    (0..50).for_each(schedule);
+    owner.runtime.spawn(jobs::run(queue(&owner.host, "timers", &clock), recorder.clone()));
+    until("the owner has read the first bucket of each slot", || sorted(&recorder).len() == 50);
+
+    (50..60).for_each(schedule);
+    clock.store(10_000, Ordering::Relaxed);
+    until("the buckets are removed", || is_empty(owner));
+    assert_eq!(sorted(&recorder), (0..60).collect::<Vec<_>>());
 }
 
 struct FailsOnce(Arc<Mutex<Vec<Job>>>);
