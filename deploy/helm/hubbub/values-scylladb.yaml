@@ -13,7 +13,8 @@ store:
     secret: hubbub-scylla
     replication: 3
 
-# Uploads and data exports need a bucket that all nodes share:
+# Uploads and data exports need a bucket that all nodes share, and searching all history needs OpenSearch:
 # config:
 #   files: {s3_bucket: hubbub, s3_region: eu-central-1}
-# envSecret: hubbub-env   # with HUBBUB_FILES_S3_ACCESS_KEY and HUBBUB_FILES_S3_SECRET
+#   search: {opensearch_url: "https://opensearch.search.svc:9200", opensearch_username: hubbub}
+# envSecret: hubbub-env   # with HUBBUB_FILES_S3_ACCESS_KEY, HUBBUB_FILES_S3_SECRET and HUBBUB_SEARCH_OPENSEARCH_PASSWORD

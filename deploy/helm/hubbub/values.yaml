@@ -5,7 +5,7 @@ replicaCount: 1
 
 image:
   repository: hubbub
-  # Defaults to the chart's appVersion.
+  # Defaults to the chart's appVersion. VERSION-ffmpeg also converts video.
   tag: ""
   pullPolicy: IfNotPresent
 imagePullSecrets: []
@@ -46,6 +46,18 @@ calls:
 config: {}
 # A Secret whose keys become environment variables of the nodes, such as HUBBUB_FILES_S3_SECRET or HUBBUB_ENCRYPTION_KEY.
 envSecret: ""
+extraEnv: []
+# For files that `config` names, such as an APNs key or a private CA, or for a ReadWriteMany volume that holds files.dir.
+extraVolumes: []
+extraVolumeMounts: []
+
+# Without `create` or `name`, pods use the namespace's default account. Nodes never call the Kubernetes API.
+serviceAccount:
+  create: false
+  # With `create`, it defaults to the release name.
+  name: ""
+  # For example, the IAM role that may use the bucket.
+  annotations: {}
 
 service:
   # With LoadBalancer, nodes see client addresses and need no proxy.
@@ -54,6 +66,15 @@ service:
   annotations: {}
   # A kubernetes.io/tls Secret. Nodes then terminate TLS and reload renewed certificates without a restart.
   tlsSecret: ""
+
+# Also list the controller's network in config.edge.trusted_proxies. See docs/operate/kubernetes.md.
+ingress:
+  enabled: false
+  className: ""
+  host: ""
+  # A kubernetes.io/tls Secret for the controller.
+  tlsSecret: ""
+  annotations: {}
 
 persistence:
   size: 10Gi
@@ -94,4 +115,6 @@ prometheusRule:
 
 nodeSelector: {}
 tolerations: []
+affinity: {}
+podLabels: {}
 podAnnotations: {}

@@ -35,31 +35,16 @@ fsGroupChangePolicy: OnRootMismatch
 seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
-{{/* TOML: its strings and lists are written as in JSON, and Helm knows whole numbers only as floats. */}}
-{{- define "hubbub.toml" -}}
-{{- range $section, $keys := .Values.config }}
-[{{ $section }}]
-{{- range $key, $value := $keys }}
-{{ $key }} = {{ if kindIs "float64" $value }}{{ int64 $value }}{{ else }}{{ toJson $value }}{{ end }}
-{{- end }}
-{{ end }}
+{{/* Empty for the namespace's default account. */}}
+{{- define "hubbub.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "hubbub.name" $ }}{{ end }}{{ end }}
 {{- end }}
 
-{{/* Where the data is: for the nodes, and for who makes the tables before there is any. */}}
-{{- define "hubbub.store" -}}
-{{- with .Values.store }}
-- {name: HUBBUB_STORE_BACKEND, value: {{ .backend }}}
-{{- if eq .backend "cql" }}
-- {name: HUBBUB_CQL_CONTACT_POINTS, value: {{ join "," .cql.contactPoints | quote }}}
-- {name: HUBBUB_CQL_KEYSPACE, value: {{ .cql.keyspace | quote }}}
-- {name: HUBBUB_CQL_DATA_CENTER, value: {{ .cql.dataCenter | quote }}}
-- {name: HUBBUB_CQL_USER, value: {{ .cql.user | quote }}}
-{{- if .cql.secret }}
-- {name: HUBBUB_CQL_PASSWORD_FILE, value: /run/hubbub/cql/password}
-{{- end }}
-{{- if .cql.tls }}
-- {name: HUBBUB_CQL_TLS_CA, value: /run/hubbub/cql/ca.crt}
-{{- end }}
+{{/* The machines that may run the image. */}}
+{{- define "hubbub.placement" -}}
+{{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" }}
+{{- if $value }}
+{{ toYaml (dict $key $value) }}
 {{- end }}
 {{- end }}
 {{- end }}

@@ -1,5 +1,16 @@
-{{- if and (dig "files" "dir" "" (.Values.config | default dict)) (or .Values.autoscaling.enabled (gt (int .Values.replicaCount) 1)) }}
-{{- fail "config.files.dir would give each pod its own files; set config.files.s3_bucket instead" }}
+{{- $files := ((.Values.config).files).dir }}
+{{- if and $files (or .Values.autoscaling.enabled (gt (int .Values.replicaCount) 1)) }}
+  {{- $isShared := false }}
+  {{- range $mount := .Values.extraVolumeMounts }}
+    {{- if hasPrefix (printf "%s/" (clean $mount.mountPath)) (printf "%s/" (clean $files)) }}
+      {{- range $.Values.extraVolumes }}
+        {{- if eq .name $mount.name }}{{ $isShared = not (or (hasKey . "emptyDir") (hasKey . "ephemeral")) }}{{ end }}
+      {{- end }}
+    {{- end }}
+  {{- end }}
+  {{- if not $isShared }}
+    {{- fail "config.files.dir would give each pod its own files; set config.files.s3_bucket, or mount a shared volume there with extraVolumes" }}
+  {{- end }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap

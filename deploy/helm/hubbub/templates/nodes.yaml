@@ -1,5 +1,4 @@
 {{- $name := include "hubbub.name" . }}
-{{- $several := eq .Values.store.backend "cql" }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -18,24 +17,22 @@ spec:
     matchLabels: {{- include "hubbub.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- include "hubbub.labels" . | nindent 8 }}
+      labels: {{- merge (include "hubbub.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
         checksum/config: {{ include "hubbub.toml" . | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
+      {{- with include "hubbub.serviceAccount" . }}
+      serviceAccountName: {{ . | quote }}
+      {{- end }}
       automountServiceAccountToken: false
       # Service links would set HUBBUB_PORT and other variables that are not configuration keys.
       enableServiceLinks: false
       securityContext: {{- include "hubbub.nobody" . | nindent 8 }}
       terminationGracePeriodSeconds: {{ add .Values.stop.pauseSeconds .Values.stop.drainSeconds .Values.stop.storeSeconds 5 }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
+      {{- include "hubbub.placement" . | nindent 6 }}
+      {{- with .Values.affinity }}
+      affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       topologySpreadConstraints:
         {{- range list "topology.kubernetes.io/zone" "kubernetes.io/hostname" }}
@@ -50,47 +47,7 @@ spec:
           image: {{ include "hubbub.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           securityContext: {{- include "hubbub.confined" . | nindent 12 }}
-          env:
-            - name: POD_NAME
-              valueFrom: {fieldRef: {fieldPath: metadata.name}}
-            - {name: HUBBUB_CONFIG, value: /run/hubbub/config/hubbub.toml}
-            # A subdirectory, because the volume's root may not be empty.
-            - {name: HUBBUB_NODE_DATA_DIR, value: /data/hubbub}
-            - {name: HUBBUB_NODE_DRAIN_MS, value: "{{ mul .Values.stop.drainSeconds 1000 }}"}
-            - {name: HUBBUB_LISTEN_ADMIN, value: "0.0.0.0:9090"}
-            {{- include "hubbub.store" . | trim | nindent 12 }}
-            {{- if $several }}
-            - {name: HUBBUB_CLUSTER_LISTEN, value: "0.0.0.0:7000"}
-            # The pod's DNS name is stable; its IP address is not.
-            - {name: HUBBUB_CLUSTER_ADVERTISE, value: "$(POD_NAME).{{ $name }}-nodes.{{ .Release.Namespace }}.svc:7000"}
-            {{- end }}
-            {{- with .Values.calls }}
-            {{- if .turn.urls }}
-            - {name: HUBBUB_CALLS_TURN_URLS, value: {{ join "," .turn.urls | quote }}}
-            {{- end }}
-            {{- if .livekit.url }}
-            - {name: HUBBUB_CALLS_LIVEKIT_URL, value: {{ .livekit.url | quote }}}
-            - {name: HUBBUB_CALLS_LIVEKIT_API_URL, value: {{ .livekit.apiUrl | quote }}}
-            - {name: HUBBUB_CALLS_LIVEKIT_KEY, value: {{ .livekit.key | quote }}}
-            {{- end }}
-            {{- end }}
-            {{- range $server, $settings := .Values.calls }}
-            {{- if $settings.secret }}
-            - {name: HUBBUB_CALLS_{{ upper $server }}_SECRET_FILE, value: /run/hubbub/{{ $server }}/secret}
-            {{- end }}
-            {{- end }}
-            {{- with .Values.redis }}
-            {{- if .url }}
-            - {name: HUBBUB_REDIS_URL, value: {{ .url | quote }}}
-            {{- end }}
-            {{- if .secret }}
-            - {name: HUBBUB_REDIS_PASSWORD_FILE, value: /run/hubbub/redis/password}
-            {{- end }}
-            {{- end }}
-            {{- if .Values.service.tlsSecret }}
-            - {name: HUBBUB_LISTEN_TLS_CERT, value: /run/hubbub/tls/tls.crt}
-            - {name: HUBBUB_LISTEN_TLS_KEY, value: /run/hubbub/tls/tls.key}
-            {{- end }}
+          env: {{- include "hubbub.env" . | nindent 12 }}
           {{- with .Values.envSecret }}
           envFrom: [{secretRef: {name: {{ . | quote }}}}]
           {{- end }}
@@ -133,6 +90,7 @@ spec:
             {{- if .Values.service.tlsSecret }}
             - {name: tls, mountPath: /run/hubbub/tls, readOnly: true}
             {{- end }}
+            {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 12 }}{{ end }}
       volumes:
         - name: config
           configMap: {name: {{ $name }}}
@@ -150,6 +108,7 @@ spec:
         {{- with .Values.service.tlsSecret }}
         - {name: tls, secret: {secretName: {{ . }}}}
         {{- end }}
+        {{- with .Values.extraVolumes }}{{ toYaml . | nindent 8 }}{{ end }}
   volumeClaimTemplates:
     - metadata: {name: data}
       spec:

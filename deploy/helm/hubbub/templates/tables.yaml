@@ -20,8 +20,11 @@ spec:
       automountServiceAccountToken: false
       enableServiceLinks: false
       securityContext: {{- include "hubbub.nobody" . | nindent 8 }}
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets: {{- toYaml . | nindent 8 }}
+      {{- include "hubbub.placement" . | nindent 6 }}
+      {{- with (.Values.affinity).nodeAffinity }}
+      # Pod anti-affinity is left out: during an upgrade, every machine may already run a node.
+      affinity:
+        nodeAffinity: {{- toYaml . | nindent 10 }}
       {{- end }}
       containers:
         - name: tables
