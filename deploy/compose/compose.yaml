@@ -7,6 +7,7 @@
 #   docker compose --profile core --profile observability up -d         Prometheus, and Grafana on port 3000
 #   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/operate/call-servers.md)
 #
+# Nodes receive every HUBBUB_ setting from the shell or from .env, and see the directory ./config as /etc/hubbub.
 # To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/deploying.md).
 # The first account becomes the administrator: sign up at http://localhost:8080, or run `docker compose exec node hubbub user add NAME`.
 
@@ -16,6 +17,8 @@ x-node: &node
   build:
     context: ../..
     dockerfile: deploy/Dockerfile
+    args:
+      VARIANT: ${HUBBUB_VARIANT:-distroless}
   image: ${HUBBUB_IMAGE:-hubbub}:${HUBBUB_VERSION:-local}
   restart: unless-stopped
   read_only: true
@@ -27,29 +30,26 @@ x-node: &node
     nofile: 1048576
   # Publish through a TLS proxy (../proxy), and list the proxy in HUBBUB_EDGE_TRUSTED_PROXIES.
   ports: ["${HUBBUB_PORT:-127.0.0.1:8080}:8080"]
-  volumes: ["data:/data"]
+  env_file: [variables.env]
+  volumes: ["data:/data", &config "./config:/etc/hubbub:ro"]
   networks:
     default:
       # One scrape target for all storage profiles.
       aliases: [hubbub]
 
 x-settings: &settings
+  # Fixed, because the volume, the published port and Prometheus depend on them.
+  HUBBUB_NODE_DATA_DIR: /data
+  HUBBUB_LISTEN_HTTP: 0.0.0.0:8080
   HUBBUB_LISTEN_ADMIN: 0.0.0.0:9090
-  HUBBUB_REDIS_URL: ${HUBBUB_REDIS_URL:-}
-  HUBBUB_EDGE_TRUSTED_PROXIES: ${HUBBUB_EDGE_TRUSTED_PROXIES:-}
-  HUBBUB_AUTH_SIGNUP: ${HUBBUB_AUTH_SIGNUP:-open}
-  HUBBUB_CALLS_TURN_URLS: ${HUBBUB_CALLS_TURN_URLS:-}
-  HUBBUB_CALLS_TURN_SECRET: ${HUBBUB_CALLS_TURN_SECRET:-}
-  HUBBUB_CALLS_LIVEKIT_URL: ${HUBBUB_CALLS_LIVEKIT_URL:-}
   HUBBUB_CALLS_LIVEKIT_API_URL: ${HUBBUB_CALLS_LIVEKIT_API_URL:-http://livekit:7880}
   HUBBUB_CALLS_LIVEKIT_KEY: ${HUBBUB_CALLS_LIVEKIT_KEY:-hubbub}
-  HUBBUB_CALLS_LIVEKIT_SECRET: ${HUBBUB_CALLS_LIVEKIT_SECRET:-}
 
 x-on-cassandra: &on-cassandra
   <<: *settings
   HUBBUB_STORE_BACKEND: cql
-  # Further nodes would have to share this directory, or use S3.
-  HUBBUB_FILES_DIR: /data/files
+  # To use a bucket instead, set this variable to an empty value.
+  HUBBUB_FILES_DIR: ${HUBBUB_FILES_DIR-/data/files}
   HUBBUB_CQL_CONTACT_POINTS: cassandra:9042
 
 x-on-scylla: &on-scylla
@@ -66,7 +66,7 @@ services:
     <<: *node
     profiles: [cassandra]
     environment: *on-cassandra
-    volumes: ["data-on-cassandra:/data"]
+    volumes: ["data-on-cassandra:/data", *config]
     depends_on:
       schema: {condition: service_completed_successfully}
 
@@ -76,7 +76,7 @@ services:
     profiles: [cassandra]
     restart: "no"
     ports: []
-    volumes: []
+    volumes: [*config]
     networks: [default]
     healthcheck: {disable: true}
     command: [schema, migrate, --replication, "1"]
@@ -105,7 +105,7 @@ services:
     <<: *node
     profiles: [scylla]
     environment: *on-scylla
-    volumes: ["data-on-scylla:/data"]
+    volumes: ["data-on-scylla:/data", *config]
     depends_on:
       schema-on-scylla: {condition: service_completed_successfully}
 

@@ -17,7 +17,7 @@ COMPOSE = ROOT / "deploy/compose/compose.yaml"
 
 def interpolated(text):
     """With the defaults of all variables, as where none is set."""
-    return re.sub(r"\$\{\w+:-([^}]*)\}", r"\1", text)
+    return re.sub(r"\$\{\w+:?-([^}]*)\}", r"\1", text)
 
 
 class Service(unittest.TestCase):

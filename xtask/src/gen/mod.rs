@@ -6,6 +6,7 @@
 mod asyncapi;
 mod binary;
 mod chart;
+mod compose;
 mod constraints;
 #[cfg(test)]
 mod document_tests;
@@ -102,12 +103,13 @@ pub fn run(check: bool) -> Result<()> {
 fn outputs(root: &Path) -> Result<Vec<(String, String)>> {
     let types = types::Types::collect();
     let examples = examples::Examples::read(root, &types)?;
-    let protocol_page = fs::read_to_string(root.join(PROTOCOL)).with_context(|| format!("cannot read {PROTOCOL}"))?;
+    let read = |path: &str| fs::read_to_string(root.join(path)).with_context(|| format!("cannot read {path}"));
     let mut outputs = vec![
         ("web/sdk/src/generated/types.ts".to_owned(), typescript::render(&types)),
         ("docs/api/openapi.json".to_owned(), pretty(openapi::render(&types, &examples))?),
         ("docs/api/asyncapi.json".to_owned(), pretty(asyncapi::render(&types, &examples))?),
-        (PROTOCOL.to_owned(), protocol::fill(&protocol_page, &types)?),
+        (PROTOCOL.to_owned(), protocol::fill(&read(PROTOCOL)?, &types)?),
+        (compose::OUTPUT.to_owned(), compose::render(&read(compose::REFERENCE)?)),
     ];
     outputs.extend(Monitoring::read(root)?.outputs()?);
     Ok(outputs)

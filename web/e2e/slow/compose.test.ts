@@ -1,0 +1,41 @@
+// Lets Docker Compose resolve compose.yaml, and gives the resulting variables to the server. No container starts.
+
+import { execFileSync } from 'node:child_process';
+import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { condaProgram } from '../services/conda';
+import { program } from '../src/program';
+
+const SOURCE = resolve(import.meta.dirname, '../../../deploy/compose');
+const NODES = ['node', 'node-on-cassandra', 'schema', 'node-on-scylla', 'schema-on-scylla'];
+
+function environments(dotenv: string[], shell: Record<string, string>): Record<string, string>[] {
+  const cwd = mkdtempSync(join(tmpdir(), 'hubbub-compose-'));
+  onTestFinished(() => rmSync(cwd, { recursive: true }));
+  for (const name of ['compose.yaml', 'variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
+  if (dotenv.length > 0) writeFileSync(join(cwd, '.env'), dotenv.join('\n'));
+  const [compose, env] = [condaProgram('docker-compose=5.5', 'docker-compose'), { PATH: process.env.PATH, HOME: cwd, ...shell }];
+  const { services } = JSON.parse(execFileSync(compose, ['--profile', '*', 'config', '--format', 'json'], { cwd, env, encoding: 'utf8' }));
+  return NODES.map((name) => services[name].environment);
+}
+
+const printedConfig = (env: Record<string, string>) => execFileSync(program(), ['config', 'print'], { env, encoding: 'utf8' });
+
+test('settings in .env and in the shell reach every node', () => {
+  const key = Buffer.alloc(32, 7).toString('base64');
+  const dotenv = [`HUBBUB_ENCRYPTION_KEY=${key}`, 'HUBBUB_TRACE_RATIO=0.5', 'HUBBUB_FILES_S3_BUCKET=chat', 'HUBBUB_FILES_DIR='];
+  for (const env of environments(dotenv, { HUBBUB_TRACE_RATIO: '0.25', HUBBUB_CALLS_TURN_SECRET_FILE: '/dev/null' })) {
+    expect(env).toMatchObject({ HUBBUB_ENCRYPTION_KEY: key, HUBBUB_CALLS_TURN_SECRET_FILE: '/dev/null' });
+    expect(printedConfig(env)).toMatch(/^s3_bucket = "chat".*^ratio = 0\.25/ms);
+  }
+});
+
+test('a variable that is unset, is for Compose or would move the data does not reach a node', () => {
+  for (const env of environments([], { HUBBUB_PORT: '81', HUBBUB_NODE_DATA_DIR: '/srv/elsewhere' })) {
+    expect(env).not.toHaveProperty('HUBBUB_PORT');
+    expect(env).not.toHaveProperty('HUBBUB_AUTH_SIGNUP');
+    expect(printedConfig(env)).toContain('data_dir = "/data"');
+  }
+});
