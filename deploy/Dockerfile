@@ -1,6 +1,9 @@
-# A distroless image of the server with its embedded web client. From the repository root:
+# An image of the server with its embedded web client. From the repository root:
 #   docker build -f deploy/Dockerfile -t hubbub .
 # Dockerfile.dockerignore selects the build context.
+
+# `distroless`, or `ffmpeg` for an image that also converts video.
+ARG VARIANT=distroless
 
 FROM node:22-bookworm-slim AS web
 WORKDIR /build/web
@@ -25,7 +28,15 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,targe
     cargo build --profile dist --locked --bin hubbub && cp target/dist/hubbub /hubbub && mkdir /data
 
 # Provides libc, libgcc, CA certificates and user 65532, from the Debian release that the binary was linked on.
-FROM gcr.io/distroless/cc-debian12:nonroot
+FROM gcr.io/distroless/cc-debian12:nonroot AS runtime-distroless
+
+# The node starts ffmpeg through a shell, to limit its memory and priority.
+FROM debian:12-slim AS runtime-ffmpeg
+RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates ffmpeg && rm -rf /var/lib/apt/lists/* \
+    && groupadd --gid 65532 nonroot && useradd --uid 65532 --gid 65532 --create-home nonroot
+WORKDIR /home/nonroot
+
+FROM runtime-${VARIANT}
 COPY --from=server /hubbub /usr/local/bin/hubbub
 COPY deploy/web-dir.txt /usr/share/hubbub/web/README
 COPY --from=server --chown=65532:65532 /data /data

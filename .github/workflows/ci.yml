@@ -110,10 +110,11 @@ jobs:
       fail-fast: false
       matrix:
         arch: [amd64, arm64]
+        variant: [distroless, ffmpeg]
     runs-on: ${{ matrix.arch == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     timeout-minutes: 15
     env:
-      IMAGE: hubbub:${{ matrix.arch }}
+      IMAGE: hubbub:${{ matrix.arch }}${{ matrix.variant == 'ffmpeg' && '-ffmpeg' || '' }}
     steps:
       - uses: actions/checkout@v5
       - uses: actions/download-artifact@v8
@@ -125,14 +126,17 @@ jobs:
           mkdir -p target/server/data
           tar --extract --file target/packages/*.tar.gz --directory target/server hubbub
           docker build --file deploy/Dockerfile --build-context server=target/server --provenance=false --tag "$IMAGE" \
+            --build-arg VARIANT=${{ matrix.variant }} \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --label "org.opencontainers.image.revision=$GITHUB_SHA" .
       - run: .github/scripts/check-image.sh "$IMAGE"
+      - if: matrix.variant == 'ffmpeg'
+        run: docker run --rm --entrypoint ffmpeg "$IMAGE" -f lavfi -i testsrc=duration=1 -c:v libx264 -f null -
       - if: github.ref_type == 'tag'
         run: docker save --output target/image.tar "$IMAGE"
       - if: github.ref_type == 'tag'
         uses: actions/upload-artifact@v7
         with:
-          name: image-${{ matrix.arch }}
+          name: image-${{ matrix.arch }}-${{ matrix.variant }}
           if-no-files-found: error
           path: target/image.tar

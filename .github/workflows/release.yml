@@ -57,7 +57,7 @@ jobs:
         with:
           pattern: image-*
           path: target/images
-      - name: Push the image
+      - name: Push the images
         env:
           GH_TOKEN: ${{ github.token }}
           IMAGE: ghcr.io/${{ github.repository }}
@@ -67,6 +67,7 @@ jobs:
           for file in target/images/*/image.tar; do docker load --input "$file"; done
           docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$GH_TOKEN"
           .github/scripts/push-image.sh "$IMAGE" "$VERSION" "$LATEST" | tee "target/packages/hubbub-$VERSION-image.txt"
+          .github/scripts/push-image.sh "$IMAGE" "$VERSION" "$LATEST" ffmpeg | tee "target/packages/hubbub-$VERSION-ffmpeg-image.txt"
       - run: .github/scripts/release.sh checksums target/packages
       # Last, so that a release is visible only when it is complete and a failed job can be rerun.
       - name: Create the release

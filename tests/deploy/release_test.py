@@ -151,6 +151,12 @@ class Scripts(unittest.TestCase):
         self.assertIn("--tag example.com/a/b:latest", self.calls())
         self.fails("usage", "push-image.sh", "example.com/a/b", "1.2.3", "")
 
+    def test_a_variant_replaces_no_tag_of_the_default_image(self):
+        self.stand_in("docker", "true")
+        self.passes("push-image.sh", "example.com/a", "1.2.3", "true", "ffmpeg")
+        tags = {"amd64-ffmpeg", "arm64-ffmpeg", "1.2.3-ffmpeg-amd64", "1.2.3-ffmpeg-arm64", "1.2.3-ffmpeg", "latest-ffmpeg"}
+        self.assertEqual(set(re.findall(r":(\S+)", self.calls())), tags)
+
     def test_the_image_must_serve_the_client(self):
         self.stand_in("docker", "echo container")
         self.stand_in("curl", "echo no client")
