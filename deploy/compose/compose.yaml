@@ -7,7 +7,7 @@
 #   docker compose --profile core --profile observability up -d         Prometheus, and Grafana on port 3000
 #   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/operate/call-servers.md)
 #
-# Nodes receive every HUBBUB_ setting from the shell or from .env, and see the directory ./config as /etc/hubbub.
+# Nodes receive every HUBBUB_ setting from the shell or from .env, and see the directory ./config as /config.
 # To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/deploying.md).
 # The first account becomes the administrator: sign up at http://localhost:8080, or run `docker compose exec node hubbub user add NAME`.
 
@@ -31,16 +31,13 @@ x-node: &node
   # Publish through a TLS proxy (../proxy), and list the proxy in HUBBUB_EDGE_TRUSTED_PROXIES.
   ports: ["${HUBBUB_PORT:-127.0.0.1:8080}:8080"]
   env_file: [variables.env]
-  volumes: ["data:/data", &config "./config:/etc/hubbub:ro"]
+  volumes: ["data:/data", &config "./config:/config:ro"]
   networks:
     default:
       # One scrape target for all storage profiles.
       aliases: [hubbub]
 
 x-settings: &settings
-  # Fixed, because the volume, the published port and Prometheus depend on them.
-  HUBBUB_NODE_DATA_DIR: /data
-  HUBBUB_LISTEN_HTTP: 0.0.0.0:8080
   HUBBUB_LISTEN_ADMIN: 0.0.0.0:9090
   HUBBUB_CALLS_LIVEKIT_API_URL: ${HUBBUB_CALLS_LIVEKIT_API_URL:-http://livekit:7880}
   HUBBUB_CALLS_LIVEKIT_KEY: ${HUBBUB_CALLS_LIVEKIT_KEY:-hubbub}

@@ -55,10 +55,14 @@ class Config(unittest.TestCase):
             spec = pod({**CLUSTER, **SHARED_VOLUME, "config": {"files": {"dir": directory}}})["spec"]
             self.assertIn(SHARED_VOLUME["extraVolumes"][0], spec["volumes"])
             self.assertIn(SHARED_VOLUME["extraVolumeMounts"][0], spec["containers"][0]["volumeMounts"])
-        unshared = {"extraVolumes": [{"name": "files", "emptyDir": {}}]}
-        for directory, changes in (("/data/files", {}), ("/srv/files2", {}), ("/srv/files", unshared)):
+        unshared = [("/srv/files", {"extraVolumes": [{"name": "files", **source}]}) for source in ({"emptyDir": {}}, {})]
+        for directory, changes in (("/data/files", {}), ("/srv/files2", {}), *unshared):
             with self.assertRaisesRegex(helm_python.HelmError, "its own files"):
                 rendered({**CLUSTER, **SHARED_VOLUME, **changes, "config": {"files": {"dir": directory}}})
+
+    def test_an_extra_variable_cannot_repeat_one_of_the_chart(self):
+        with self.assertRaisesRegex(helm_python.HelmError, "HUBBUB_CQL_USER is already set"):
+            rendered({**CLUSTER, "extraEnv": [{"name": "HUBBUB_CQL_USER", "value": "a"}]})
 
 
 class Notes(unittest.TestCase):

@@ -32,10 +32,19 @@ test('settings in .env and in the shell reach every node', () => {
   }
 });
 
-test('a variable that is unset, is for Compose or would move the data does not reach a node', () => {
-  for (const env of environments([], { HUBBUB_PORT: '81', HUBBUB_NODE_DATA_DIR: '/srv/elsewhere' })) {
-    expect(env).not.toHaveProperty('HUBBUB_PORT');
-    expect(env).not.toHaveProperty('HUBBUB_AUTH_SIGNUP');
-    expect(printedConfig(env)).toContain('data_dir = "/data"');
+test('every key that the server prints can be set', () => {
+  let section = '';
+  const shell: Record<string, string> = {};
+  for (const [, heading, key] of printedConfig({}).matchAll(/^\[(\w+)\]|^(\w+) =/gm)) {
+    if (heading) section = heading;
+    else shell[`HUBBUB_${section}_${key}`.toUpperCase()] = 'set';
+  }
+  const [env = {}] = environments([], shell);
+  expect(Object.keys(shell).filter((name) => env[name] !== 'set')).toEqual(['HUBBUB_LISTEN_ADMIN']);
+});
+
+test('an unset variable overrides neither the image nor hubbub.toml, and one for Compose stays out', () => {
+  for (const env of environments([], { HUBBUB_PORT: '81' })) {
+    for (const name of ['HUBBUB_NODE_DATA_DIR', 'HUBBUB_AUTH_SIGNUP', 'HUBBUB_PORT']) expect(env).not.toHaveProperty(name);
   }
 });

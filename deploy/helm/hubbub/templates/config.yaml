@@ -4,7 +4,7 @@
   {{- range $mount := .Values.extraVolumeMounts }}
     {{- if hasPrefix (printf "%s/" (clean $mount.mountPath)) (printf "%s/" (clean $files)) }}
       {{- range $.Values.extraVolumes }}
-        {{- if eq .name $mount.name }}{{ $isShared = not (or (hasKey . "emptyDir") (hasKey . "ephemeral")) }}{{ end }}
+        {{- if eq .name $mount.name }}{{ $isShared = not (empty (omit . "name" "emptyDir" "ephemeral")) }}{{ end }}
       {{- end }}
     {{- end }}
   {{- end }}

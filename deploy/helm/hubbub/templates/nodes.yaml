@@ -1,4 +1,9 @@
 {{- $name := include "hubbub.name" . }}
+{{- $variables := list }}
+{{- range include "hubbub.env" . | fromYamlArray }}
+  {{- if has .name $variables }}{{ fail (printf "%s is already set; remove it from extraEnv and see values.yaml" .name) }}{{ end }}
+  {{- $variables = append $variables .name }}
+{{- end }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
