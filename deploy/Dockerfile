@@ -3,7 +3,7 @@
 # Dockerfile.dockerignore selects the build context.
 
 # `distroless`, or `ffmpeg` for an image that also converts video.
-ARG VARIANT=distroless
+ARG VARIANT
 
 FROM node:22-bookworm-slim AS web
 WORKDIR /build/web
@@ -36,7 +36,8 @@ RUN apt-get update && apt-get install --yes --no-install-recommends ca-certifica
     && groupadd --gid 65532 nonroot && useradd --uid 65532 --gid 65532 --create-home nonroot
 WORKDIR /home/nonroot
 
-FROM runtime-${VARIANT}
+# The default is here because Buildah 1.28 ignores that of ARG when it selects the stages to build.
+FROM runtime-${VARIANT:-distroless}
 COPY --from=server /hubbub /usr/local/bin/hubbub
 COPY deploy/web-dir.txt /usr/share/hubbub/web/README
 COPY --from=server --chown=65532:65532 /data /data
