@@ -10,9 +10,10 @@ journal log files are small enough that cuts also hit their creation, their dele
 
 Needs root, loop devices and mkfs.ext4; where the machine does not have them it says so and ends with 77.
 """
-import fcntl, json, os, random, shutil, signal, struct, subprocess, sys, tempfile
+import ctypes, fcntl, json, os, random, shutil, signal, struct, subprocess, sys, tempfile
 
 EXT4_IOC_SHUTDOWN = 0x8004587D
+CLONE_NEWNS = 0x20000
 FLUSH_THE_FILE_SYSTEMS_LOG_FIRST, FLUSH_NOTHING = 1, 2
 # What slots keep whole, and as much again while it is compacted, for 200 cuts and more. Takes space as it is written.
 IMAGE_BYTES = 1 << 30
@@ -40,6 +41,13 @@ def mount(image, folder):
 
 def umount(folder):
     subprocess.run(['umount', folder], check=True)
+
+
+def isolate_mounts():
+    """Otherwise a mount namespace that another program creates can keep the shut-down file system, and the next mount reuses it."""
+    if ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
+        raise Unable('cannot create a mount namespace')
+    subprocess.run(['mount', '--make-rprivate', '/'], check=True)
 
 
 def make_disk(image):
@@ -105,6 +113,7 @@ def run(cuts, seed, work):
     image, folder, acknowledged = (os.path.join(work, name) for name in ('image', 'disk', 'acknowledged'))
     os.mkdir(folder)
     make_disk(image)
+    isolate_mounts()
     process = program()
     for cut in range(1, cuts + 1):
         try:
