@@ -33,8 +33,7 @@ FROM gcr.io/distroless/cc-debian12:nonroot AS runtime-distroless
 # The node starts ffmpeg through a shell, to limit its memory and priority.
 FROM debian:12-slim AS runtime-ffmpeg
 RUN apt-get update && apt-get install --yes --no-install-recommends ca-certificates ffmpeg && rm -rf /var/lib/apt/lists/* \
-    && groupadd --gid 65532 nonroot && useradd --uid 65532 --gid 65532 --create-home nonroot
-WORKDIR /home/nonroot
+    && groupadd --gid 65532 nonroot && useradd --uid 65532 --gid 65532 nonroot
 
 # The default is here because Buildah 1.28 ignores that of ARG when it selects the stages to build.
 FROM runtime-${VARIANT:-distroless}
