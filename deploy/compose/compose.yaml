@@ -30,7 +30,8 @@ x-node: &node
     nofile: 1048576
   # Publish through a TLS proxy (../proxy), and list the proxy in HUBBUB_EDGE_TRUSTED_PROXIES.
   ports: ["${HUBBUB_PORT:-127.0.0.1:8080}:8080"]
-  env_file: [variables.env]
+  # signup-variables.env applies only if its variable is set, so that its default never overrides hubbub.toml.
+  env_file: [variables.env, "${HUBBUB_AUTH_SIGNUP+signup-}variables.env"]
   volumes: ["data:/data", &config "./config:/config:ro"]
   networks:
     default:

@@ -14,7 +14,7 @@ const NODES = ['node', 'node-on-cassandra', 'schema', 'node-on-scylla', 'schema-
 function environments(dotenv: string[], shell: Record<string, string>): Record<string, string>[] {
   const cwd = mkdtempSync(join(tmpdir(), 'hubbub-compose-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
-  for (const name of ['compose.yaml', 'variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
+  for (const name of ['compose.yaml', 'variables.env', 'signup-variables.env']) copyFileSync(join(SOURCE, name), join(cwd, name));
   if (dotenv.length > 0) writeFileSync(join(cwd, '.env'), dotenv.join('\n'));
   const [compose, env] = [condaProgram('docker-compose=5.5', 'docker-compose'), { PATH: process.env.PATH, HOME: cwd, ...shell }];
   const { services } = JSON.parse(execFileSync(compose, ['--profile', '*', 'config', '--format', 'json'], { cwd, env, encoding: 'utf8' }));
@@ -30,6 +30,13 @@ test('settings in .env and in the shell reach every node', () => {
     expect(env).toMatchObject({ HUBBUB_ENCRYPTION_KEY: key, HUBBUB_CALLS_TURN_SECRET_FILE: '/dev/null' });
     expect(printedConfig(env)).toMatch(/^s3_bucket = "chat".*^ratio = 0\.25/ms);
   }
+});
+
+test.each([
+  ['', 'open'],
+  ['invite', 'invite'],
+])('the sign-up policy "%s" means %s', (given, expected) => {
+  for (const env of environments([`HUBBUB_AUTH_SIGNUP=${given}`], {})) expect(env.HUBBUB_AUTH_SIGNUP).toBe(expected);
 });
 
 test('every key that the server prints can be set', () => {
