@@ -5,6 +5,7 @@
 pub mod admin;
 pub mod app;
 pub mod auth;
+pub mod backup;
 mod before_send;
 pub mod cli;
 pub mod config;

@@ -217,6 +217,11 @@ fn is_false(flag: &bool) -> bool {
 }
 
 impl EventBody {
+    /// Whether the event removes messages, a member or a room. A store whose disk is nearly full still accepts these.
+    pub fn is_removal(&self) -> bool {
+        matches!(self, Self::Delete { .. } | Self::HistoryDropped { .. } | Self::RoomDeleted { .. } | Self::Member { role: None, .. })
+    }
+
     pub fn is_message(&self) -> bool {
         matches!(self, Self::Message(_))
     }

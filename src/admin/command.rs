@@ -103,6 +103,13 @@ pub enum AdminCommand {
     Backup {
         to: PathBuf,
     },
+    CreateBackup(Box<crate::backup::Request>),
+    /// Verifies every file in the node's file storage.
+    CheckFiles {
+        allow_missing: bool,
+    },
+    /// Returns the node's failing health checks, and the features that are off.
+    HealthNotes {},
     SetLogLevel {
         level: String,
     },
@@ -204,6 +211,11 @@ pub enum AdminResponse {
         to: PathBuf,
         rows: u64,
         bytes: u64,
+    },
+    BackupReport(crate::backup::Report),
+    FilesChecked(features::files::StorageCheck),
+    HealthNotes {
+        notes: Vec<String>,
     },
 }
 

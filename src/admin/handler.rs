@@ -12,7 +12,6 @@ use futures_util::FutureExt;
 use schema::peer::trace::TraceTarget;
 use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, UserId, client, rest};
 use store::Records;
-use store::embedded::BackupSummary;
 use store::encryption::keyring;
 use tokio::sync::oneshot;
 use uuid::Uuid;
@@ -26,14 +25,12 @@ use crate::admin::plan::{self, Measurements, StoreUsage, UsageSampler};
 use crate::auth::{self, Auth, NewUser, Origin};
 use crate::telemetry::logs;
 
+pub use crate::backup::Backup;
 pub use crate::deprecated::admin_handler::*;
 
 const USERS_PAGE_MAX: usize = 1000;
 /// Events per response, which limits its text to 64 × 16 KiB.
 const EXPORT_PAGE: u64 = 64;
-
-/// Writes a consistent backup to a directory. The backend decides how.
-pub type Backup = Arc<dyn Fn(PathBuf) -> store::StoreFuture<'static, Result<BackupSummary, store::Error>> + Send + Sync>;
 
 #[derive(Clone)]
 pub struct AdminHandler {
@@ -144,6 +141,9 @@ impl AdminHandler {
             }
             AdminCommand::CreateRoom { owner, kind, settings, members } => self.create_room(&owner, kind, settings, members).await,
             AdminCommand::Backup { to } => run_backup(&self.backup, to).await,
+            AdminCommand::CreateBackup(_) | AdminCommand::CheckFiles { .. } | AdminCommand::HealthNotes {} => {
+                Err(Refused::new(ErrorCode::BadRequest, "this command is available only on the admin socket and the command line"))
+            }
             AdminCommand::SetLogLevel { level } => set_log_level(&level),
             AdminCommand::Top {} => Ok(AdminResponse::Top(self.observer.board().await)),
             AdminCommand::Trace { message } => match self.node.trace(message).await {

@@ -8,6 +8,7 @@ pub mod cluster;
 pub mod command;
 pub mod handler;
 pub mod import;
+pub(crate) mod maintenance;
 pub mod observe;
 pub mod plan;
 pub mod port;

@@ -14,16 +14,20 @@ use store::embedded::Lock;
 use store::encryption::{Encrypted, Keys, keyring};
 use store::ephemeral::{Ephemeral, FallbackEphemeral, Memory, Redis};
 use store::remote::Secret;
-use store::{Cql, Embedded, Expect, Fenced, Journal, Put, Records, RecordsExt, Remote, RemoteConfig, retry_unknown};
+use store::{Cql, Embedded, Expect, Fenced, Journal, Records, RecordsExt, Remote, RemoteConfig, retry_unknown};
 use uuid::Uuid;
 
-use crate::admin::handler::Backup;
+use crate::admin::AdminHandler;
+use crate::admin::maintenance::{FileCheck, Maintenance};
 use crate::app::cluster;
 use crate::app::memory;
+use crate::backup::{Backup, Backups};
 use crate::config::{self, Backend, Config};
 use crate::telemetry::health::{Check, Health};
 
 pub use crate::deprecated::app_data::*;
+
+const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 
 pub struct Opened {
     pub journal: Arc<dyn Journal>,
@@ -43,6 +47,17 @@ pub struct Opened {
 }
 
 impl Opened {
+    /// Returns a function that adds backups and file checks to a handler of admin commands.
+    pub(crate) fn maintenance(&self, config: &Config, health: Health) -> impl FnOnce(AdminHandler) -> Maintenance<AdminHandler> + use<> {
+        let backups = Backups::new(self.backup.clone(), Some(self.records.clone()), config);
+        let files = FileCheck { config: config.clone(), records: self.records.clone(), key: self.files_key() };
+        |handler| Maintenance { handler, backups, health, files: Some(Arc::new(files)) }
+    }
+
+    pub(crate) fn files_key(&self) -> Option<[u8; 32]> {
+        self.keys.as_ref().map(|keys| keys.derive("files"))
+    }
+
     fn with_keys(self, keys: Option<Arc<Keys>>) -> Self {
         let Some(keys) = keys else { return self };
         let (journal, records) = (Encrypted::new(self.journal, keys.clone()), Encrypted::new(self.records, keys.clone()));
@@ -79,8 +94,8 @@ pub async fn open(config: &Config) -> anyhow::Result<Opened> {
     }
 }
 
-/// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs.
-pub(crate) async fn open_serving(config: &Config) -> anyhow::Result<Opened> {
+/// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs, and its disk is watched.
+pub(crate) async fn open_serving(config: &Config, health: &Health) -> anyhow::Result<Opened> {
     if config.store.backend != Backend::Embedded {
         return open(config).await;
     }
@@ -88,7 +103,36 @@ pub(crate) async fn open_serving(config: &Config) -> anyhow::Result<Opened> {
     let store = open_embedded(config, &config.node.data_dir).await?;
     let opened = from_embedded(store.clone(), config).await?;
     store.schedule_scrubs(Duration::from_secs(config.store.scrub_interval_s))?;
-    Ok(opened)
+    Ok(Opened { check: watch_disk(&store, health), ..opened })
+}
+
+/// Measures the disk also while nothing is written, and returns the readiness check. The process stays ready below the reserve, because
+/// a load balancer would otherwise keep users from reading and from freeing space.
+pub(crate) fn watch_disk(store: &Arc<Embedded>, health: &Health) -> Check {
+    let (measured, noted, checked) = (Arc::downgrade(store), store.clone(), store.clone());
+    features::task::spawn(async move {
+        while let Some(store) = measured.upgrade() {
+            store.check_disk().await;
+            drop(store);
+            actors::tick::sleep(DISK_CHECK_INTERVAL).await;
+        }
+    });
+    let below_reserve = "free space is below store.reserve_bytes, so new messages and files are refused";
+    health.note_while("disk", move || if noted.is_read_only() { Err(below_reserve.into()) } else { Ok(()) });
+    Box::new(move || if checked.is_full() { Err("read-only: the disk is nearly full".into()) } else { Ok(()) })
+}
+
+/// Repeats a step of start-up while the store's disk is too full for it.
+pub(crate) async fn until_writable<T, F: Future<Output = anyhow::Result<T>>>(step: impl Fn() -> F) -> anyhow::Result<T> {
+    loop {
+        match step().await {
+            Err(error) if matches!(error.downcast_ref(), Some(store::Error::ReadOnly(_))) => {
+                tracing::warn!(%error, "waiting for disk space")
+            }
+            result => return result,
+        }
+        tokio::time::sleep(DISK_CHECK_INTERVAL).await;
+    }
 }
 
 /// Uses Redis if it is configured, otherwise process memory. If Redis is unavailable, the node still works and reports a health note.
@@ -266,14 +310,12 @@ async fn installation(records: &impl Records, config: &Config) -> anyhow::Result
     let chosen = cluster::chosen_slots(&config.node.data_dir)?;
     let slots = chosen.as_ref().map_or(SLOTS, |(slots, _)| *slots);
     let fresh = Installation { id: InstallationId(Uuid::now_v7()), created_at: actors::now_ms(), slots };
-    // If a write succeeded but its response was lost, the retry sees a conflict and reads the same record back.
-    let data = match retry_unknown(|| records.store(&fresh, Expect::Absent)).await? {
-        Put::Done { .. } => fresh,
-        Put::Conflict { .. } => {
-            let stored = retry_unknown(|| records.fetch::<Installation>(Installation::key_of())).await?;
-            stored.context("the installation record is missing; restore a backup")?.0
-        }
-    };
+    let read = || retry_unknown(|| records.fetch::<Installation>(Installation::key_of()));
+    // Reading comes first, because a full disk refuses even a write that would change nothing.
+    if read().await?.is_none() {
+        retry_unknown(|| records.store(&fresh, Expect::Absent)).await?;
+    }
+    let (data, _) = read().await?.context("the installation record is missing; restore a backup")?;
     if let Some((slots, file)) = chosen.filter(|(slots, _)| *slots != data.slots) {
         bail!(
             "the data has {} slots, which cannot change, but `hubbub cluster init` requested {slots}; remove {} to keep the \

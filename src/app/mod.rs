@@ -28,6 +28,7 @@ use store::embedded::Lock;
 
 use self::active::ActiveUserTracker;
 use self::data::Opened;
+use crate::admin::maintenance::Maintenance;
 use crate::admin::observe::Observer;
 use crate::admin::{self, AdminHandler};
 use crate::auth::Auth;
@@ -66,9 +67,19 @@ pub async fn offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
 
 /// Like `offline_handler`, with imports and exports. It raises the feature level, as starting a node on this embedded store would.
 pub async fn upgraded_offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
+    upgraded_handler_with(config, data::open(config).await?).await
+}
+
+/// The handler of an offline command.
+pub(crate) async fn offline_maintenance(config: &Config, upgrades: bool) -> anyhow::Result<Maintenance<AdminHandler>> {
     let opened = data::open(config).await?;
+    let extend = opened.maintenance(config, Health::default());
+    Ok(extend(if upgrades { upgraded_handler_with(config, opened).await? } else { offline_handler_with(config, opened).await? }))
+}
+
+async fn upgraded_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     store::level::raise(&*opened.records, schema::level::FeatureLevel::CURRENT).await?;
-    let files_key = opened.keys.as_ref().map(|keys| keys.derive("files"));
+    let files_key = opened.files_key();
     let handler = offline_handler_with(config, opened).await?;
     let transfers = wiring::transfer::offline(config, features::Host::new(handler.node.clone()), handler.auth.clone(), files_key).await?;
     Ok(AdminHandler { transfers: Some(admin::transfer::Transfers::new(transfers)), ..handler })

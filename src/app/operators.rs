@@ -9,7 +9,7 @@ use anyhow::Context;
 
 use super::address::bind;
 use crate::admin::observe::{self, Observer};
-use crate::admin::{self, AdminHandler};
+use crate::admin::{self, ExecuteCommand};
 use crate::config::Config;
 use crate::telemetry::health::Health;
 
@@ -36,7 +36,7 @@ pub fn observe(config: &Config, node: &Node, member: &Arc<Member>) -> anyhow::Re
 }
 
 /// Serves admin commands from the CLI for as long as the node runs.
-pub fn serve_commands(config: &Config, handler: AdminHandler) -> anyhow::Result<()> {
+pub fn serve_commands(config: &Config, handler: impl ExecuteCommand) -> anyhow::Result<()> {
     let commands = admin::socket::bind(&config.node.data_dir).context("cannot create the admin socket")?;
     features::task::spawn(admin::socket::serve(commands, handler));
     Ok(())

@@ -8,6 +8,7 @@ use actors::worker_queue::WorkerQueue;
 use features::engagement::Engagement;
 use features::moderation::Moderation;
 use features::transfer::Transfers;
+use futures_util::FutureExt;
 use store::ephemeral::Cache;
 use store::{Ephemeral, Records};
 use tokio::runtime::Handle;
@@ -21,7 +22,7 @@ use super::memory::{Memory, limit_bytes};
 use super::wiring::{self, Wiring};
 use super::{Running, cluster, dispatch, feature_level, file_transfer, operators, router, usage};
 use crate::admin::canary::Canary;
-use crate::admin::observe::ObserverCell;
+use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
 use crate::admin::{self, AdminHandler};
 use crate::auth::Auth;
@@ -52,7 +53,12 @@ struct Actors {
 
 /// Starts a node and returns once it is serving.
 pub async fn start(config: &Config) -> anyhow::Result<Running> {
-    let (health, observer) = (Health::default(), ObserverCell::default());
+    let (config, health, observer) = (&config.effective(), Health::default(), ObserverCell::default());
+    if config.is_trial() {
+        let description = "this is a trial copy; webhooks, notifications, e-mail and other outside services are off";
+        tracing::warn!("{description}");
+        health.add_limitation("trial", description);
+    }
     let admin = operators::open_port(config, &health, &observer).await?;
     let (certificates, origins) = (certificates(config)?, origins(config)?);
     let socket = reserve(config.listen.http, "listen.http")?;
@@ -89,7 +95,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
 }
 
 async fn open_store(config: &Config, health: &Health) -> anyhow::Result<Opened> {
-    let mut store = data::open_serving(config).await?;
+    let mut store = data::until_writable(|| data::open_serving(config, health)).await?;
     health.ready_while("store", std::mem::replace(&mut store.check, Box::new(|| Ok(()))));
     store.findings.drain(..).for_each(|finding| health.note_while("database", move || Err(finding.clone())));
     Ok(store)
@@ -106,7 +112,7 @@ fn watch_memory(config: &Config, health: &Health) -> Memory {
 async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: Arc<Peers>) -> anyhow::Result<ClusterHandle> {
     let level = store::level::read(&*store.records).await?;
     let (standalone, invites) = (standalone_reason(config), Invites { records: store.records.clone(), installation: store.installation });
-    let highest_grant = data::highest_grant(&*store.journal, store.slots).await?;
+    let highest_grant = data::until_writable(|| data::highest_grant(&*store.journal, store.slots)).await?;
     let member = Arc::new(cluster::start(config, standalone, (store.slots, highest_grant), &invites, peers).await?);
     if standalone.is_none() && !config.cluster.listen.is_empty() {
         features::task::spawn(invites.publish_tokens(member.clone()));
@@ -159,6 +165,7 @@ impl<'a> Startup<'a> {
             tasks: features::start(&host),
             host,
             auth: auth.clone(),
+            health: self.health.clone(),
             outbound: config.outbound.client(&config.outbound.allow)?,
             ephemeral: self.ephemeral.clone(),
             cluster_secret: self.cluster.member.derive_secret("hubbub features")?,
@@ -170,6 +177,10 @@ impl<'a> Startup<'a> {
         cx.provide(actors.moderation.clone());
         cx.provide(actors.engagement.clone());
         wiring::start(&mut cx).await?;
+        let reporter = Reporter::new(admin::metrics::install()?, self.health.clone());
+        cx.tasks.spawn(reporter.clone().run().boxed());
+        cx.tasks.spawn(crate::backup::status::publish(self.records.clone()).boxed());
+        cx.provide(ClusterView::start(actors.node.clone(), self.cluster.member.clone(), self.records.clone(), reporter));
         let gate = Arc::new(Gate::new(actors.node.clone(), cx.get().expect("wiring provides the before-send hook"), queues));
         cx.provide(gate.clone());
         features::task::spawn(actors.active.clone().run());
@@ -194,7 +205,7 @@ impl<'a> Startup<'a> {
             transfers: transfers.map(admin::transfer::Transfers::new),
             slots: self.store.slots,
         };
-        operators::serve_commands(config, handler)
+        operators::serve_commands(config, self.store.maintenance(config, self.health.clone())(handler))
     }
 
     fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>) {

@@ -13,10 +13,12 @@ use schema::ErrorCode;
 use store::remote::{Acceptor, Secret, Server, ServerConfig, is_loopback};
 use tokio::signal::unix::{SignalKind, signal};
 
-use crate::admin::handler::{Backup, run_backup, set_log_level};
+use crate::admin::handler::set_log_level;
+use crate::admin::maintenance::Maintenance;
 use crate::admin::{self, AdminCommand, AdminResponse, ExecuteCommand, Refused};
 use crate::app::bind;
 use crate::app::data;
+use crate::backup::Backups;
 use crate::config::Config;
 use crate::telemetry::health::Health;
 
@@ -33,6 +35,7 @@ pub struct Options {
 
 /// Runs until SIGTERM or Ctrl-C.
 pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
+    crate::config::trial::refuse_sharing(&options.data_dir)?;
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let acceptor = match &options.tls {
@@ -59,11 +62,12 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
         Some(file) => Secret::read(file)?,
         None => load_or_create_secret(&options.data_dir.join("secret"))?,
     };
-    let check = data::check_of(&store);
+    let check = data::watch_disk(&store, &health);
     health.ready_while("store", check);
     let socket = admin::socket::bind(&options.data_dir).context("cannot create the admin socket")?;
-    let backup = super::file_transfer::with_shared_files(data::backup_of(&store), config);
-    let admin_task = features::task::spawn(admin::socket::serve(socket, StoreAdminHandler { backup }));
+    let backups = Backups::of_store_process(data::backup_of(&store), Some(store.clone()), config, &options.data_dir);
+    let handler = Maintenance { handler: StoreAdminHandler, backups, health: health.clone(), files: None };
+    let admin_task = features::task::spawn(admin::socket::serve(socket, handler));
     let server = Server::start(listener, store.clone(), ServerConfig { door: acceptor, ..ServerConfig::new(secret) })?;
     health.serving();
     tracing::info!(address = %server.address(), admin = admin_address.map(tracing::field::display), data = %options.data_dir.display(), "serving the store");
@@ -93,16 +97,13 @@ fn load_or_create_secret(file: &Path) -> anyhow::Result<Secret> {
     Ok(Secret::read(file)?)
 }
 
-/// Handles the commands that apply to a store process. All others concern rooms and users.
+/// Besides backups, only the log level applies to a store process.
 #[derive(Clone)]
-struct StoreAdminHandler {
-    backup: Backup,
-}
+struct StoreAdminHandler;
 
 impl ExecuteCommand for StoreAdminHandler {
     async fn carry_out(&self, command: AdminCommand) -> Result<AdminResponse, Refused> {
         match command {
-            AdminCommand::Backup { to } => run_backup(&self.backup, to).await,
             AdminCommand::SetLogLevel { level } => set_log_level(&level),
             _ => Err(Refused::new(ErrorCode::BadRequest, "a store process does not manage users or rooms; run the command on a node")),
         }

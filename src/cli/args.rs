@@ -108,21 +108,10 @@ pub enum Command {
         /// A level such as "debug", or per-target levels such as "info,hubbub=debug"
         level: String,
     },
-    /// Write a consistent backup to a new directory (online or offline)
-    Backup {
-        /// New directory; a running node must be able to write to it
-        #[arg(value_name = "DIR")]
-        to: PathBuf,
-    },
+    /// Write a consistent backup (online or offline), or verify one
+    Backup(super::backup::BackupArgs),
     /// Restore a backup into node.data_dir, which must be empty
-    Restore {
-        /// Directory written by `hubbub backup`
-        #[arg(value_name = "DIR")]
-        from: PathBuf,
-        /// Current erasure ledger (erasures.jsonl); the accounts in it are erased again at the first start
-        #[arg(long, value_name = "FILE")]
-        ledger: Option<PathBuf>,
-    },
+    Restore(super::restore::RestoreArgs),
     /// Import history from Slack, Discord, Mattermost, a Hubbub archive or JSON Lines
     ///
     /// The format is detected. Running the command again adds only what is missing. Authors get accounts without passwords unless
@@ -167,6 +156,12 @@ pub enum StoreCommand {
         /// ASCII letters and digits; case is ignored
         #[arg(required = true, value_name = "WORD")]
         words: Vec<String>,
+    },
+    /// Read every file in the node's file storage, and list those that are missing or damaged
+    CheckFiles {
+        /// Accept the storage as the installation's although it lacks files, so that uploads, deletions and erasures go on
+        #[arg(long)]
+        allow_missing: bool,
     },
     /// Remove deleted data from the files of a stopped embedded store or store process now
     Scrub,

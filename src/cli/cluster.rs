@@ -20,7 +20,7 @@ pub enum ClusterCommand {
         #[arg(long, value_name = "N")]
         slots: Option<u16>,
     },
-    /// Show the members, their slots and releases, the leader and the last ten cluster events
+    /// Show the members, their slots and releases, the leader, the last ten cluster events and this node's health notes
     Status,
     /// Print a single-use join token; the latest 64 unused tokens stay valid
     Token,
@@ -83,7 +83,15 @@ pub async fn run(command: ClusterCommand, config: &Config, json: bool) -> anyhow
             client::display_path(data_dir)
         );
     };
+    let shows_notes = !json && matches!(cluster_command, command::ClusterAdminCommand::Status {});
     output::print_response(&running.call(&AdminCommand::Cluster(cluster_command)).await?, None, json);
+    // A node of an earlier release refuses this command.
+    if shows_notes
+        && let Ok(Some(running)) = client::connect(data_dir).await
+        && let Ok(notes) = running.call(&AdminCommand::HealthNotes {}).await
+    {
+        output::print_response(&notes, None, false);
+    }
     Ok(())
 }
 

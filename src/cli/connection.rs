@@ -7,8 +7,8 @@ use anyhow::{Context, anyhow};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
-use futures_util::future::BoxFuture;
 
+use crate::admin::maintenance::Maintenance;
 use crate::admin::transfer::TransferCommand;
 use crate::admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
 use crate::app::{self, cluster, data};
@@ -25,20 +25,20 @@ pub enum DataPolicy {
 pub enum AdminConnection {
     /// The data directory of a running node. Each command connects anew.
     Online(PathBuf),
-    Offline(Box<AdminHandler>),
+    Offline(Box<Maintenance<AdminHandler>>),
 }
 
 impl AdminConnection {
     pub async fn open(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
-        Self::open_with(config, policy, app::offline_handler(config).boxed()).await
+        Self::open_with(config, policy, false).await
     }
 
     /// For commands that need the current feature level.
     pub async fn open_upgraded(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
-        Self::open_with(config, policy, app::upgraded_offline_handler(config).boxed()).await
+        Self::open_with(config, policy, true).await
     }
 
-    async fn open_with(config: &Config, policy: DataPolicy, offline: BoxFuture<'_, anyhow::Result<AdminHandler>>) -> anyhow::Result<Self> {
+    async fn open_with(config: &Config, policy: DataPolicy, upgrades: bool) -> anyhow::Result<Self> {
         let data_dir = &config.node.data_dir;
         let running = client::connect(data_dir).await;
         let running = running.map_err(|error| match error.kind() {
@@ -67,7 +67,7 @@ impl AdminConnection {
                 let starting = || {
                     format!("no node is responding on {} yet; if one is starting, retry when it is ready", client::display_path(data_dir))
                 };
-                Ok(Self::Offline(Box::new(offline.await.with_context(starting)?)))
+                Ok(Self::Offline(Box::new(app::offline_maintenance(config, upgrades).boxed().await.with_context(starting)?)))
             }
         }
     }
@@ -98,7 +98,7 @@ impl AdminConnection {
     pub async fn close(self) -> anyhow::Result<()> {
         match self {
             Self::Online(_) => Ok(()),
-            Self::Offline(handler) => Ok(handler.node.flush().await?),
+            Self::Offline(offline) => Ok(offline.handler.node.flush().await?),
         }
     }
 }

@@ -18,6 +18,7 @@ use crate::app::{self, data};
 use crate::config::{Backend, Config};
 
 pub async fn run(from: Backend, to: Backend, into: Option<PathBuf>, config: &Config, json: bool) -> anyhow::Result<()> {
+    crate::config::trial::refuse_sharing(&config.node.data_dir)?;
     ensure!(from == Backend::Embedded, "only the embedded store can be the source; use --from embedded");
     ensure!((to == Backend::Embedded) == into.is_some(), "name the destination with --to cql, --to remote, or --to embedded --into DIR");
     ensure!(to == config.store.backend, "configure the destination first: set store.backend and its connection settings");

@@ -49,12 +49,7 @@ pub fn as_text(erasure: &ErasureReceipt) -> String {
 /// It must run before the data is restored, so that a failure cannot leave usable data without its ledger.
 pub async fn install_ledger(source: Option<PathBuf>, config: &Config) -> anyhow::Result<usize> {
     let entries = match source {
-        Some(path) => {
-            let is_used =
-                std::fs::read_dir(crate::app::data::store_dir(&config.node.data_dir)).is_ok_and(|mut files| files.next().is_some());
-            ensure!(!is_used, "node.data_dir already contains a store; restore into an empty directory");
-            Ledger { path }.read().await?
-        }
+        Some(path) => Ledger { path }.read().await?,
         None => Vec::new(),
     };
     let ledger = config.privacy.ledger(&config.node.data_dir);

@@ -25,6 +25,9 @@ pub async fn run(admin: SocketAddr, json: bool) -> anyhow::Result<()> {
         .with_context(|| format!("cannot reach a node at {address} (listen.admin)"))?;
     if json {
         output::print(&format!("{report}\n"));
+    } else {
+        // Scripts compare the standard output with "ready".
+        report["notes"].as_array().into_iter().flatten().filter_map(|note| note.as_str()).for_each(|note| eprintln!("note: {note}"));
     }
     let problems = report["wrong"].as_array().into_iter().flatten().filter_map(|problem| problem.as_str());
     match problems.collect::<Vec<_>>().join("; ") {

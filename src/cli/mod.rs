@@ -6,6 +6,7 @@
 mod add_all;
 mod api_keys;
 mod args;
+mod backup;
 mod cluster;
 mod connection;
 mod copy;
@@ -16,6 +17,7 @@ mod health;
 mod import;
 mod output;
 mod plan;
+mod restore;
 mod room_list;
 mod scan;
 mod schema;
@@ -25,10 +27,8 @@ mod sync;
 mod top;
 mod trace;
 
-use std::path::PathBuf;
 use std::process::ExitCode;
 
-use anyhow::Context;
 use clap::{CommandFactory, Parser};
 
 use crate::admin::client;
@@ -82,6 +82,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         return Ok(());
     }
     let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
+    loaded.config = loaded.config.effective();
     if matches!(cli.command, Command::Store { command: StoreCommand::Scrub }) {
         // Closes every journal segment, so that the newest ones are trimmed too.
         loaded.config.store.segment_ms = 0;
@@ -155,7 +156,16 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         Command::Cluster { command } => return cluster::run(command, &loaded.config, cli.json).await,
         Command::Schema { command } => return Box::pin(schema::run(command, &loaded.config, cli.json)).await,
         Command::Config { command } => return config_command(&command, &loaded, cli.json),
-        Command::Restore { from, ledger } => return Box::pin(restore(from, ledger, &loaded, cli.json)).await,
+        Command::Restore(args) => return Box::pin(restore::run(args, &loaded.config, cli.json)).await,
+        Command::Backup(args) => {
+            logs::start(&loaded.config.log.quiet())?;
+            return Box::pin(backup::run(args, &loaded.config, cli.json)).await;
+        }
+        Command::Store { command: StoreCommand::CheckFiles { allow_missing } } => {
+            let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
+            let checked = backup::check_files(&connection, allow_missing, cli.json).await;
+            return connection.close().await.and(checked);
+        }
         Command::Completions { .. } => return Ok(()),
         Command::User { command } => args::user_admin_command(command)?,
         Command::Room { command } => args::room_admin_command(command),
@@ -163,7 +173,6 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         Command::Keys { command: args::KeysCommand::Rotate } => AdminCommand::RotateKeys {},
         Command::Encryption { command } => encryption::admin_command(command, &loaded.config.encryption)?,
         Command::Log { level } => AdminCommand::SetLogLevel { level },
-        Command::Backup { to } => AdminCommand::Backup { to: std::path::absolute(to)? },
     };
     let (admin_command, generated_password) = secret::generate_if_missing(admin_command)?;
     let data_dir = &loaded.config.node.data_dir;
@@ -199,33 +208,6 @@ fn config_command(command: &ConfigCommand, loaded: &Loaded, json: bool) -> anyho
 async fn connect_quietly(loaded: &Loaded, policy: DataPolicy) -> anyhow::Result<AdminConnection> {
     logs::start(&loaded.config.log.quiet())?;
     AdminConnection::open(&loaded.config, policy).await
-}
-
-async fn restore(from: PathBuf, ledger: Option<PathBuf>, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
-    let data_dir = &loaded.config.node.data_dir;
-    if client::connect(data_dir).await.is_ok_and(|running| running.is_some()) {
-        anyhow::bail!("a node is running on {}; stop it, or restore into another node.data_dir", client::display_path(data_dir));
-    }
-    let to = crate::app::data::store_dir(data_dir);
-    std::fs::create_dir_all(data_dir).with_context(|| format!("cannot create the data directory {}", client::display_path(data_dir)))?;
-    let erasures = erasure::install_ledger(ledger, &loaded.config).await?;
-    let (source, into) = (from.clone(), to.clone());
-    let id = tokio::task::spawn_blocking(move || store::embedded::restore(source, into)).await??;
-    crate::app::file_transfer::restore(&from, &loaded.config).await?;
-    match crate::app::file_transfer::list_unreferenced(&from, &loaded.config).await {
-        Ok(None) => {}
-        Ok(Some(list)) => eprintln!("hubbub: erasure cannot reach the stored files that this backup does not know; see {}", list.display()),
-        Err(error) => eprintln!("hubbub: cannot check the file storage for files that this backup does not know: {error:#}"),
-    }
-    output::print(&match json {
-        true => format!("{}\n", serde_json::json!({ "installation": id, "into": to, "erasures": erasures })),
-        false => format!(
-            "restored into {}; clients will reload their data (installation {id})\n{}",
-            to.display(),
-            erasure::restore_note(erasures)
-        ),
-    });
-    Ok(())
 }
 
 fn print_error(error: &anyhow::Error, json: bool) {

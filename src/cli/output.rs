@@ -58,6 +58,11 @@ fn as_text(response: &AdminResponse, generated_password: Option<&str>) -> String
         AdminResponse::Transfer(chunk) => format!("transfer {}\n", chunk.id),
         AdminResponse::Said { lines, head, .. } => format!("{} messages up to event {head}\n", lines.len()),
         AdminResponse::Backup { to, rows, bytes } => format!("backed up {rows} rows ({bytes} bytes) to {}\n", to.display()),
+        AdminResponse::BackupReport(report) => format!("backed up {} rows ({} bytes)\n", report.rows, report.bytes),
+        AdminResponse::FilesChecked(check) => {
+            format!("checked {} files ({} bytes); missing or damaged: {}\n", check.files, check.bytes, check.missing.len())
+        }
+        AdminResponse::HealthNotes { notes } => lines(notes.iter().map(|note| format!("note: {note}")).collect()),
     };
     text.extend(generated_password.map(|password| format!("password {password}\n")));
     text

@@ -11,8 +11,8 @@ use store::embedded::{Matches, scan_words};
 
 use super::connection::AdminConnection;
 use super::output;
-use crate::admin::AdminCommand;
 use crate::app::data;
+use crate::backup::{Location, Request};
 use crate::config::Config;
 
 pub async fn scan(connection: &AdminConnection, words: &[String], config: &Config, json: bool) -> anyhow::Result<()> {
@@ -38,7 +38,11 @@ pub async fn scan(connection: &AdminConnection, words: &[String], config: &Confi
 }
 
 async fn search(connection: &AdminConnection, words: &[String], config: &Config, backup: &Path) -> anyhow::Result<Vec<Matches>> {
-    connection.execute(AdminCommand::Backup { to: backup.to_owned() }).await?;
+    let request = Request { allow_missing: true, is_temporary: true, ..Request::new(Location::Path(backup.to_owned())) };
+    let report = super::backup::create(connection, request).await?;
+    if !report.missing.is_empty() {
+        eprintln!("hubbub: missing or damaged files, which may not have been searched: {}", report.missing.len());
+    }
     crate::app::file_transfer::add_remaining(config, backup).await?;
     // Whatever the backend: `hubbub store copy` leaves the old directory behind.
     let store = Some(data::store_dir(&config.node.data_dir)).filter(|store| store.is_dir());

@@ -38,6 +38,7 @@ impl Config {
         self.oidc.check()?;
         self.check_store()?;
         self.files.check()?;
+        self.backup.check("backup")?;
         self.calls.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         self.assistant.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;
         self.search.check().map_err(|(key, problem)| (key.to_owned(), problem.to_owned()))?;

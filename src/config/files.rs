@@ -23,6 +23,8 @@ pub struct Files {
     pub s3_access_key: String,
     /// Secret access key. Prefer `HUBBUB_FILES_S3_SECRET_FILE`.
     pub s3_secret: String,
+    /// Put the bucket's name in the host name instead of the path.
+    pub s3_virtual_hosted: bool,
     /// Largest file, at most 32 GiB.
     pub file_bytes_max: u64,
     /// Storage quota per user. 0: unlimited.
@@ -50,6 +52,7 @@ impl Default for Files {
             s3_region: String::new(),
             s3_access_key: String::new(),
             s3_secret: String::new(),
+            s3_virtual_hosted: false,
             file_bytes_max: 4 * GIB,
             user_bytes_max: 20 * GIB,
             reserve_bytes: GIB / 2,
@@ -66,12 +69,9 @@ impl Files {
     /// Errors: the key, and what to change.
     pub fn check(&self) -> Result<(), (String, String)> {
         let (has_bucket, has_endpoint) = (!self.s3_bucket.is_empty(), !self.s3_endpoint.is_empty());
-        let is_url = url::Url::parse(&self.s3_endpoint).is_ok_and(|url| matches!(url.scheme(), "http" | "https"));
         let problems = [
             (has_bucket && !self.dir.as_os_str().is_empty(), "dir", "set either files.dir or files.s3_bucket"),
             (!has_bucket && (has_endpoint || !self.s3_access_key.is_empty()), "s3_bucket", "is required with the other S3 settings"),
-            (has_endpoint && !is_url, "s3_endpoint", "expected a URL such as https://s3.example.org"),
-            (self.s3_access_key.is_empty() != self.s3_secret.is_empty(), "s3_secret", "set both it and files.s3_access_key, or neither"),
             // A file's list of parts must fit in one row.
             (!(1..=32 * GIB).contains(&self.file_bytes_max), "file_bytes_max", "must be between 1 byte and 32 GiB"),
             (self.upload_expiry_s == 0, "upload_expiry_s", "must be at least 1"),
@@ -79,6 +79,7 @@ impl Files {
             (!(1..=64).contains(&self.images_parallel), "images_parallel", "must be between 1 and 64"),
         ];
         let first = problems.into_iter().find(|(is_wrong, ..)| *is_wrong);
-        first.map_or(Ok(()), |(_, key, problem)| Err((format!("files.{key}"), problem.to_owned())))
+        first
+            .map_or_else(|| super::Backup::like(self).check("files"), |(_, key, problem)| Err((format!("files.{key}"), problem.to_owned())))
     }
 }

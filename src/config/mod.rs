@@ -4,6 +4,7 @@
 
 mod api_keys;
 mod assistant;
+mod backup;
 mod calls;
 mod check;
 mod cluster;
@@ -23,6 +24,7 @@ mod redis;
 mod search;
 mod spelling;
 mod trace;
+pub(crate) mod trial;
 
 use std::collections::BTreeMap;
 use std::collections::HashMap;
@@ -42,6 +44,7 @@ use crate::config::limits::Limits;
 pub use crate::telemetry::logs::{Log, LogFormat};
 pub use api_keys::ApiKeys;
 pub use assistant::Assistant;
+pub use backup::Backup;
 pub use calls::Calls;
 pub use cluster::Cluster;
 pub use cql::Cql;
@@ -74,6 +77,7 @@ pub struct Config {
     pub encryption: Encryption,
     pub redis: Redis,
     pub files: Files,
+    pub backup: Backup,
     pub rooms: Rooms,
     pub search: Search,
     pub assistant: Assistant,

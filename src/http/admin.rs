@@ -1,15 +1,16 @@
-//! `/v1/admin`: accounts and server settings.
+//! `/v1/admin`: accounts, server settings and cluster status.
 
 use axum::Json;
 use axum::extract::State;
 use features::moderation::Moderation;
 use schema::UserId;
-use schema::rest::{AdminUser, AdminUsers, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
+use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
 use super::request::{Admin, Body, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
+use crate::admin::observe::ClusterView;
 
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -44,6 +45,10 @@ pub async fn create_password_reset(
 ) -> Result<Json<PasswordResetCode>, Problem> {
     http.require_upgrade()?;
     Ok(Json(http.0.auth.create_password_reset(admin, user).await?))
+}
+
+pub async fn cluster(_: Admin, Service(cluster): Service<ClusterView>) -> Result<Json<ClusterStatus>, Problem> {
+    Ok(Json(cluster.status().await.map_err(features::Error::from)?))
 }
 
 pub async fn settings(_: Admin, Service(moderation): Service<Moderation>) -> Result<Json<ServerSettings>, Problem> {

@@ -62,20 +62,13 @@ async fn respond(http: Http, request: Request, next: Next, id: RequestId, route:
     let (parts, body) = request.into_parts();
     let (peer, method) = (Peer::of(&parts, &http), parts.method.clone());
     let allowed_origin = check_origin(&http, &parts.headers);
+    let body = SharedBody::new(body, parts.headers.contains_key(header::EXPECT));
     let response = match &allowed_origin {
         Err(()) => Problem::new(ErrorCode::Forbidden, "origin not allowed; add it to `edge.origins`").into_response(),
         Ok(Some(_)) if cors::is_preflight(&parts) => cors::preflight(&parts.headers),
-        Ok(_) => {
-            // A client that sent `Expect` waits for permission, so it sends no body that the handler did not request.
-            let expects_continue = parts.headers.contains_key(header::EXPECT);
-            let body = SharedBody::new(body);
-            let response = run(&http, Request::from_parts(parts, body.handle()), next).await;
-            if !expects_continue {
-                body.drain().await;
-            }
-            response
-        }
+        Ok(_) => run(&http, Request::from_parts(parts, body.handle()), next).await,
     };
+    body.drain().await;
     let mut response = render_errors(response, is_api, &id);
     let status = response.status();
     add_headers(response.headers_mut(), peer, is_api, &id);

@@ -1,6 +1,8 @@
-//! Pure. Reads values from this process's Prometheus page (text format 0.0.4), summing each metric over its labels.
+//! Pure. Reads values from this process's Prometheus page (text format 0.0.4).
 
-/// Returns the sums in the order of `names`. Metrics that are not on the page are omitted.
+use std::collections::BTreeMap;
+
+/// Sums each metric over its labels, in the order of `names`. Metrics that are not on the page are omitted.
 pub fn sums(page: &str, names: &[String]) -> Vec<(String, f64)> {
     let mut sums: Vec<Option<f64>> = vec![None; names.len()];
     for line in page.lines().filter(|line| !line.starts_with('#')) {
@@ -14,6 +16,12 @@ pub fn sums(page: &str, names: &[String]) -> Vec<(String, f64)> {
     names.iter().zip(sums).filter_map(|(name, sum)| Some((name.clone(), sum?))).collect()
 }
 
+/// The values of a metric that has one label, by that label's value.
+pub fn by_label(page: &str, name: &str) -> BTreeMap<String, f64> {
+    let series = page.lines().filter_map(|line| line.strip_prefix(name)?.strip_prefix('{')?.split_once('"')?.1.rsplit_once("\"} "));
+    series.filter_map(|(label, value)| Some((label.to_owned(), value.parse().ok()?))).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -23,5 +31,6 @@ mod tests {
         let page = "# TYPE a_total counter\na_total{lot=\"0\"} 2\na_total{lot=\"a b\"} 3\na_total_more 9\nb 0.5\n";
         let names = ["b", "none", "a_total"].map(str::to_owned);
         assert_eq!(sums(page, &names), [("b".to_owned(), 0.5), ("a_total".to_owned(), 5.0)]);
+        assert_eq!(Vec::from_iter(by_label(page, "a_total")), [("0".to_owned(), 2.0), ("a b".to_owned(), 3.0)]);
     }
 }

@@ -28,6 +28,7 @@ struct Inner {
     ready: RwLock<Vec<(&'static str, Check)>>,
     live: RwLock<Vec<(&'static str, Check)>>,
     notes: RwLock<Vec<(&'static str, Check)>>,
+    limitations: RwLock<Vec<String>>,
 }
 
 /// A probe's response.
@@ -38,7 +39,7 @@ pub struct Report {
     /// The failing checks, as "name: reason".
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub wrong: Vec<String>,
-    /// Problems that are no reason to route traffic elsewhere.
+    /// Problems that are no reason to route traffic elsewhere, and features that are off.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
 }
@@ -72,6 +73,14 @@ impl Health {
         self.0.notes.write().push((name, Box::new(check)));
     }
 
+    /// Notes a feature that the configuration turns off or limits. That is no fault, so it has no metric.
+    pub fn add_limitation(&self, name: &str, description: &str) {
+        self.0.limitations.write().push(format!("{name}: {description}"));
+    }
+    pub fn limitations(&self) -> Vec<String> {
+        self.0.limitations.read().clone()
+    }
+
     /// Publishes each check's current result as a metric.
     pub fn measure(&self) {
         for checks in [&self.0.ready, &self.0.live, &self.0.notes] {
@@ -89,7 +98,7 @@ impl Health {
         self.report(self.phase() != Phase::Starting, Vec::new())
     }
     pub fn ready(&self) -> Report {
-        let notes = failures(&self.0.notes.read());
+        let notes = [failures(&self.0.notes.read()), self.limitations()].concat();
         Report { notes, ..self.report(self.phase() == Phase::Serving, failures(&self.0.ready.read())) }
     }
     pub fn live(&self) -> Report {

@@ -52,10 +52,14 @@ pub fn current_values(handle: &PrometheusHandle, names: &[String]) -> Vec<(Strin
     refresh();
     let mut sums = sums(&handle.render(), names);
     if let Some((_, seconds)) = sums.iter_mut().find(|(name, _)| name == "process_cpu_seconds_total") {
-        let time = clock_gettime(ClockId::ProcessCPUTime);
-        *seconds = time.tv_sec as f64 + time.tv_nsec as f64 / 1e9;
+        *seconds = cpu_seconds();
     }
     sums
+}
+
+pub(crate) fn cpu_seconds() -> f64 {
+    let time = clock_gettime(ClockId::ProcessCPUTime);
+    time.tv_sec as f64 + time.tv_nsec as f64 / 1e9
 }
 
 /// Measures the runtime's timer delay, which reveals work that blocks its threads. Runs until it is dropped.

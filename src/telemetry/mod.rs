@@ -9,6 +9,7 @@ mod outbound;
 mod time;
 pub mod traces;
 
+pub(crate) use exposition::by_label;
 pub use exposition::sums;
 pub use time::date_time;
 

@@ -81,6 +81,21 @@ pub struct Append {
     pub block: Bytes,
 }
 
+/// The version bits of a batch ID. All four are set for a removal, so the mark passes unchanged through every backend and through
+/// encryption.
+const REMOVAL_BITS: u128 = 0xf << 76;
+
+impl Append {
+    /// Marks the block as one that only removes data, which a store accepts even if its disk is nearly full. It changes `batch`.
+    pub fn into_removal(self) -> Self {
+        Self { batch: Uuid::from_u128(self.batch.as_u128() | REMOVAL_BITS), ..self }
+    }
+
+    pub fn is_removal(&self) -> bool {
+        self.batch.as_u128() & REMOVAL_BITS == REMOVAL_BITS
+    }
+}
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Appended {
     Applied,

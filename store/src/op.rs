@@ -3,7 +3,7 @@
 use bytes::Bytes;
 use schema::SlotId;
 use schema::limits::BLOCK_BYTES_MAX;
-use schema::record::{Key, Mode};
+use schema::record::{Key, Mode, Table};
 
 use crate::{Append, Appended, Error, Expect, Fenced, Put, Write};
 
@@ -54,6 +54,20 @@ impl Op {
     /// Returns whether this is background work, which no message waits for.
     pub fn is_plain(&self) -> bool {
         matches!(self, Self::PutMany(_) | Self::PutMax { .. } | Self::Trim { .. })
+    }
+
+    /// Returns whether this stores new content, as opposed to the bookkeeping of sign-ins, deletions and accepted work.
+    pub(crate) fn adds_content(&self) -> bool {
+        use Table::*;
+        match self {
+            Self::Append(append) => !append.is_removal(),
+            Self::Put { expect: Expect::Version(_), .. } => false,
+            Self::Put { key, .. } => {
+                matches!(key.table, Users | Usernames | AppData | Files | Exports | Reports | KeyLogSegments)
+                    || matches!(key.table, DocumentLogs | DocumentSnapshots | DocumentVersions)
+            }
+            _ => false,
+        }
     }
 
     /// Rejects rows that are too large. Panics if the caller broke the contract: an oversized block, or the wrong write mode for a table.

@@ -1,6 +1,7 @@
 //! Admission control and load shedding.
 
 pub mod admission;
+pub(crate) mod full_disk;
 pub mod shed;
 
 use schema::client::RoomCommand;

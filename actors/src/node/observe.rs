@@ -5,6 +5,7 @@ use std::collections::HashMap;
 
 use futures_util::future::join_all;
 use schema::client::RequestHeader;
+use schema::level::FeatureLevel;
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceTarget};
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Cmid, RoomId, UserId};
@@ -99,6 +100,22 @@ impl Node {
             _ => None,
         });
         all.collect()
+    }
+
+    /// Sets what this node answers to another node's [`Self::peer_reports`].
+    pub fn on_report(&self, read: impl Fn() -> String + Send + Sync + 'static) {
+        let _ = self.services.inbound.on_report.set(Box::new(read));
+    }
+    /// The reports of the other nodes that respond. There are none while a node of an earlier release is a member.
+    pub async fn peer_reports(&self) -> Vec<(u64, String)> {
+        if self.feature_level() < FeatureLevel::SCALABLE_FEATURES {
+            return Vec::new();
+        }
+        let reports = self.call_all(&PeerRequest::NodeReport {}).await.into_iter().filter_map(|(node, response)| match response {
+            PeerResponse::NodeReport { json } => Some((node, json)),
+            _ => None,
+        });
+        reports.collect()
     }
 
     async fn call_all(&self, request: &PeerRequest) -> Vec<(u64, PeerResponse)> {

@@ -108,6 +108,7 @@ impl Services {
             directory: Directory::new(),
             forwards: Default::default(),
             policy: Default::default(),
+            full_disk: Default::default(),
             admission: Admission::new(limits, slots),
         });
         let slot_context = Arc::new(SlotContext {
@@ -153,6 +154,7 @@ impl Services {
             rescans: Default::default(),
             on_revoked: Default::default(),
             on_metrics: Default::default(),
+            on_report: Default::default(),
         });
         Self {
             config,

@@ -64,6 +64,7 @@ pub struct Inbound {
     pub rescans: tokio::sync::Mutex<u64>,
     pub on_revoked: OnceLock<OnRevoked>,
     pub on_metrics: OnceLock<OnMetrics>,
+    pub on_report: OnceLock<Box<dyn Fn() -> String + Send + Sync>>,
 }
 
 impl Inbound {

@@ -83,6 +83,7 @@ pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, reques
             PeerResponse::Follows
         }
         PeerRequest::Rpc { request } => ctx.delivery.serve_rpc(request, table).await,
+        PeerRequest::NodeReport {} => PeerResponse::NodeReport { json: ctx.on_report.get().map(|read| read()).unwrap_or_default() },
         PeerRequest::Figures { names } => ctx.metrics_response(&names),
         PeerRequest::Presence { user, rooms, users } => PeerResponse::Presence { users: ctx.presence.statuses_for(user, rooms, &users) },
     }

@@ -3,13 +3,15 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use cluster::Ring;
-use schema::RoomId;
+use schema::{ErrorCode, RoomId};
 
 use crate::config::Config;
 use crate::delivery::subscribers::Subscribers;
+use crate::error::Refused;
 use crate::history::Reader;
 use crate::journal::SlotMessage;
 use crate::limits::admission::Admission;
+use crate::limits::full_disk::{FullDisk, is_removal};
 use crate::room::forward::Forwards;
 use crate::room::policy::Policy;
 use crate::room::{Request, RoomMessage};
@@ -29,6 +31,7 @@ pub struct Rooms {
     pub directory: Directory<RoomId, RoomMessage>,
     pub forwards: Forwards,
     pub admission: Admission,
+    pub(crate) full_disk: FullDisk,
     /// Weak, because the policy holds the node.
     pub policy: OnceLock<Weak<dyn Policy>>,
 }
@@ -51,7 +54,16 @@ impl Rooms {
         }
     }
     /// Sends requests to a room that this node owns.
-    pub fn submit_local(&self, room: RoomId, requests: Vec<Request>) {
+    pub fn submit_local(&self, room: RoomId, mut requests: Vec<Request>) {
+        if self.full_disk.is_paused() {
+            let code = ErrorCode::ReadOnly;
+            for request in requests.extract_if(.., |request| !is_removal(&request.act)) {
+                request.answering.refuse(Refused { code, why: code.sentence() }, None);
+            }
+            if requests.is_empty() {
+                return;
+            }
+        }
         self.send_to_room(room, RoomMessage::Requests(requests));
     }
     /// Reroutes the requests that were queued for a room that has moved.

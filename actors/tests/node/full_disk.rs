@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use schema::ErrorCode;
+use schema::client::RoomCommand;
 use store::op::Op;
 use store::sim::Fault;
 
@@ -34,4 +35,16 @@ async fn full_disk_is_reported_at_once_and_loses_nothing_acknowledged() {
         tokio::time::advance(Duration::from_millis(100)).await;
     };
     assert_eq!(committed.seq, 3);
+}
+
+#[tokio::test(start_paused = true)]
+async fn deletions_succeed_while_posts_to_the_same_room_are_refused() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[]).await;
+    fixture.post(user(1), room, 1, "large").await.unwrap();
+    fixture.store.set_faults(|op| if matches!(op, Op::Append(append) if !append.is_removal()) { Fault::ReadOnly } else { Fault::None });
+    assert_eq!(fixture.post(user(1), room, 2, "refused by the store").await, Err(ErrorCode::ReadOnly));
+    let delete = fixture.execute(user(1), header(room, 2), RoomCommand::Delete { target: 2, reason: None });
+    let (posted, deleted) = tokio::join!(fixture.post(user(1), room, 2, "refused by the node"), delete);
+    assert_eq!((posted, deleted.map(|committed| committed.seq)), (Err(ErrorCode::ReadOnly), Ok(3)));
 }

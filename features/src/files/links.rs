@@ -5,7 +5,7 @@ use std::ops::Range;
 use aws_lc_rs::hmac;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use schema::authz::Action;
 use schema::content::Attachment;
 use schema::record::{FileRecord, FileRendition, FileState};
@@ -117,13 +117,27 @@ impl Files {
     pub async fn open(&self, content: &Content, range: Range<u64>) -> Result<ByteStream, Error> {
         let file = content.file;
         let mut blocks = self.storage()?.read(file.0, &content.parts, range).fuse();
-        let first = blocks.try_next().await.map_err(|error| {
-            let is_missing = error.kind() == std::io::ErrorKind::NotFound;
-            let error = storage_error(file, error);
-            if is_missing { Error::from(ErrorCode::NotFound) } else { error }
-        })?;
-        let rest = blocks.map_err(move |error| std::io::Error::other(storage_error(file, error)));
-        Ok(stream::iter(first.map(Ok)).chain(rest).boxed())
+        let first = match blocks.try_next().await {
+            Ok(first) => first,
+            Err(error) => return Err(self.clone().read_failed(file, error).await),
+        };
+        let (files, sent) = (self.clone(), super::telemetry::bytes("out"));
+        let rest = blocks.or_else(move |error| files.clone().read_failed(file, error).map(|error| Err(std::io::Error::other(error))));
+        Ok(stream::iter(first.map(Ok)).chain(rest).inspect_ok(move |block| sent.increment(block.len() as u64)).boxed())
+    }
+
+    /// A file that was deleted during the download, or an archive that a backup left out, is no fault of the storage.
+    async fn read_failed(self, file: FileId, error: std::io::Error) -> Error {
+        if error.kind() != std::io::ErrorKind::NotFound {
+            return storage_error(file, error);
+        }
+        if let Err(error) = self.own_storage().await {
+            return error;
+        }
+        if !super::is_archive(file.0) && matches!(self.ready(file).await, Ok(Some(_))) {
+            storage_error(file, error);
+        }
+        ErrorCode::NotFound.into()
     }
 }
 

@@ -106,6 +106,11 @@ impl Files {
         Ok(head)
     }
 
+    /// Whether a file was ever uploaded to the room.
+    pub(crate) async fn is_used_in(&self, room: RoomId) -> Result<bool, Error> {
+        Ok(!self.0.host.records().scan(Range::all(FileBucket::of(room, 0).key(), 1)).await?.is_empty())
+    }
+
     /// Only files that the author uploaded to this room count. Nobody can therefore keep or remove another user's file.
     pub(super) async fn attach(&self, room: RoomId, seq: u64, author: UserId, ids: &[FileId]) -> Result<(), Error> {
         let records = self.0.host.records();

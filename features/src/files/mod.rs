@@ -6,8 +6,10 @@
 //! Methods check no permissions unless they say so.
 
 mod assets;
+mod check;
 mod finish;
 mod folder;
+mod health;
 mod links;
 mod messages;
 mod name;
@@ -16,6 +18,7 @@ mod personal;
 mod quota;
 mod removal;
 mod rows;
+mod telemetry;
 mod upload;
 mod video;
 
@@ -25,16 +28,19 @@ use std::sync::Arc;
 
 use aws_lc_rs::hmac;
 use futures_util::FutureExt;
-pub use media::storage::{Bucket, ByteStream, Storage};
+pub use media::storage::{Bucket, ByteStream, PartName, Storage};
 pub use media::video::Ffmpeg;
 use schema::{ErrorCode, FileId};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 
+pub use check::{Defects, StorageCheck, check_storage, confirm_defect, defect, lasting_parts};
 pub use folder::path;
+pub use health::is_known_storage;
 pub use links::{Content, Variant};
 pub use upload::{Destination, NewUpload, is_archive};
 
+use crate::platform::fault::Fault;
 use crate::{Error, Host, feed, jobs};
 
 pub struct Settings {
@@ -60,6 +66,7 @@ struct Inner {
     host: Host,
     settings: Settings,
     link_key: hmac::Key,
+    fault: Fault,
     uploads: permits::UploadPermits,
     images: Arc<Semaphore>,
     expiry_jobs: jobs::Queue,
@@ -70,6 +77,7 @@ impl Files {
     pub fn start(host: Host, settings: Settings, tasks: &mut JoinSet<()>) -> Self {
         let files = Self(Arc::new(Inner {
             link_key: hmac::Key::new(hmac::HMAC_SHA256, &settings.link_secret),
+            fault: Fault::default(),
             uploads: permits::UploadPermits::default(),
             images: Arc::new(Semaphore::new(settings.images_parallel)),
             expiry_jobs: jobs::Queue::new(host.clone(), "file_expiry"),
@@ -77,7 +85,9 @@ impl Files {
             host: host.clone(),
             settings,
         }));
-        if files.0.settings.storage.is_some() {
+        telemetry::register();
+        if let Some(storage) = files.0.settings.storage.clone() {
+            tasks.spawn(files.clone().watch_storage(storage).boxed());
             tasks.spawn(feed::run(host, messages::Tracker::new(files.clone()), feed::Limits::default()).boxed());
             tasks.spawn(jobs::run(files.0.expiry_jobs.clone(), removal::Expiry(files.clone())).boxed());
             if let Some(ffmpeg) = files.0.settings.ffmpeg.clone() {
@@ -100,8 +110,15 @@ impl Files {
 /// Logs the cause, which may name paths and hosts, and returns what the caller may see.
 fn storage_error(file: FileId, error: io::Error) -> Error {
     tracing::warn!(%file, %error, "file storage failed");
+    let kind = match error.kind() {
+        io::ErrorKind::NotFound => "missing",
+        io::ErrorKind::InvalidData | io::ErrorKind::UnexpectedEof => "damaged",
+        io::ErrorKind::StorageFull => "full",
+        _ => "unavailable",
+    };
+    telemetry::errors(kind).increment(1);
     match error.kind() {
         io::ErrorKind::StorageFull => Error::new(ErrorCode::ReadOnly, "the server has no disk space for this file"),
-        _ => Error::new(ErrorCode::Unavailable, "file storage is unavailable; retry later"),
+        _ => health::unavailable(),
     }
 }

@@ -1,6 +1,7 @@
 //! Reads and conditionally updates file records, and stores the parts that they name.
 
 use std::ops::Range;
+use std::time::Instant;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -9,7 +10,7 @@ use schema::record::{FileRecord, FileState, Record};
 use schema::{ErrorCode, FileId};
 use store::RecordsExt;
 
-use super::{ByteStream, Files, storage_error};
+use super::{ByteStream, Files, storage_error, telemetry};
 use crate::Error;
 
 pub(super) const PART_BYTES: usize = 4 << 20;
@@ -73,8 +74,10 @@ impl Files {
         let (mut rest, mut parts) = (Bytes::from(content), Vec::new());
         while !rest.is_empty() {
             let (part, length) = (rand::random::<u64>(), rest.len().min(PART_BYTES));
-            let name = PartName { file: id.0, part };
+            let (name, started) = (PartName { file: id.0, part }, Instant::now());
             self.storage()?.put(name, rest.split_to(length)).await.map_err(|error| storage_error(id, error))?;
+            telemetry::write_seconds().record(started.elapsed());
+            telemetry::bytes("in").increment(length as u64);
             parts.push((part, length as u32));
         }
         Ok(parts)
@@ -98,6 +101,11 @@ impl Files {
 }
 
 pub(super) fn part_ids(file: &FileRecord) -> Vec<u64> {
+    all_parts(file).map(|(part, _)| part).collect()
+}
+
+/// The parts of the file and of its renditions.
+pub(super) fn all_parts(file: &FileRecord) -> impl Iterator<Item = Part> {
     let derived = file.preview.iter().chain(&file.web).flat_map(|rendition| &rendition.parts);
-    file.parts.iter().chain(derived).map(|(part, _)| *part).collect()
+    file.parts.iter().chain(derived).copied()
 }

@@ -72,7 +72,7 @@ impl Files {
 
     pub async fn create(&self, new: NewUpload<'_>) -> Result<FileRecord, Error> {
         let NewUpload { owner, destination, length, .. } = new;
-        let (name, created_at, storage) = (name::validate(new.name)?, now_ms(), self.storage()?);
+        let (name, created_at, storage) = (name::validate(new.name)?, now_ms(), self.own_storage().await?);
         let mut file = FileRecord { id: FileId(Uuid::new_v4()), owner, name, upload_length: length, created_at, ..FileRecord::default() };
         file.content_type = new.declared_type.chars().take(100).collect();
         let (mut due, mut limit) = (created_at + self.0.settings.upload_expiry_ms, self.file_bytes_max());
@@ -110,6 +110,7 @@ impl Files {
             return Err(offset_mismatch(&file));
         }
         let _permit = self.0.uploads.acquire(file.owner)?;
+        self.own_storage().await?;
         let (mut buffer, mut flushed) = (Vec::new(), Instant::now());
         let is_interrupted = loop {
             let bytes = match tokio::time::timeout(IDLE_TIMEOUT, body.next()).await {

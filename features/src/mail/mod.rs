@@ -14,9 +14,11 @@ use schema::ErrorCode;
 use tokio::sync::Semaphore;
 
 use crate::Error;
+use crate::platform::fault::Fault;
 pub use letter::{Block, Letter};
 
 const CONNECTIONS_MAX: usize = 8;
+const PROBE_EVERY: Duration = Duration::from_secs(60);
 pub(crate) const SEND_TIMEOUT: Duration = Duration::from_secs(20);
 
 #[derive(Clone)]
@@ -24,6 +26,7 @@ pub struct Mailer {
     transport: Arc<AsyncSmtpTransport<Tokio1Executor>>,
     from: Mailbox,
     connections: Arc<Semaphore>,
+    fault: Fault,
 }
 
 impl Mailer {
@@ -34,7 +37,32 @@ impl Mailer {
             builder = builder.credentials(Credentials::new(username.to_owned(), password.to_owned()));
         }
         let from = from.parse::<Mailbox>().context("mail.from must be an address such as \"Hubbub <chat@example.org>\"")?;
-        Ok(Self { transport: Arc::new(builder.build()), from, connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)) })
+        Ok(Self {
+            transport: Arc::new(builder.build()),
+            from,
+            connections: Arc::new(Semaphore::new(CONNECTIONS_MAX)),
+            fault: Fault::default(),
+        })
+    }
+
+    /// Fails if the last connection to the server, or its authentication, did.
+    pub fn check(&self) -> Result<(), String> {
+        self.fault.check().map_err(|cause| format!("cannot use the SMTP server: {cause}"))
+    }
+
+    /// Connects and authenticates once, and again while the server is failing. Runs until the future is dropped.
+    pub async fn watch(self) {
+        loop {
+            let cause = match tokio::time::timeout(SEND_TIMEOUT, Box::pin(self.transport.test_connection())).await {
+                Ok(connected) => connected.err().as_ref().map(describe),
+                Err(_) => Some("timed out".to_owned()),
+            };
+            self.fault.set(cause.as_deref());
+            tokio::time::sleep(PROBE_EVERY).await;
+            while self.check().is_ok() {
+                tokio::time::sleep(PROBE_EVERY).await;
+            }
+        }
     }
 
     /// Errors: `bad_request` if the address is invalid or refused, `unavailable` if a retry can succeed.
@@ -45,13 +73,13 @@ impl Mailer {
             let _connection = self.connections.acquire().await;
             self.transport.send(message).await
         };
-        // Only the status of a refusal is kept, because its text usually quotes the address.
         let cause = match tokio::time::timeout(SEND_TIMEOUT, Box::pin(send)).await {
             Ok(Ok(_)) => {
                 messages("sent").increment(1);
+                self.fault.set(None);
                 return Ok(());
             }
-            Ok(Err(error)) => error.status().map_or_else(|| error.to_string(), |status| format!("SMTP {status}")),
+            Ok(Err(error)) => describe(&error),
             Err(_) => "timed out".to_owned(),
         };
         tracing::warn!(cause = cause.as_str(), "cannot send e-mail");
@@ -60,8 +88,17 @@ impl Mailer {
         if cause.starts_with("SMTP 55") {
             return Err(Error::new(ErrorCode::BadRequest, format!("the mail server refused the message ({cause}); check the address")));
         }
+        // 450 to 452 defer one recipient or message.
+        if !matches!(cause.as_str(), "SMTP 450" | "SMTP 451" | "SMTP 452") {
+            self.fault.set(Some(&cause));
+        }
         Err(Error::new(ErrorCode::Unavailable, "the mail server is not available; retry later"))
     }
+}
+
+/// Only the status of a refusal is kept, because its text usually quotes the address.
+fn describe(error: &lettre::transport::smtp::Error) -> String {
+    error.status().map_or_else(|| error.to_string(), |status| format!("SMTP {status}"))
 }
 
 /// Errors: `bad_request`.

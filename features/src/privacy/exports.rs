@@ -62,6 +62,7 @@ impl Exports {
         if is_erased(&self.host, user).await? {
             return Err(ErrorCode::NotFound.into());
         }
+        self.files.require_storage().await?;
         let previous = self.load(user).await?;
         if previous.state != ExportState::Running {
             let request = Request { user, at: now_ms().max(previous.requested_at + 1) };

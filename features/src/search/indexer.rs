@@ -121,7 +121,9 @@ impl Search {
     /// Waits until the index has a generation other than `known`. A shared index is polled, because any node can replace it.
     async fn generation_after(&self, index: &Index, known: &str) -> String {
         loop {
-            match index.generation().await {
+            let generation = index.generation().await;
+            self.0.fault.set(generation.as_ref().err().map(|error| format!("{error:#}")).as_deref());
+            match generation {
                 Ok(generation) if generation != known => return generation,
                 Ok(_) if self.0.backend == SearchBackend::Embedded => {
                     self.0.check_generation.notified().await;

@@ -20,6 +20,7 @@ use tokio::sync::{Notify, Semaphore};
 pub use self::find::{Found, Request};
 use self::progress::Progress;
 use crate::personal::{BoxFuture, PersonalData};
+use crate::platform::fault::Fault;
 use crate::{Error, Host};
 
 /// Further searches wait, so that they cannot take all CPU time or store calls from chat.
@@ -36,6 +37,7 @@ struct Inner {
     progress: Progress,
     check_generation: Notify,
     permits: Semaphore,
+    fault: Fault,
 }
 
 pub fn index_dir(data_dir: &Path) -> PathBuf {
@@ -71,11 +73,25 @@ impl Search {
     fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration) -> Self {
         let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), Semaphore::new(SEARCHES_AT_ONCE));
         let progress = Progress::new(host.clone());
-        Self(Arc::new(Inner { host, backend, index, commit_after, progress, check_generation: Notify::new(), permits }))
+        Self(Arc::new(Inner {
+            host,
+            backend,
+            index,
+            commit_after,
+            progress,
+            check_generation: Notify::new(),
+            permits,
+            fault: Fault::default(),
+        }))
     }
 
     pub fn backend(&self) -> SearchBackend {
         self.0.backend
+    }
+
+    /// Fails while the index cannot be opened, or OpenSearch is unreachable or refuses the credentials.
+    pub fn health_check(&self) -> impl Fn() -> Result<(), String> + use<> {
+        self.0.fault.health_check()
     }
 
     /// `Some` while history is being indexed.

@@ -61,6 +61,13 @@ impl Transfers {
     /// Outputs a zip of the room, or of a workspace and its channels, limited to what `reader` may read.
     pub async fn export(&self, room: RoomId, reader: Option<UserId>) -> Result<Output, Error> {
         let rooms = export::rooms(&self.context.host, room, reader).await?;
+        if let Err(error) = self.context.files.require_storage().await {
+            for room in &rooms {
+                if self.context.files.is_used_in(*room).await? {
+                    return Err(error);
+                }
+            }
+        }
         let permit = (self.admit_reader(reader)?, self.admit(&self.exports)?);
         let (context, (sender, output)) = (self.context.clone(), mpsc::channel(2));
         crate::task::spawn(async move {

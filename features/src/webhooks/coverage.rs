@@ -18,7 +18,7 @@ pub fn with_rooms(stored: &StoredWebhook, rooms: &[RoomId], now: u64) -> Webhook
     }
     let named = if rooms.is_empty() { &webhook.rooms[..] } else { rooms };
     let kept = named.iter().filter(|room| covers_room(webhook, **room));
-    WebhookCoverage { room_starts: kept.map(|room| (*room, starts_at(stored, *room))).collect(), others_start: now }
+    WebhookCoverage { room_starts: kept.map(|room| (*room, starts_at(stored, *room))).collect(), others_start: now, ..stored.extra }
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use schema::record::WebhookRecord;
+use schema::record::{Restored, WebhookRecord};
 use schema::rest::{UpdateWebhook, Webhook, WebhookDelivery, WebhookEventType};
 use schema::{Event, EventBody, RoomId, UserId};
 use serde::Serialize;
@@ -13,6 +13,7 @@ use serde::Serialize;
 use super::Webhooks;
 use crate::integrations::ExternalId;
 use crate::integrations::endpoint::{self, Endpoint, Failure};
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 const TIMEOUT: Duration = Duration::from_secs(15);
@@ -65,11 +66,19 @@ impl Webhooks {
 
     pub(super) async fn deliver(&self, record: &WebhookRecord, event: &Event, part: Option<u64>, replay: bool) -> Result<(), Failure> {
         let (room, seq, kind) = (event.room, event.seq, WebhookEventType::of(&event.body));
-        let id = part.map_or_else(|| format!("evt_{room}_{seq}"), |target| format!("evt_{room}_{seq}_{target}"));
+        let id = self.webhook_id(event, part).await.map_err(|error| Failure::new(error.detail))?;
         let deletion = part.map(|target| Event { body: EventBody::Delete { target, reason: Some("expired".to_owned()) }, ..*event });
         let data = self.describe(deletion.as_ref().unwrap_or(event), replay).await.map_err(|error| Failure::new(error.detail))?;
         let body = endpoint::payload(kind, event.at, data);
         self.send(record, Attempt { id, kind, room, seq, replay }, body).await
+    }
+
+    /// A restore rewinds the rooms' seqs, so the id of any later event includes its time.
+    async fn webhook_id(&self, event: &Event, part: Option<u64>) -> Result<String, Error> {
+        let restored = self.restored.get_or_try_init(|| rows::get::<Restored>(&self.registry.host, Restored::key_of())).await?;
+        let time = restored.filter(|restored| event.at > restored.seqs_reused_after).map(|_| format!("_t{}", event.at));
+        let target = part.map(|target| format!("_{target}"));
+        Ok(format!("evt_{}_{}{}{}", event.room, event.seq, target.unwrap_or_default(), time.unwrap_or_default()))
     }
 
     async fn describe<'a>(&self, event: &'a Event, replay: bool) -> Result<Data<'a>, Error> {

@@ -5,6 +5,7 @@
 
 mod before_send;
 mod coverage;
+mod dead_letters;
 mod delivery;
 mod log;
 mod manage;
@@ -12,6 +13,11 @@ mod notices;
 mod replay;
 mod subscriber;
 mod supervisor;
+
+use std::sync::Arc;
+
+use schema::record::Restored;
+use tokio::sync::OnceCell;
 
 pub use before_send::{BeforeSend, Verdict};
 pub use notices::{AccountChange, Notices};
@@ -26,14 +32,20 @@ pub struct Webhooks {
     registry: Registry,
     outbound: Outbound,
     data: AppData,
-    log: std::sync::Arc<log::DeliveryLog>,
+    log: Arc<log::DeliveryLog>,
     replays: Queue,
+    dead_letter_replays: Queue,
     notices: Notices,
+    /// Read on first use. It never changes while a node runs.
+    restored: Arc<OnceCell<Option<Restored>>>,
 }
 
 impl Webhooks {
     pub fn new(registry: Registry, outbound: Outbound, data: AppData) -> Self {
-        let replays = Queue::new(registry.host.clone(), "webhook_replays");
-        Self { notices: Notices::new(registry.clone()), registry, outbound, data, log: Default::default(), replays }
+        let [replays, dead_letter_replays] =
+            ["webhook_replays", "webhook_dead_letters"].map(|name| Queue::new(registry.host.clone(), name));
+        let notices = Notices::new(registry.clone());
+        dead_letters::added().increment(0);
+        Self { registry, outbound, data, log: Arc::default(), replays, dead_letter_replays, notices, restored: Arc::default() }
     }
 }

@@ -12,11 +12,23 @@ use tokio::time::{Instant, sleep};
 
 use super::Webhooks;
 use super::coverage::starts_at;
+use super::dead_letters::refusal;
 use super::delivery::matches_filters;
-use crate::feed::{Consumer, last_seq_before};
+use crate::feed::{Consumer, Refused, last_seq_before};
 
 const BACK_OFF_MAX: Duration = Duration::from_secs(60);
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
+/// The end of a shorter outage leaves the other rooms to their own back-off.
+const OUTAGE_MIN: Duration = Duration::from_secs(5);
+const TOO_MANY_REQUESTS: u16 = 429;
+
+/// The request at which a room's batch failed.
+#[derive(Clone, Copy, Default)]
+struct Stuck {
+    /// Its seq and part.
+    at: (u64, Option<u64>),
+    refusals: u32,
+}
 
 pub struct Subscriber {
     name: &'static str,
@@ -24,23 +36,25 @@ pub struct Subscriber {
     record: watch::Receiver<Arc<StoredWebhook>>,
     /// The `rooms` filter when the consumer started, sorted.
     rooms: Vec<RoomId>,
-    /// The seq and part at which a room's batch failed. The feed repeats the whole batch, and everything before it is skipped.
-    resume_at: Mutex<HashMap<RoomId, (u64, Option<u64>)>>,
-    /// Set while no attempt of any room succeeds.
+    /// The feed repeats a room's whole batch, and everything before the failed request is skipped.
+    resume_at: Mutex<HashMap<RoomId, Stuck>>,
+    /// Set while the endpoint takes no events at all.
     failing_since: Mutex<Option<Instant>>,
     recovered: Notify,
+    /// Keeps this node's workers from competing for the one row of dead letters.
+    dead_letter_lock: tokio::sync::Mutex<()>,
 }
 
 impl Subscriber {
     pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<StoredWebhook>>, mut rooms: Vec<RoomId>) -> Self {
         rooms.sort_unstable();
-        Self { name, webhooks, record, rooms, resume_at: Mutex::default(), failing_since: Mutex::default(), recovered: Notify::new() }
+        let (resume_at, failing_since, recovered, dead_letter_lock) = Default::default();
+        Self { name, webhooks, record, rooms, resume_at, failing_since, recovered, dead_letter_lock }
     }
 
     /// Waits for half the length of the outage. It occupies a feed worker, which bounds the load on a dead endpoint however many rooms
     /// are waiting.
-    async fn back_off(&self, retry_after: Option<Duration>) {
-        let outage = self.failing_since.lock().get_or_insert_with(Instant::now).elapsed();
+    async fn back_off(&self, outage: Duration, retry_after: Option<Duration>) {
         let delay = (outage / 2).min(BACK_OFF_MAX).mul_f64(rand::random_range(0.75..1.0));
         tokio::select! {
             () = sleep(delay.max(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX))) => {}
@@ -48,7 +62,7 @@ impl Subscriber {
         }
     }
 
-    async fn deliver(&self, event: &Event, part: Option<u64>) -> anyhow::Result<()> {
+    async fn deliver(&self, event: &Event, part: Option<u64>, refusals: &mut u32) -> anyhow::Result<()> {
         let mut changes = self.record.clone();
         let stored = changes.borrow_and_update().clone();
         let record = &stored.record;
@@ -57,17 +71,31 @@ impl Subscriber {
             // The feed reads the batch again, because messages may have been deleted meanwhile.
             anyhow::bail!("the webhook was paused");
         }
-        if let Err(failure) = self.webhooks.deliver(record, event, part, false).await {
-            tokio::select! {
-                () = self.back_off(failure.retry_after) => {}
-                _ = changes.changed() => {}
+        let Err(failure) = self.webhooks.deliver(record, event, part, false).await else {
+            if self.failing_since.lock().take().is_some_and(|since| since.elapsed() >= OUTAGE_MIN) {
+                self.recovered.notify_waiters();
             }
-            return Err(failure.into());
+            return Ok(());
+        };
+        if let Some(status) = refusal(&failure) {
+            *refusals += 1;
+            if stored.extra.dead_letter_after.is_some_and(|attempts| *refusals >= attempts) {
+                let _writing = self.dead_letter_lock.lock().await;
+                if self.webhooks.set_aside(record.webhook.id, event, part, status).await? {
+                    return Ok(());
+                }
+            }
+        } else {
+            let outage = self.failing_since.lock().get_or_insert_with(Instant::now).elapsed();
+            if matches!(failure.status, None | Some(TOO_MANY_REQUESTS)) || failure.retry_after.is_some() {
+                tokio::select! {
+                    () = self.back_off(outage, failure.retry_after) => {}
+                    _ = changes.changed() => {}
+                }
+                return Err(failure.into());
+            }
         }
-        if self.failing_since.lock().take().is_some() {
-            self.recovered.notify_waiters();
-        }
-        Ok(())
+        Err(Refused { retry_after: failure.retry_after.unwrap_or_default().min(RETRY_AFTER_MAX), reason: failure.reason }.into())
     }
 }
 
@@ -94,14 +122,24 @@ impl Consumer for Subscriber {
         last_seq_before(&self.webhooks.registry.host, room, head, self.starts_at(room)).await
     }
 
+    async fn recovered(&self) {
+        let mut changes = self.record.clone();
+        changes.mark_unchanged();
+        tokio::select! {
+            () = self.recovered.notified() => {}
+            Ok(()) = changes.changed() => {}
+        }
+    }
+
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
         let first = self.resume_at.lock().get(&room).copied().unwrap_or_default();
-        for event in events.iter().skip(events.partition_point(|event| event.seq < first.0)) {
+        for event in events.iter().skip(events.partition_point(|event| event.seq < first.at.0)) {
             let mut parts = self.webhooks.parts(event).await?;
-            parts.retain(|part| (event.seq, *part) >= first);
+            parts.retain(|part| (event.seq, *part) >= first.at);
             for part in parts {
-                if let Err(error) = self.deliver(event, part).await {
-                    self.resume_at.lock().insert(room, (event.seq, part));
+                let mut stuck = if first.at == (event.seq, part) { first } else { Stuck { at: (event.seq, part), refusals: 0 } };
+                if let Err(error) = self.deliver(event, part, &mut stuck.refusals).await {
+                    self.resume_at.lock().insert(room, stuck);
                     return Err(error);
                 }
             }

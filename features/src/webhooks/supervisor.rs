@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use futures_util::FutureExt;
 use schema::level::FeatureLevel;
-use schema::record::{ERASURE_STAMP, FeedCursor, StoredWebhook, WebhookRecord};
+use schema::record::{DeadLetterList, ERASURE_STAMP, FeedCursor, Record, StoredWebhook, WebhookRecord};
 use schema::{IntegrationId, RoomId, SlotId};
 use store::{Range, Write};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
+use super::dead_letters::DeadLetterSender;
 use super::notices::NoticeSender;
 use super::subscriber::Subscriber;
 use super::{Webhooks, log};
@@ -20,17 +21,27 @@ use crate::{Host, feed, jobs};
 const CONCURRENCY: usize = 64;
 const CURSORS_PER_PAGE: usize = 500;
 
+pub fn consumer_name(webhook: IntegrationId) -> String {
+    format!("webhook:{webhook}")
+}
+
 impl Webhooks {
     /// Delivers the events of this node's rooms. It does nothing until the first webhook exists.
     pub async fn run(self) {
         let _ = self.registry.watch().wait_for(|snapshot| !snapshot.webhooks.is_empty()).await.is_ok();
-        tokio::join!(self.supervise(), self.log.run(&self.registry), jobs::run(self.replays.clone(), self.clone()), self.send_notices());
+        tokio::join!(
+            self.supervise(),
+            self.log.run(&self.registry),
+            jobs::run(self.replays.clone(), self.clone()),
+            self.run_upgraded_queues()
+        );
     }
 
-    async fn send_notices(&self) {
+    async fn run_upgraded_queues(&self) {
         self.registry.host.until_level(FeatureLevel::APPLICATIONS).await;
         let run = |queue: &jobs::Queue| jobs::run(queue.clone(), NoticeSender(self.clone())).boxed();
-        tokio::join!(run(&self.notices.accounts), run(&self.notices.clicks));
+        let dead_letters = jobs::run(self.dead_letter_replays.clone(), DeadLetterSender(self.clone())).boxed();
+        tokio::join!(run(&self.notices.accounts), run(&self.notices.clicks), dead_letters);
     }
 
     async fn supervise(&self) {
@@ -57,7 +68,7 @@ impl Webhooks {
     /// Runs until the sender of `record` is dropped.
     async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<StoredWebhook>>) {
         // The feed needs a static name. This leaks 44 bytes for each webhook that an administrator creates.
-        let name: &'static str = format!("webhook:{id}").leak();
+        let name: &'static str = consumer_name(id).leak();
         // A change of rooms restarts the consumer, whose scan then covers the new ones.
         loop {
             let rooms = record.borrow_and_update().record.webhook.rooms.clone();
@@ -74,13 +85,14 @@ impl Webhooks {
         // Otherwise the last values would keep an alert firing.
         metrics::gauge!("hubbub_feed_lag_seconds", "consumer" => name).set(0.0);
         metrics::gauge!("hubbub_feed_pending_scans", "consumer" => name).set(0.0);
+        metrics::gauge!("hubbub_feed_failing_rooms", "consumer" => name).set(0.0);
         if let Err(error) = clean_up(&self.registry.host, id, name).await {
             tracing::warn!(webhook = %id, %error, "cannot remove the cursors of a deleted webhook");
         }
     }
 }
 
-/// Removes a deleted webhook's log, and its cursors in this node's slots. Rows that remain after a crash are never read.
+/// Removes a deleted webhook's log and dead letters, and its cursors in this node's slots. Rows left by a crash are never read.
 async fn clean_up(host: &Host, id: IntegrationId, consumer: &str) -> Result<(), store::Error> {
     let records = host.records();
     // The sender is also dropped when the node stops.
@@ -97,7 +109,7 @@ async fn clean_up(host: &Host, id: IntegrationId, consumer: &str) -> Result<(), 
             records.put_many(deletions).await?;
         }
     }
-    let found = records.scan_all(log::keys(id).into_iter().map(Range::one).collect()).await?;
+    let found = records.scan_all(log::keys(id).into_iter().chain([DeadLetterList::empty(id).key()]).map(Range::one).collect()).await?;
     for row in found.into_iter().flatten() {
         records.delete(row.key).await?;
     }

@@ -3,7 +3,10 @@
 //! Content is a sequence of immutable parts named `<file id>/<part id>`. Any node can append a part, and nothing is copied when an
 //! upload ends. The caller records which parts make up a file.
 
+mod checksum;
 mod cipher;
+mod identity;
+mod objects;
 mod read;
 mod transfer;
 
@@ -23,7 +26,7 @@ use futures_util::{StreamExt, TryStreamExt};
 use object_store::aws::AmazonS3Builder;
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
-use object_store::{ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{ClientOptions, ObjectStore, ObjectStoreExt, PutPayload, RetryConfig};
 use uuid::Uuid;
 
 use cipher::Cipher;
@@ -66,6 +69,8 @@ impl PartName {
 pub struct Storage {
     objects: Arc<dyn ObjectStore>,
     directory: Option<PathBuf>,
+    /// A bucket's identity.
+    bucket: Option<Uuid>,
     reserve_bytes: u64,
     key: Option<[u8; 32]>,
 }
@@ -75,18 +80,30 @@ impl Storage {
     pub fn local(directory: &std::path::Path, reserve_bytes: u64) -> io::Result<Self> {
         DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
         let objects = LocalFileSystem::new_with_prefix(directory)?.with_fsync(true);
-        Ok(Self { objects: Arc::new(objects), directory: Some(directory.canonicalize()?), reserve_bytes, key: None })
+        Ok(Self { objects: Arc::new(objects), directory: Some(directory.canonicalize()?), bucket: None, reserve_bytes, key: None })
     }
 
     /// Does not contact the service, so that a node starts during an outage.
     pub fn s3(bucket: &Bucket<'_>) -> io::Result<Self> {
+        Self::s3_with_addressing(bucket, false)
+    }
+
+    /// With `virtual_hosted`, the bucket's name is the first label of the host name, instead of the first segment of the path.
+    pub fn s3_with_addressing(bucket: &Bucket<'_>, virtual_hosted: bool) -> io::Result<Self> {
         let mut builder = match bucket.access_key {
             "" => AmazonS3Builder::from_env(),
             key => AmazonS3Builder::new().with_access_key_id(key).with_secret_access_key(bucket.secret),
         };
         if !bucket.endpoint.is_empty() {
-            builder = builder.with_endpoint(bucket.endpoint.trim_end_matches('/'));
+            let (endpoint, host) = (bucket.endpoint.trim_end_matches('/'), format!("://{}.", bucket.name));
+            let lacks_name = virtual_hosted && !endpoint.contains(&host);
+            builder = builder.with_endpoint(if lacks_name { endpoint.replacen("://", &host, 1) } else { endpoint.to_owned() });
         }
+        if virtual_hosted {
+            builder = builder.with_virtual_hosted_style_request(true);
+        }
+        // Not every service has multi-object deletion, and most files have only a few parts.
+        builder = builder.with_disable_bulk_delete(true);
         if !bucket.region.is_empty() {
             builder = builder.with_region(bucket.region);
         }
@@ -97,7 +114,7 @@ impl Storage {
             .with_read_timeout(Duration::from_secs(20));
         let retry = RetryConfig { max_retries: 2, retry_timeout: Duration::from_secs(10), ..RetryConfig::default() };
         let objects = builder.with_bucket_name(bucket.name).with_client_options(client).with_retry(retry).build()?;
-        Ok(Self { objects: Arc::new(objects), directory: None, reserve_bytes: 0, key: None })
+        Ok(Self { objects: Arc::new(objects), directory: None, bucket: Some(identity::of_bucket(bucket)), reserve_bytes: 0, key: None })
     }
 
     /// With a key, new parts are encrypted. Existing plain parts stay readable.
@@ -112,11 +129,12 @@ impl Storage {
 
     /// The part is durable on success.
     pub async fn put(&self, name: PartName, content: Bytes) -> io::Result<()> {
-        let stored = match self.cipher(name) {
-            Some(cipher) => tokio::task::spawn_blocking(move || cipher.seal(&content)).await?,
-            None => content,
+        let cipher = self.cipher(name);
+        let encode = move || match cipher {
+            Some(cipher) => cipher.seal(&content).into(),
+            None => PutPayload::from_iter([content.clone(), checksum::trailer(name, crc32fast::hash(&content)).into()]),
         };
-        self.put_object(&name.path(self.key.is_some()), stored).await
+        self.write(&name.path(self.key.is_some()), tokio::task::spawn_blocking(encode).await?).await
     }
 
     pub async fn delete_part(&self, name: PartName) -> io::Result<()> {
@@ -152,9 +170,9 @@ impl Storage {
         Ok(())
     }
 
-    async fn put_object(&self, path: &Path, stored: Bytes) -> io::Result<()> {
-        self.check_space(stored.len() as u64)?;
-        self.objects.put(path, stored.into()).await?;
+    async fn write(&self, path: &Path, stored: PutPayload) -> io::Result<()> {
+        self.check_space(stored.content_length() as u64)?;
+        self.objects.put(path, stored).await?;
         Ok(())
     }
 
@@ -165,11 +183,15 @@ impl Storage {
 
 /// Fails with `StorageFull` unless the directory's disk has `bytes` free.
 pub fn check_space(directory: &std::path::Path, bytes: u64) -> io::Result<()> {
-    let disk = rustix::fs::statvfs(directory)?;
-    if disk.f_bavail.saturating_mul(disk.f_frsize) < bytes {
+    if free_bytes(directory)? < bytes {
         return Err(io::Error::new(io::ErrorKind::StorageFull, format!("the disk holding {} is nearly full", directory.display())));
     }
     Ok(())
+}
+
+fn free_bytes(directory: &std::path::Path) -> io::Result<u64> {
+    let disk = rustix::fs::statvfs(directory)?;
+    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
 fn ignore_missing(result: io::Result<()>) -> io::Result<()> {

@@ -6,49 +6,54 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use bytes::{Bytes, BytesMut};
+use crc32fast::Hasher;
 use futures_util::stream::{self, BoxStream};
 use futures_util::{StreamExt, TryStreamExt};
 use object_store::path::Path;
 use object_store::{GetOptions, GetResultPayload};
 use uuid::Uuid;
 
+use super::checksum::{TRAILER_BYTES, damaged, trailer};
 use super::cipher::{CHUNK_BYTES, Cipher, SEALED_CHUNK_BYTES};
 use super::{ByteStream, PartName, Storage};
 
 const BLOCK_CHUNKS: usize = 8;
 
 impl Storage {
-    /// `parts` lists the id and plain length of each part, in order.
+    /// `parts` lists the id and plain length of each part, in order. If a damaged part is encrypted or lies wholly in the range, the
+    /// stream fails before that part ends.
     pub fn read(&self, file: Uuid, parts: &[(u64, u32)], range: Range<u64>) -> ByteStream {
         let (mut start, mut wanted) = (0, Vec::new());
         for &(part, length) in parts {
             let end = start + u64::from(length);
             let (from, to) = (range.start.max(start), range.end.min(end));
             if from < to {
-                wanted.push((PartName { file, part }, from - start..to - start));
+                wanted.push((PartName { file, part }, from - start..to - start, to - from == u64::from(length)));
             }
             start = end;
         }
         let storage = self.clone();
-        stream::iter(wanted).then(move |(name, range)| storage.clone().read_part(name, range)).try_flatten().boxed()
+        stream::iter(wanted).then(move |(name, range, is_whole)| storage.clone().read_part(name, range, is_whole)).try_flatten().boxed()
     }
 
-    async fn read_part(self, name: PartName, range: Range<u64>) -> io::Result<ByteStream> {
-        let reader = self.open_part(name, range).await?;
+    async fn read_part(self, name: PartName, range: Range<u64>, is_whole: bool) -> io::Result<ByteStream> {
+        let reader = self.open_part(name, range, is_whole).await?;
         Ok(stream::try_unfold(reader, PartReader::advance).boxed())
     }
 
-    async fn open_part(&self, name: PartName, range: Range<u64>) -> io::Result<PartReader> {
+    async fn open_part(&self, name: PartName, range: Range<u64>, is_whole: bool) -> io::Result<PartReader> {
         let remaining = (range.end - range.start) as usize;
         if let Some(cipher) = self.cipher(name) {
             let (plain, sealed) = (CHUNK_BYTES as u64, SEALED_CHUNK_BYTES as u64);
             let (chunk, skip) = (range.start / plain, (range.start % plain) as usize);
             match self.open_object(&name.path(true), chunk * sealed..range.end.div_ceil(plain) * sealed).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-                source => return Ok(PartReader { source: source?, cipher: Some(cipher), chunk, skip, remaining }),
+                source => return Ok(PartReader { source: source?, cipher: Some(cipher), checksum: None, chunk, skip, remaining }),
             }
         }
-        Ok(PartReader { source: self.open_object(&name.path(false), range).await?, cipher: None, chunk: 0, skip: 0, remaining })
+        let end = range.end + if is_whole { TRAILER_BYTES as u64 } else { 0 };
+        let (source, checksum) = (self.open_object(&name.path(false), range.start..end).await?, is_whole.then(|| (name, Hasher::new())));
+        Ok(PartReader { source, cipher: None, checksum, chunk: 0, skip: 0, remaining })
     }
 
     async fn open_object(&self, path: &Path, range: Range<u64>) -> io::Result<Source> {
@@ -67,6 +72,8 @@ impl Storage {
 struct PartReader {
     source: Source,
     cipher: Option<Cipher>,
+    /// Set if the whole of an unencrypted part is read.
+    checksum: Option<(PartName, Hasher)>,
     /// The index of the next chunk, and how many of its bytes precede the range.
     chunk: u64,
     skip: usize,
@@ -80,12 +87,19 @@ impl PartReader {
         }
         let end = (self.skip + self.remaining).min(BLOCK_CHUNKS * CHUNK_BYTES);
         let stored_length = if self.cipher.is_some() { end.div_ceil(CHUNK_BYTES) * SEALED_CHUNK_BYTES } else { end };
-        let mut block = self.source.fill(stored_length).await?;
+        let is_before_trailer = self.checksum.is_some() && end == self.remaining;
+        let mut block = self.source.fill(stored_length + if is_before_trailer { TRAILER_BYTES } else { 0 }).await?;
         if let Some(cipher) = &self.cipher {
             block = cipher.open(self.chunk, &block)?;
         }
         if block.len() < end {
             return Err(io::Error::new(io::ErrorKind::UnexpectedEof, "a stored file is truncated"));
+        }
+        if let Some((name, crc)) = &mut self.checksum {
+            crc.update(&block[..end]);
+            if block.len() > end && block[end..] != trailer(*name, crc.clone().finalize()) {
+                return Err(damaged(*name));
+            }
         }
         let block = block.slice(self.skip..end);
         (self.chunk, self.skip, self.remaining) = (self.chunk + BLOCK_CHUNKS as u64, 0, self.remaining - block.len());

@@ -70,3 +70,33 @@ async fn pruning_spares_listed_and_recent_parts() {
     assert!(read_range(&storage, 0..SIZE - 1).await.is_ok());
     assert!(read_range(&storage, 0..SIZE).await.is_err());
 }
+
+#[tokio::test]
+async fn damage_to_a_plain_part_is_found_and_a_part_without_a_checksum_is_read() {
+    let (directory, storage) = filled(None).await;
+    let name = PartName { file: FILE, part: 1 };
+    let path = directory.path().join(name.object(false));
+    let stored = std::fs::read(&path).unwrap();
+    for position in [0, 599_999, 600_000, stored.len() - 1] {
+        let mut damaged = stored.clone();
+        damaged[position] ^= 1;
+        std::fs::write(&path, damaged).unwrap();
+        assert_eq!(read_range(&storage, 0..SIZE).await.unwrap_err().kind(), io::ErrorKind::InvalidData);
+        assert_eq!(storage.fetch_part(name, Some(600_000)).await.unwrap_err().kind(), io::ErrorKind::InvalidData);
+    }
+    std::fs::write(&path, &stored[..600_000]).unwrap();
+    assert!(read_range(&storage, 0..SIZE).await.unwrap() == content());
+    assert!(storage.fetch_part(name, Some(600_000)).await.is_ok());
+}
+
+#[test]
+fn virtual_hosted_addressing_puts_the_bucket_in_the_host_name_once() {
+    let describe = |endpoint, virtual_hosted| {
+        let bucket = Bucket { name: "chat", endpoint, region: "", access_key: "key", secret: "secret" };
+        format!("{:?}", Storage::s3_with_addressing(&bucket, virtual_hosted).unwrap().objects)
+    };
+    assert!(describe("https://s3.example.org/", false).contains("\"https://s3.example.org/chat\""));
+    assert!(describe("https://s3.example.org/", true).contains("\"https://chat.s3.example.org\""));
+    assert!(describe("https://chat.s3.example.org", true).contains("\"https://chat.s3.example.org\""));
+    assert!(describe("", true).contains("\"https://chat.s3.us-east-1.amazonaws.com\""));
+}

@@ -1,4 +1,4 @@
-//! Copies all parts from one storage to another, for backups, restores and store copies.
+//! Copies all parts from one storage to another, for store copies and scans.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -8,7 +8,7 @@ use futures_util::{StreamExt, TryStreamExt};
 use object_store::{ObjectMeta, ObjectStoreExt};
 use uuid::Uuid;
 
-use super::{PartName, Storage};
+use super::{PartName, Storage, checksum};
 
 const PARALLEL_PARTS: usize = 8;
 
@@ -18,11 +18,7 @@ type Selection = Option<Arc<BTreeSet<Uuid>>>;
 impl Storage {
     /// The files that have at least one part.
     pub async fn files(&self) -> io::Result<BTreeSet<Uuid>> {
-        let (mut listing, mut files) = (self.objects.list(None), BTreeSet::new());
-        while let Some(object) = listing.try_next().await? {
-            files.extend(PartName::parse(&object.location).map(|(name, _)| name.file));
-        }
-        Ok(files)
+        Ok(self.parts().await?.into_iter().map(|name| name.file).collect())
     }
 
     /// Copies the parts that `target` lacks, so a repeated call resumes. Returns the size of all parts and reports the running total.
@@ -62,8 +58,8 @@ impl Storage {
             };
             match cipher {
                 Some(cipher) => target.put(name, cipher.open(0, &stored)?).await?,
-                None if is_opaque => target.put_object(&path, stored).await?,
-                None => target.put(name, stored).await?,
+                None if is_opaque || target.key.is_none() => target.write(&path, stored.into()).await?,
+                None => target.put(name, checksum::content(name, &stored)?).await?,
             }
         }
         if in_place && path != object.location {

@@ -67,6 +67,8 @@ pub enum PeerRequest {
     Rpc { request: RoomRpc },
     /// To a user's session owner, from feature level 1: returns, as `Memberships`, the user's membership changes in all slots' tails.
     RecentMemberships { user: UserId },
+    /// To any node, from feature level 2: returns its health, backlogs and recent load, for operators.
+    NodeReport {},
 }
 
 /// A request to a service on the room's owner node.
@@ -162,6 +164,10 @@ pub enum PeerResponse {
         figures: Vec<(String, f64)>,
         /// The busiest rooms, each with its number of events in the last ten seconds.
         rooms: Vec<(RoomId, u32)>,
+    },
+    /// The response to `NodeReport`, as JSON. It is empty while the node starts.
+    NodeReport {
+        json: String,
     },
     /// The responder does not serve the room, session or slot. The link carries its table version, which may be newer than the caller's.
     Elsewhere,

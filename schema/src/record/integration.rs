@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::account::hash_bytes;
 use super::{Extended, Key, Record, Table};
 use crate::content::Custom;
-use crate::rest::{ApiScope, BeforeSendHook, IncomingWebhook, RemoteCommand, Webhook, WebhookDelivery};
+use crate::rest::{ApiScope, BeforeSendHook, DeadLetter, IncomingWebhook, RemoteCommand, Webhook, WebhookDelivery};
 use crate::{IntegrationId, RoomId, UserId};
 
 /// Stores all records of a type in one partition of `Integrations`, sorted by a field.
@@ -57,13 +57,16 @@ pub struct WebhookRecord {
     pub previous: Option<(String, u64)>,
 }
 
-/// From when a webhook receives each room's events, in Unix milliseconds. Its creation time is the minimum.
+/// Which events a webhook receives. It starts in each room at a time in Unix milliseconds, and no earlier than its creation.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct WebhookCoverage {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub room_starts: Vec<(RoomId, u64)>,
     #[serde(default)]
     pub others_start: u64,
+    /// The number of refusals after which an event becomes a dead letter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dead_letter_after: Option<u32>,
 }
 
 pub type StoredWebhook = Extended<WebhookRecord, WebhookCoverage>;
@@ -149,6 +152,27 @@ impl Record for WebhookLogShard {
     codec!();
     fn key(&self) -> Key {
         Self::key_of(self.webhook, self.shard)
+    }
+}
+
+/// The events that a webhook has set aside. Their times are strictly increasing, and identify them.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeadLetterList {
+    pub webhook: IntegrationId,
+    pub letters: Vec<DeadLetter>,
+}
+
+impl DeadLetterList {
+    pub fn empty(webhook: IntegrationId) -> Self {
+        Self { webhook, letters: Vec::new() }
+    }
+}
+
+impl Record for DeadLetterList {
+    const TABLE: Table = Table::WebhookLogs;
+    codec!();
+    fn key(&self) -> Key {
+        Key::new(Table::WebhookLogs, &[self.webhook.as_bytes(), b"dead letters"], &[])
     }
 }
 

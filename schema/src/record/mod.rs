@@ -20,6 +20,7 @@ macro_rules! codec {
 
 mod account;
 mod assistant;
+mod backup;
 mod calls;
 mod documents;
 mod e2ee;
@@ -55,6 +56,7 @@ use crate::wire::{DecodeError, from_msgpack, to_msgpack};
 pub use crate::deprecated::record::*;
 pub use account::{Credential, DisabledAccount, Invite, Login, PreviousToken, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
+pub use backup::{BackupStatus, KnownStorage, Restored};
 pub use calls::*;
 pub use documents::*;
 pub use e2ee::*;

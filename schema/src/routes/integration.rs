@@ -147,7 +147,7 @@ macro_rules! with_integration_routes {
 
         get "/v1/webhooks" => integration::webhooks::list,
             operation("webhooks", "webhooks", Rate::Read, "List webhooks and the before-send hook")
-            .response::<Webhooks>().errors(&[Forbidden]);
+            .response::<WebhooksWithStatus>().errors(&[Forbidden]);
         post "/v1/webhooks" => integration::webhooks::create,
             operation("createWebhook", "webhooks", Rate::Admin, "Create a webhook")
             .sensitive().audited().request::<CreateWebhook>().response::<CreatedWebhook>().errors(&[Forbidden, ReadOnly]);
@@ -168,6 +168,19 @@ macro_rules! with_integration_routes {
             operation("replayWebhook", "webhooks", Rate::Admin, "Send a room's events again")
             .sensitive().audited().request::<ReplayWebhook>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("The replay runs in the background and survives restarts.");
+        put "/v1/webhooks/{webhook}/dead-letters/policy" => integration::webhooks::set_dead_letter_policy,
+            operation("setDeadLetterPolicy", "webhooks", Rate::Admin, "Set refused events aside, or stop doing so")
+            .sensitive().audited().request::<DeadLetterPolicy>().errors(&[Forbidden, NotFound, ReadOnly]);
+        get "/v1/webhooks/{webhook}/dead-letters" => integration::webhooks::dead_letters,
+            operation("deadLetters", "webhooks", Rate::Read, "List the events that were set aside")
+            .response::<DeadLetters>().errors(&[Forbidden, NotFound]);
+        post "/v1/webhooks/{webhook}/dead-letters/replay" => integration::webhooks::replay_dead_letters,
+            operation("replayDeadLetters", "webhooks", Rate::Admin, "Send the events that were set aside")
+            .sensitive().audited().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("They are sent in the background, oldest first. Each leaves the list when the endpoint accepts it.");
+        delete "/v1/webhooks/{webhook}/dead-letters" => integration::webhooks::discard_dead_letters,
+            operation("discardDeadLetters", "webhooks", Rate::Admin, "Discard the events that were set aside")
+            .audited().errors(&[Forbidden, NotFound, ReadOnly]);
         put "/v1/webhooks/before-send" => integration::webhooks::set_before_send,
             operation("setBeforeSendHook", "webhooks", Rate::Admin, "Set the before-send hook")
             .sensitive().audited().request::<SetBeforeSendHook>().response::<SigningSecret>().errors(&[Forbidden, ReadOnly])

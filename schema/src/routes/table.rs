@@ -106,6 +106,8 @@ macro_rules! with_routes {
             .sensitive().audited().response::<PasswordResetCode>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("The code is valid for 24 hours and replaces any earlier one. The old password works until the code is used. \
                 Administrators cannot create a code for their own account.");
+        get "/v1/admin/cluster" => admin::cluster, operation("clusterStatus", "admin", Rate::Read, "Get the cluster's nodes, health and load")
+            .response::<ClusterStatus>().errors(&[Forbidden]);
         get "/v1/admin/settings" => admin::settings, operation("serverSettings", "admin", Rate::Read, "Get the server's settings")
             .response::<ServerSettings>().errors(&[Forbidden]);
         patch "/v1/admin/settings" => admin::update_settings,

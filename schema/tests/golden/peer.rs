@@ -161,6 +161,7 @@ fn requests() -> Vec<(&'static str, PeerRequest)> {
         Rpc "rpc" => PeerRequest::Rpc {
             request: schema::peer::RoomRpc { room, user, from_client: true, service: "documents".into(), data: "{}".into() },
         },
+        NodeReport "node_report" => PeerRequest::NodeReport {},
         Figures "figures" => PeerRequest::Figures { names: vec!["hubbub_edge_connections".into()] },
     })
 }
@@ -193,6 +194,7 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
         Follows "follows" => PeerResponse::Follows,
         Rpc "rpc" => PeerResponse::Rpc { data: "{}".into() },
         RpcFailed "rpc_failed" => PeerResponse::RpcFailed { refusal: Refusal { message: "no".into(), ..Refusal::new(0, ErrorCode::Forbidden) } },
+        NodeReport "node_report" => PeerResponse::NodeReport { json: "{}".into() },
         Figures "figures" => PeerResponse::Figures { figures: vec![("hubbub_edge_connections".into(), 17.0)], rooms: vec![(room(), 12)] },
         Elsewhere "elsewhere" => PeerResponse::Elsewhere,
         Unavailable "unavailable" => PeerResponse::Unavailable,

@@ -14,13 +14,13 @@ pub use crate::deprecated::admin_observe_board::*;
 /// The metrics requested from each node.
 pub const NAMES: [&str; 12] =
     [CONNECTIONS, CPU, MEMORY, MESSAGES, FRAMES, DELIVERY_SUM, DELIVERY_COUNT, OUTBOX, BEHIND, BUSY, ACTIVE_ROOMS, HEALTH_FAILING];
-const CONNECTIONS: &str = "hubbub_edge_connections";
+pub(super) const CONNECTIONS: &str = "hubbub_edge_connections";
 const CPU: &str = "process_cpu_seconds_total";
-const MEMORY: &str = "process_resident_memory_bytes";
-const MESSAGES: &str = "hubbub_actors_messages_total";
+pub(super) const MEMORY: &str = "process_resident_memory_bytes";
+pub(super) const MESSAGES: &str = "hubbub_actors_messages_total";
 const FRAMES: &str = "hubbub_edge_frames_total";
-const DELIVERY_SUM: &str = "hubbub_edge_delivery_seconds_sum";
-const DELIVERY_COUNT: &str = "hubbub_edge_delivery_seconds_count";
+pub(super) const DELIVERY_SUM: &str = "hubbub_edge_delivery_seconds_sum";
+pub(super) const DELIVERY_COUNT: &str = "hubbub_edge_delivery_seconds_count";
 const OUTBOX: &str = "hubbub_edge_outbox_bytes";
 const BEHIND: &str = "hubbub_edge_behind_total";
 const BUSY: &str = "hubbub_actors_requests_busy_total";

@@ -1,7 +1,9 @@
 //! Cluster-wide views from any one node: status and load (`hubbub top`), message traces (`hubbub trace`), and trace export.
 
 pub mod board;
+mod cluster_view;
 mod console;
+mod node_report;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +15,9 @@ use parking_lot::Mutex;
 pub use crate::telemetry::sums;
 pub use crate::telemetry::traces::{Collector, export, journey, root, traceparent};
 pub use board::Board;
+pub(crate) use cluster_view::ClusterView;
 pub use console::{ObserverCell, router};
+pub(crate) use node_report::Reporter;
 
 use crate::admin::canary;
 use board::{NAMES, Sample, between};

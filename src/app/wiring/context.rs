@@ -13,11 +13,13 @@ use tokio::task::JoinSet;
 
 use crate::auth::Auth;
 use crate::config::Config;
+use crate::telemetry::health::Health;
 
 pub struct Wiring<'a> {
     pub config: &'a Config,
     pub host: Host,
     pub auth: Auth,
+    pub health: Health,
     pub outbound: Outbound,
     pub ephemeral: Arc<dyn Ephemeral>,
     pub cluster_secret: [u8; 32],

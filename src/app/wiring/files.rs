@@ -10,7 +10,11 @@ use crate::config::Config;
 
 pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     let settings = settings(cx.config, cx.data_key("files"), cx.secret("file links")).await?;
+    if settings.storage.is_none() {
+        cx.health.add_limitation("files", "uploads, pictures and data exports are off; set files.s3_bucket or a shared files.dir");
+    }
     let files = Files::start(cx.host.clone(), settings, &mut cx.tasks);
+    cx.health.note_while("files", files.health_check());
     cx.personal_data.push(Arc::new(files.clone()));
     cx.room_data.push(Arc::new(files.clone()));
     cx.provide(files);

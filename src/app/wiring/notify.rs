@@ -8,6 +8,7 @@ use features::mail::Mailer;
 use features::moderation::Moderation;
 use features::notify::{Config, Notifier};
 use features::push::{Apns, ApnsConfig, Fcm, Mobile};
+use futures_util::FutureExt;
 
 use super::context::Wiring;
 use crate::config::Push;
@@ -23,11 +24,16 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         contact => contact,
     };
     let mailer = (!mail.smtp_url.is_empty()).then(|| Mailer::new(&mail.smtp_url, &mail.username, &mail.password, &mail.from));
+    let mailer = mailer.transpose()?;
+    if let Some(mailer) = mailer.clone() {
+        cx.tasks.spawn(mailer.clone().watch().boxed());
+        cx.health.note_while("mail", move || mailer.check());
+    }
     let config = Config {
         outbound: cx.outbound.clone(),
         contact: contact.to_owned(),
         mobile: Arc::new(mobile(push, cx)?),
-        mailer: mailer.transpose()?,
+        mailer,
         public_url: public_url.to_owned(),
         digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,
     };

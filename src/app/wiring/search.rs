@@ -19,6 +19,11 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     if search.backend() != SearchBackend::Embedded && directory.exists() {
         tokio::fs::remove_dir_all(directory).await.context("cannot remove the unused search index")?;
     }
+    if search.backend() == SearchBackend::Scan {
+        let remedy = if cx.config.search.index { "set search.opensearch_url" } else { "search.index is false" };
+        cx.health.add_limitation("search", &format!("without an index, only recent messages are found; {remedy}"));
+    }
+    cx.health.note_while("search", search.health_check());
     cx.tasks.spawn(search.clone().run().boxed());
     cx.personal_data.push(Arc::new(search.clone()));
     cx.provide(search);

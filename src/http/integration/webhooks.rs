@@ -1,23 +1,36 @@
 //! `/v1/webhooks`: outgoing webhooks and the before-send hook.
 
 use axum::Json;
+use axum::extract::State;
 use axum::http::StatusCode;
 use features::webhooks::{BeforeSend, Webhooks};
 use schema::IntegrationId;
 use schema::rest::{
-    self, ApiScope, CreateWebhook, CreatedWebhook, ReplayWebhook, SetBeforeSendHook, SigningSecret, UpdateWebhook, Webhook,
-    WebhookDeliveries,
+    self, ApiScope, CreateWebhook, CreatedWebhook, DeadLetterPolicy, DeadLetters, ReplayWebhook, SetBeforeSendHook, SigningSecret,
+    UpdateWebhook, Webhook, WebhookDeliveries, WebhooksWithStatus,
 };
 
 use super::Operator;
-use crate::http::Problem;
+use crate::admin::observe::ClusterView;
 use crate::http::moderation::audit;
 use crate::http::request::{Body, Params};
 use crate::http::service::Service;
+use crate::http::{Http, Problem};
 
-pub async fn list(operator: Operator, Service(webhooks): Service<Webhooks>) -> Result<Json<rest::Webhooks>, Problem> {
+pub async fn list(
+    State(http): State<Http>,
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+) -> Result<Json<WebhooksWithStatus>, Problem> {
     operator.require(ApiScope::Webhooks)?;
-    Ok(Json(webhooks.list().await?))
+    let backlogs = match http.service::<ClusterView>() {
+        Ok(cluster) => cluster.backlogs().await,
+        Err(_) => Vec::new(),
+    };
+    let backlog =
+        |consumer: &str| backlogs.iter().find(|found| found.name == consumer).map_or((0, 0), |found| (found.failing, found.lag_ms));
+    let (status, rest::Webhooks { webhooks, before_send }) = (webhooks.statuses(backlog).await?, webhooks.list().await?);
+    Ok(Json(WebhooksWithStatus { webhooks, before_send, status }))
 }
 
 pub async fn create(
@@ -78,6 +91,46 @@ pub async fn replay(
     operator.require(ApiScope::Webhooks)?;
     audit::target("room", body.room);
     webhooks.replay(id, body).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn set_dead_letter_policy(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+    Body(body): Body<DeadLetterPolicy>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.set_dead_letter_policy(id, body).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn dead_letters(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<Json<DeadLetters>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    Ok(Json(DeadLetters { dead_letters: webhooks.dead_letters(id).await? }))
+}
+
+pub async fn replay_dead_letters(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.replay_dead_letters(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn discard_dead_letters(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.discard_dead_letters(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

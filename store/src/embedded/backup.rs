@@ -1,5 +1,5 @@
 //! Online backup from a snapshot, verifying every row's checksum, and restore into a new data directory. The manifest is written last, so
-//! an unfinished backup cannot be restored. Incremental, encrypted and off-site backups are left to file-copying tools.
+//! an unfinished backup cannot be restored.
 //!
 //! The blocks in the journal log are written as rows, so a backup has no log and a restored store starts with an empty one.
 
@@ -10,8 +10,7 @@ use std::sync::atomic::Ordering;
 
 use fjall::{Keyspace, KvPair, PersistMode, Readable};
 use schema::InstallationId;
-use schema::record::{Installation, SLOTS};
-use schema::wire::from_msgpack;
+use schema::record::{Installation, Key, KnownStorage, Record, Restored, SLOTS};
 use uuid::Uuid;
 
 use super::EmbeddedConfig;
@@ -209,8 +208,12 @@ impl Part<BufReader<File>> {
 /// Restores a backup into `to`, which must be absent or empty. The restored data gets a new installation ID, so that clients discard their
 /// cached state, whose heads may be higher.
 pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<InstallationId, Error> {
-    let (from, to) = (from.as_ref(), to.as_ref());
-    check_manifest(from)?;
+    restore_with_storage(from.as_ref(), to.as_ref(), None)
+}
+
+/// Like [`restore`]. `file_storage` is the identity of the storage that the backup's files were restored into.
+pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) -> Result<InstallationId, Error> {
+    let created_at = check_manifest(from)?;
     require_empty_folder(to, "restore")?;
     let _lock = Lock::take(to)?;
     write_atomically(&to.join(RESTORE_MARKER), b"")?;
@@ -218,7 +221,16 @@ pub fn restore(from: impl AsRef<Path>, to: impl AsRef<Path>) -> Result<Installat
     for (name, keyspace) in PARTS.iter().zip([&tables.journal, &tables.records]) {
         read_part(&tables, keyspace, &from.join(name))?;
     }
-    let id = renew_installation(&tables)?;
+    let (id, now) = (InstallationId(Uuid::now_v7()), now_ms());
+    // The slot count must be preserved, because it determines each room's slot.
+    let slots = |previous: Option<Installation>| previous.map_or(SLOTS, |previous| previous.slots);
+    rewrite(&tables, &Installation::key_of(), |previous| Installation { id, created_at: now, slots: slots(previous) })?;
+    // No event lies between the backup and the restore. The middle tolerates the most clock skew on either side.
+    let restored = Restored { seqs_reused_after: created_at.min(now).midpoint(now) };
+    rewrite(&tables, &Restored::key_of(), |first: Option<Restored>| first.unwrap_or(restored))?;
+    if let Some(identity) = file_storage {
+        rewrite(&tables, &KnownStorage::key_of(), |_| KnownStorage { identities: vec![identity] })?;
+    }
     tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("restoring", error))?;
     drop(tables);
     let done = std::fs::remove_file(to.join(RESTORE_MARKER)).and_then(|()| File::open(to)?.sync_all());
@@ -250,27 +262,25 @@ fn read_part(tables: &Tables, keyspace: &Keyspace, path: &Path) -> Result<(), Er
     batch.commit().map_err(restoring)
 }
 
-fn renew_installation(tables: &Tables) -> Result<InstallationId, Error> {
-    let key = layout::record_key(&Installation::key_of());
+/// Replaces a row that is never encrypted.
+fn rewrite<R: Record>(tables: &Tables, key: &Key, change: impl FnOnce(Option<R>) -> R) -> Result<(), Error> {
+    let key = layout::record_key(key);
     let before = tables.records.get(&key).map_err(|error| storage_error("reading the installation", error))?;
     let before = before.map(|value| layout::decode_cell(&key, &value)).transpose()?;
     let version = before.as_ref().map_or(0, |cell| cell.stamp);
-    let previous = before.and_then(|cell| cell.value).map(|value| from_msgpack::<Installation>(&value)).transpose();
+    let previous = before.and_then(|cell| cell.value).map(|value| R::decode_row(&value)).transpose();
     let previous = previous.map_err(|error| unusable(format!("cannot read the backup's installation record: {error}")))?;
-    // The slot count must be preserved, because it determines each room's slot.
-    let slots = previous.map_or(SLOTS, |previous| previous.slots);
-    let installation = Installation { id: InstallationId(Uuid::now_v7()), created_at: now_ms(), slots };
-    let value = layout::encode_cell(&key, version + 1, Some(&schema::wire::to_msgpack(&installation)));
-    tables.records.insert(key, value).map_err(|error| storage_error("writing the installation", error))?;
-    Ok(installation.id)
+    let value = layout::encode_cell(&key, version + 1, Some(&change(previous).encode_row()));
+    tables.records.insert(key, value).map_err(|error| storage_error("writing the installation", error))
 }
 
-fn check_manifest(from: &Path) -> Result<(), Error> {
+/// Returns the time of the backup.
+pub fn check_manifest(from: &Path) -> Result<u64, Error> {
     let text = std::fs::read_to_string(from.join(MANIFEST));
     let text = text.map_err(|_| unusable(format!("{} is not a complete backup: \"{MANIFEST}\" is missing", from.display())))?;
-    let format = text.lines().find_map(|line| line.strip_prefix("format ")?.parse::<u64>().ok());
-    match format {
-        Some(1..=FORMAT) => Ok(()),
+    let number = |name: &str| text.lines().find_map(|line| line.strip_prefix(name)?.parse::<u64>().ok());
+    match number("format ") {
+        Some(1..=FORMAT) => Ok(number("created_at ").unwrap_or_else(now_ms)),
         Some(newer) => Err(unusable(format!("the backup in {} has format {newer}, this version reads {FORMAT}", from.display()))),
         None => Err(unusable(format!("{} is not a Hubbub backup", from.display()))),
     }

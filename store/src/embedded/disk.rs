@@ -1,6 +1,6 @@
 //! Checks free space before each write, because a full disk poisons the database. Below the reserve, the store rejects new data but
-//! finishes accepted work (projections, fences, trims). Below half of the reserve, it writes nothing. A ballast file is deleted at the
-//! reserve to make room for background work, and is recreated later.
+//! still finishes accepted work, signs users in and deletes. Below half of the reserve, it writes nothing. A ballast file is deleted at
+//! the reserve to make room for background work, and is recreated later.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -22,6 +22,7 @@ pub struct Space {
     pub probe_free: FreeBytes,
     pub reserve_bytes: u64,
     pub is_read_only: AtomicBool,
+    pub is_full: AtomicBool,
     /// Cancels long-running work.
     pub is_closing: AtomicBool,
 }
@@ -32,7 +33,13 @@ pub const BALLAST: &str = "ballast";
 
 impl Space {
     pub fn new(probe_free: FreeBytes, reserve_bytes: u64) -> Self {
-        Self { probe_free, reserve_bytes, is_read_only: AtomicBool::default(), is_closing: AtomicBool::default() }
+        Self {
+            probe_free,
+            reserve_bytes,
+            is_read_only: AtomicBool::default(),
+            is_full: AtomicBool::default(),
+            is_closing: AtomicBool::default(),
+        }
     }
 
     /// Must run before the database is opened, because a full disk would break it.
@@ -65,7 +72,7 @@ pub fn free_bytes(folder: &Path) -> std::io::Result<u64> {
 pub enum SpaceStatus {
     /// All writes are accepted.
     Open,
-    /// Only writes that finish earlier work are accepted.
+    /// Writes that add content are rejected.
     Finishing,
     /// No writes are accepted.
     Shut,
@@ -125,6 +132,7 @@ impl Disk {
         if before != self.status {
             tracing::warn!(free_bytes = self.free, reserve_bytes = self.space.reserve_bytes, room = ?self.status, "disk space status changed");
             self.space.is_read_only.store(self.status > SpaceStatus::Open, Ordering::Relaxed);
+            self.space.is_full.store(self.status == SpaceStatus::Shut, Ordering::Relaxed);
             self.metrics.read_only.set(f64::from(u8::from(self.status > SpaceStatus::Open)));
         }
         self.status

@@ -3,7 +3,7 @@
 //! acknowledged commits. No fjall type leaves this module.
 
 mod backup;
-mod backup_keys;
+mod backup_rows;
 pub(crate) mod backup_stream;
 mod commit;
 mod config;
@@ -38,8 +38,8 @@ use schema::SlotId;
 use schema::record::Key;
 use tokio::sync::Semaphore;
 
-pub use backup::{BackupSummary, restore};
-pub use backup_keys::backup_partitions;
+pub use backup::{BackupSummary, restore, restore_with_storage};
+pub use backup_rows::{backup_partitions, verify_backup, visit_backup_rows};
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
@@ -114,9 +114,20 @@ impl Embedded {
         &self.folder
     }
 
-    /// Returns whether the disk is nearly full. Appends and conditional writes are then rejected until space is freed.
+    /// Returns whether the disk is nearly full. New content is then rejected until space is freed.
     pub fn is_read_only(&self) -> bool {
         self.space.is_read_only.load(Ordering::Relaxed)
+    }
+
+    /// Returns whether the disk is too full even for sign-ins and deletions.
+    pub fn is_full(&self) -> bool {
+        self.space.is_full.load(Ordering::Relaxed)
+    }
+
+    /// Measures the free disk space. Otherwise only a write does.
+    pub async fn check_disk(&self) {
+        // A full disk refuses even an empty batch.
+        let _ = self.queue.submit(Op::PutMany(Vec::new())).await;
     }
 
     /// Stops accepting writes and cancels any backup or scrub. Writes that were already accepted still complete.

@@ -175,10 +175,7 @@ impl Writer {
     }
 
     fn decide(&mut self, group: &mut Group<'_>, op: Op) -> Result<Done, Error> {
-        let required_status = match op {
-            Op::Append(_) | Op::Put { .. } => SpaceStatus::Open,
-            _ => SpaceStatus::Finishing,
-        };
+        let required_status = if op.adds_content() { SpaceStatus::Open } else { SpaceStatus::Finishing };
         if group.space_status > required_status && op != Op::Sync {
             return Err(self.disk.refusal());
         }

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use schema::SlotId;
-use schema::record::{BackupHold, Installation, Key, Keyring, StoredLevel, Table};
+use schema::record::{BackupHold, BackupStatus, Installation, Key, Keyring, KnownStorage, Restored, StoredLevel, Table};
 
 use super::cipher::Keys;
 use crate::{Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
@@ -41,11 +41,14 @@ impl<S: ?Sized> Encrypted<S> {
     }
 }
 
-/// The rows that a backend reads itself, without a key.
+/// The rows that a backend, a backup or a restore uses without a key.
 fn stays_plain(key: &Key) -> bool {
     match key.table {
         Table::Watermarks | Table::Grants => true,
-        Table::Installations => [Installation::key_of(), BackupHold::key_of(), StoredLevel::key_of(), Keyring::key_of()].contains(key),
+        Table::Installations => {
+            [Installation::key_of(), BackupHold::key_of(), StoredLevel::key_of(), Keyring::key_of()].contains(key)
+                || [BackupStatus::key_of(), Restored::key_of(), KnownStorage::key_of()].contains(key)
+        }
         _ => false,
     }
 }

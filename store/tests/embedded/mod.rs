@@ -297,6 +297,20 @@ async fn a_nearly_full_disk_rejects_new_data_but_finishes_accepted_work() {
 }
 
 #[tokio::test]
+async fn a_nearly_full_disk_is_noticed_without_a_write_and_accepts_sign_ins_and_removals() {
+    let folder = tempfile::tempdir().unwrap();
+    let (store, free) = open_on_disk(folder.path());
+    fill(&store, 2).await;
+    free.store(99 * MIB, Ordering::Relaxed);
+    store.check_disk().await;
+    assert!(store.is_read_only() && !store.is_full());
+    store.put(Key::new(Table::Logins, &[b"login"], &[]), Bytes::new(), Expect::Absent).await.unwrap();
+    assert_eq!(store.append(append(2).into_removal()).await.unwrap(), Appended::Applied);
+    free.store(49 * MIB, Ordering::Relaxed);
+    assert!(matches!(store.append(append(3).into_removal()).await, Err(Error::ReadOnly(_))) && store.is_full());
+}
+
+#[tokio::test]
 async fn a_full_disk_allows_only_reads() {
     let folder = tempfile::tempdir().unwrap();
     let (store, free) = open_on_disk(folder.path());

@@ -47,7 +47,7 @@ test('after a crash, links and abandoned uploads expire and posted files stay', 
   await node.kill();
   await node.run();
   await eventually(() => ann.json('GET', '/v1/me/storage'), 45_000).toMatchObject({ used_bytes: content.length });
-  expect(readdirSync(path('data', 'files'))).toEqual(posted);
+  expect(readdirSync(path('data', 'files'))).toEqual([...posted, 'hubbub-storage']);
   await expect(ann.download(url)).rejects.toThrow('expired');
 }, 120_000);
 

@@ -22,7 +22,7 @@ afterAll(async () => {
   await s3?.stop();
 });
 
-test('a backup contains the bucket, and a restore brings back a deleted file', async () => {
+test('a backup contains the bucket, also as an incremental one in S3, and a restore brings back a deleted file', async () => {
   const node = await HubbubNode.start([], { ...s3.env });
   onTestFinished(() => node.stop());
   const owner = await new Api(node.url).person('Ben');
@@ -30,6 +30,10 @@ test('a backup contains the bucket, and a restore brings back a deleted file', a
   const file = await ben.upload(own, 'data.bin', content);
   const seq = await ben.post(own, file);
   node.command(['backup', join(node.directory, 'backup')]);
+  node.command(['backup', 's3://hubbub/backups/1']);
+  const second = ['backup', 's3://hubbub/backups/2', '--incremental', 's3://hubbub/backups/1', '--json'];
+  expect(JSON.parse(node.command(second)).reused_bytes).toBeGreaterThan(content.length);
+  expect(() => node.command(second)).toThrow('holds a backup already');
   await eventually(() => ben.json('GET', `/v1/rooms/${own}/files`)).toMatchObject({ files: [{ seq }] });
   expect((await ben.download(file.url, '70000-9000000')).equals(content.subarray(70_000, 9_000_001))).toBe(true);
   const parts = await s3.parts(file.attachment.id);
@@ -38,7 +42,8 @@ test('a backup contains the bucket, and a restore brings back a deleted file', a
   await eventually(() => s3.parts(file.attachment.id)).toBe(0);
   await node.kill();
   node.env.HUBBUB_NODE_DATA_DIR = join(node.directory, 'restored');
-  node.command(['restore', join(node.directory, 'backup')]);
+  expect(JSON.parse(node.command(['backup', 'verify', join(node.directory, 'backup'), '--json']))).toMatchObject({ files: 1 });
+  node.command(['restore', 's3://hubbub/backups/2']);
   expect(await s3.parts(file.attachment.id)).toBe(parts);
 }, 120_000);
 

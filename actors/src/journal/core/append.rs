@@ -16,6 +16,7 @@ impl Core {
         let (events, bytes) = self.open.take(limits::BLOCK_EVENTS_MAX, limits::BLOCK_BYTES_MAX - store::encryption::OVERHEAD);
         let block = Block::encode_events(events.iter().map(|event| &**event));
         let append = Append { slot: self.slot, epoch: self.epoch, head: self.head, batch: batch_id(self.epoch, self.head), block };
+        let append = if events.iter().all(|event| event.body.is_removal()) { append.into_removal() } else { append };
         effects.push(Effect::Append { append: append.clone(), again: false });
         self.in_flight = Some(InFlight { append, events, bytes });
     }

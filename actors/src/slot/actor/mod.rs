@@ -94,7 +94,10 @@ impl Actor for SlotActor {
         let mut guard = shared.lock_for(Some(&message)).await?;
         let state = guard.state();
         match message {
-            SlotMessage::Step { activation, input } if activation == state.activation => state.step(&myself, *input).await,
+            SlotMessage::Step { activation, input } if activation == state.activation => {
+                state.refuse_if_full(&input);
+                state.step(&myself, *input).await;
+            }
             SlotMessage::Submit { activation, from, room, events } if activation == state.activation && state.is_active(room, from) => {
                 state.step(&myself, Input::Submit(events)).await;
             }
@@ -106,7 +109,6 @@ impl Actor for SlotActor {
             }
             // Stale: from an earlier activation or a failed room actor.
             SlotMessage::Step { .. } | SlotMessage::Appended { .. } | SlotMessage::Submit { .. } => {}
-            // The store may stay read-only for long, so requests are rejected instead of queued.
             SlotMessage::WakeRoom(room) if !state.core.is_serving() && state.refusal == ErrorCode::ReadOnly => state.refuse(room),
             // The request was routed here before the slot moved.
             SlotMessage::WakeRoom(room) if state.grant.is_none() => state.ctx.rooms.reroute_queued(room),

@@ -117,6 +117,14 @@ impl State {
         });
     }
 
+    /// A store that refuses even the fence may stay that way for long, so requests are rejected instead of queued.
+    pub(super) fn refuse_if_full(&mut self, input: &Input) {
+        if let Some(Error::ReadOnly(_)) = step_error(input) {
+            self.refusal = ErrorCode::ReadOnly;
+            self.stop_rooms();
+        }
+    }
+
     /// Completes a takeover: opens the tail to readers and broadcasts what subscribers missed. The caller then activates the pending rooms.
     pub(super) async fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
         self.retries = 0;
@@ -141,7 +149,12 @@ impl State {
         self.stop_rooms();
         let delay_ms = match stop {
             Stop::Moved => 0,
-            Stop::ReadOnly => BACKOFF_MS[BACKOFF_MS.len() - 1],
+            Stop::ReadOnly => {
+                // Deletions wait for the restart, and the node rejects other requests meanwhile.
+                self.ctx.rooms.full_disk.record_refusal();
+                self.refusal = ErrorCode::Unavailable;
+                0
+            }
             Stop::Superseded { epoch } => {
                 // The new owner has events that this tail lacks.
                 self.ctx.reader.slot_tail(self.slot).close();

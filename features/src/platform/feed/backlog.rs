@@ -14,6 +14,10 @@ use crate::platform::retry::back_off;
 
 const RETRY_FIRST: Duration = Duration::from_millis(50);
 const RETRY_MAX: Duration = Duration::from_secs(10);
+const REFUSED_RETRY_MAX: Duration = Duration::from_secs(60);
+/// A refused room waits at least this long for each other waiting room, which limits the rate of retries.
+const REFUSED_SPACING_MS: u64 = 15;
+const REFUSED_SPACING_MS_MAX: u64 = 600_000;
 /// A scan pauses at this many waiting rooms, so that new events never queue behind a whole backfill.
 const SCAN_QUEUE_MAX: usize = 128;
 /// Bounds the events that the queue holds for a consumer that is stuck.
@@ -87,6 +91,8 @@ pub struct Status {
     pub pending_scans: usize,
     /// The events that tracked rooms are behind.
     pub events: u64,
+    /// The rooms whose last attempt failed.
+    pub failing_rooms: usize,
 }
 
 #[derive(Debug)]
@@ -201,8 +207,24 @@ impl Backlog {
     }
 
     pub fn failed(&mut self, work: Work, now: u64) {
+        self.retry(work, 0, RETRY_MAX, now);
+    }
+
+    /// Like `failed`, for [`super::Refused`].
+    pub fn refused(&mut self, work: Work, retry_after: Duration, now: u64) {
+        let spacing = (self.retries.len() as u64 * REFUSED_SPACING_MS).min(REFUSED_SPACING_MS_MAX);
+        self.retry(work, spacing.max(retry_after.as_millis() as u64), REFUSED_RETRY_MAX, now);
+    }
+
+    /// Makes all retries due. Returns whether there are any.
+    pub fn retry_now(&mut self, now: u64) -> bool {
+        self.retries = self.retries.iter().map(|(due, room)| (now.min(*due), *room)).collect();
+        !self.retries.is_empty()
+    }
+
+    fn retry(&mut self, work: Work, delay_ms_min: u64, back_off_max: Duration, now: u64) {
         let Some(room) = self.rooms.get_mut(&work.room) else { return };
-        self.retries.insert((now + back_off(room.failures, RETRY_FIRST, RETRY_MAX).as_millis() as u64, work.room));
+        self.retries.insert((now + delay_ms_min.max(back_off(room.failures, RETRY_FIRST, back_off_max).as_millis() as u64), work.room));
         room.failures = room.failures.saturating_add(1);
     }
 
@@ -273,7 +295,8 @@ impl Backlog {
         let (oldest, pending_scans) = (self.rooms.values().filter_map(|room| room.waiting_since).min(), self.pending_scans());
         self.is_active = oldest.is_some() || pending_scans > 0;
         let events = self.rooms.values().map(|room| room.head.saturating_sub(room.cursor.unwrap_or(0))).sum();
-        Status { lag: oldest.map_or(0, |since| now.saturating_sub(since)), pending_scans, events }
+        let failing_rooms = self.rooms.values().filter(|room| room.failures > 0).count();
+        Status { lag: oldest.map_or(0, |since| now.saturating_sub(since)), pending_scans, events, failing_rooms }
     }
 
     /// The cursors to store. Those that only skipped unwanted events are included on request.

@@ -26,12 +26,18 @@ impl<C: Consumer> Feed<C> {
             "hubbub_feed_pending_scans",
             "consumer" => consumer
         );
+        let failing_rooms = gauge!(
+            description: "Rooms whose next event a feed consumer has failed to process. Their later events wait.",
+            "hubbub_feed_failing_rooms",
+            "consumer" => consumer
+        );
         loop {
             pending_scans.set(self.backlog.lock().pending_scans() as f64);
             sleep(TICK).await;
             let status = self.backlog.lock().begin_checkpoint(self.now());
             lag.set(Duration::from_millis(status.lag));
             pending_scans.set(status.pending_scans as f64);
+            failing_rooms.set(status.failing_rooms as f64);
             self.consumer.report(status.pending_scans, status.events);
             // Overflows, abandoned rooms and failed scans are picked up at this pace.
             self.scan_requested.notify_one();

@@ -12,6 +12,7 @@ mod seek;
 mod worker;
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use schema::{Event, RoomId};
 
@@ -56,6 +57,11 @@ pub trait Consumer: Send + Sync + 'static {
     /// After an error the feed retries this room with back-off, while other rooms continue. The error is logged.
     fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> impl Future<Output = anyhow::Result<()>> + Send;
 
+    /// Completes when the rooms that wait for a retry should be tried at once.
+    fn recovered(&self) -> impl Future<Output = ()> + Send {
+        std::future::pending()
+    }
+
     /// Identifies the stored cursors, for a consumer that starts over when its output is lost.
     fn cursor_name(&self) -> &str {
         self.name()
@@ -74,6 +80,15 @@ pub trait Consumer: Send + Sync + 'static {
 
     /// Receives this node's remaining work once a second, until none is left. `events` covers only the slots scanned so far.
     fn report(&self, _unscanned_slots: usize, _events: u64) {}
+}
+
+/// An error of [`Consumer::handle`]: an outside service refused the batch. The room backs off for longer than after other errors.
+#[derive(Debug, thiserror::Error)]
+#[error("{reason}")]
+pub struct Refused {
+    pub reason: String,
+    /// The minimum delay.
+    pub retry_after: Duration,
 }
 
 /// The resources of one consumer on one node.

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::backlog::{Backlog, Work};
-use super::{Consumer, Limits};
+use super::{Consumer, Limits, Refused};
 use crate::platform::host::{BatchListener, Host};
 use crate::platform::retry::catch_panic;
 
@@ -50,7 +50,13 @@ pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
     // Listening starts before the first scan, so that no commit falls between the two.
     feed.host.listen_batched(Arc::<Feed<C>>::downgrade(&feed));
     (0..feed.host.slots()).for_each(|slot| feed.opened(SlotId(slot)));
-    tokio::join!(feed.dispatch(limits.concurrency), feed.scan_slots(), feed.run_checkpoints(), feed.answer_barriers());
+    tokio::join!(
+        feed.dispatch(limits.concurrency),
+        feed.scan_slots(),
+        feed.run_checkpoints(),
+        feed.answer_barriers(),
+        feed.follow_recoveries()
+    );
 }
 
 impl<C: Consumer> BatchListener for Feed<C> {
@@ -113,6 +119,13 @@ impl<C: Consumer> Feed<C> {
         }
     }
 
+    async fn follow_recoveries(&self) {
+        loop {
+            self.consumer.recovered().await;
+            self.update(|backlog| backlog.retry_now(self.now()));
+        }
+    }
+
     async fn dispatch(self: &Arc<Self>, concurrency: usize) {
         let mut workers = JoinSet::new();
         loop {
@@ -156,7 +169,10 @@ impl<C: Consumer> Feed<C> {
                 tracing::warn!(consumer, room = %work.room, error = format!("{error:#}"), "feed consumer failed; retrying");
                 counter!(description: "Feed batches that failed and will be retried.", "hubbub_feed_failures_total", "consumer" => consumer)
                     .increment(1);
-                self.backlog.lock().failed(work, self.now());
+                match error.downcast_ref::<Refused>() {
+                    Some(refused) => self.backlog.lock().refused(work, refused.retry_after, self.now()),
+                    None => self.backlog.lock().failed(work, self.now()),
+                }
             }
         }
     }

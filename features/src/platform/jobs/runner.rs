@@ -6,7 +6,7 @@ use std::time::Duration;
 use anyhow::Context;
 use bytes::Bytes;
 use futures_util::future::{BoxFuture, try_join_all};
-use metrics::{Gauge, counter, gauge};
+use metrics::{Counter, Gauge, counter, gauge};
 use schema::JobId;
 use schema::record::{JobRow, Record};
 use tokio::time::timeout;
@@ -34,11 +34,14 @@ impl<H: Handler> AnyHandler for H {
 pub(super) struct Runner {
     pub queue: Queue,
     handler: Box<dyn AnyHandler>,
+    failures: Counter,
 }
 
 impl Runner {
     pub fn new(queue: Queue, handler: impl Handler) -> Self {
-        Self { queue, handler: Box::new(handler) }
+        let failures =
+            counter!(description: "Job attempts that failed and will be retried.", "hubbub_jobs_failures_total", "queue" => queue.name);
+        Self { queue, handler: Box::new(handler), failures }
     }
 
     pub fn lag(&self) -> Gauge {
@@ -63,7 +66,7 @@ impl Runner {
         let Err(error) = self.handler.run_timed(&job).await else { return Ok(()) };
         let (queue, delay) = (self.queue.name, back_off(row.attempt, RETRY_FIRST, RETRY_MAX));
         tracing::warn!(queue, job = %row.id, retry_in_s = delay.as_secs(), error = format!("{error:#}"), "job failed");
-        counter!(description: "Job attempts that failed and will be retried.", "hubbub_jobs_failures_total", "queue" => queue).increment(1);
+        self.failures.increment(1);
         let due = self.queue.now().max(row.due) + delay.as_millis() as u64;
         self.queue.insert(JobRow { due, attempt: row.attempt.saturating_add(1), ..row.clone() }).await
     }

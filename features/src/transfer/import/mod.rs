@@ -19,13 +19,13 @@ use std::time::Duration;
 use anyhow::{Context as _, anyhow, bail};
 use bytes::Bytes;
 use parking_lot::Mutex;
-use schema::RoomKind;
 use schema::record::ImportCursor;
+use schema::{ErrorCode, RoomKind};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 
 use super::context::Context;
-use super::model::Item;
+use super::model::{File, Item};
 use super::read::{Export, Format, Source};
 use super::report::{Options, Report};
 pub use batch::BatchWriter;
@@ -67,6 +67,7 @@ async fn import(cx: &Context, input: Input, options: &Options, report: &mut Repo
     let export = detect(input, options.clone()).await?;
     let (format, work) = (export.format, export.work().max(1));
     report.format = format.name().into();
+    require_storage(cx, &export, options).await?;
     if let Some(room) = &options.room {
         report.room = ids::channel(options.workspace.as_deref().unwrap_or("imported"), room);
     }
@@ -89,6 +90,34 @@ async fn import(cx: &Context, input: Input, options: &Options, report: &mut Repo
     run.report.lines = reader.await??;
     run.authors.unused_mappings().for_each(|name| run.report.skip(&format!("mapping of {name:?}, who has nothing new in the export")));
     run.report.authors = run.authors.reports;
+    Ok(())
+}
+
+/// Without usable file storage, reads ahead to the first file, so that the import stops before it has written anything.
+async fn require_storage(cx: &Context, export: &Export, options: &Options) -> anyhow::Result<()> {
+    let Err(error) = cx.files.require_storage().await else { return Ok(()) };
+    let advice = match error.code {
+        ErrorCode::Forbidden if options.skip_bad => return Ok(()),
+        ErrorCode::Forbidden => ". To leave the files out for good, add --skip-bad",
+        _ => "",
+    };
+    let (export, options, scratch_dir) = (export.clone(), options.clone(), cx.scratch_dir.clone());
+    let read = move || {
+        let (source, mut has_files) = (export.source.clone(), false);
+        let consumed = source.consumed.load(Ordering::Relaxed);
+        let is_stored =
+            |file: &File| file.path.as_ref().is_some_and(|path| source.size(path).is_some()) || options.fetch_files && file.url.is_some();
+        // The import itself reports an unreadable export.
+        let _ = export.read(&options, &scratch_dir, &mut |item| {
+            has_files |= matches!(item, Item::Message(message) if message.files.iter().any(is_stored));
+            if has_files { Err(anyhow!("found a file")) } else { Ok(()) }
+        });
+        source.consumed.store(consumed, Ordering::Relaxed);
+        has_files
+    };
+    if spawn_blocking(read).await? {
+        bail!("nothing was imported: the export has files, but {}{advice}", error.detail);
+    }
     Ok(())
 }
 

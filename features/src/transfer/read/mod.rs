@@ -41,6 +41,7 @@ impl Format {
 }
 
 /// An export whose format is known.
+#[derive(Clone)]
 pub struct Export {
     pub format: Format,
     pub source: Source,

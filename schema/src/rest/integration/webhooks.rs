@@ -124,6 +124,13 @@ request_bodies! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         to: Option<u64>,
     }
+    /// `PUT /v1/webhooks/{webhook}/dead-letters/policy`
+    DeadLetterPolicy {
+        /// The number of refusals after which an event is set aside. Without it, retries never stop.
+        #[cfg_attr(feature = "generate", schemars(range(min = 1, max = 10000)))]
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        after_attempts: Option<u32>,
+    }
     /// `PUT /v1/webhooks/before-send`
     SetBeforeSendHook {
         #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 2048)))]
@@ -146,6 +153,40 @@ response_bodies! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         before_send: Option<BeforeSendHook>,
     }
+    #[cfg_attr(feature = "generate", schemars(rename = "Webhooks"))]
+    WebhooksWithStatus {
+        webhooks: Vec<Webhook>,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        before_send: Option<BeforeSendHook>,
+        /// One entry for each webhook.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        status: Vec<WebhookStatus>,
+    }
+    /// How a webhook's deliveries of room events are going, across all nodes.
+    WebhookStatus {
+        webhook: IntegrationId,
+        /// The rooms whose next event has failed and waits for a retry.
+        failing_rooms: u64,
+        /// The age of the oldest undelivered event.
+        lag_ms: u64,
+        dead_letters: u32,
+        /// Present if the webhook sets refused events aside.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        dead_letter_after: Option<u32>,
+    }
+    /// An event that was set aside at the time `at`, because the endpoint kept refusing it with `status`.
+    DeadLetter {
+        room: RoomId,
+        seq: u64,
+        /// The expired message, if the event dropped several.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        target: Option<u64>,
+        event: WebhookEventType,
+        status: u16,
+        at: u64,
+    }
+    /// Oldest first, and at most 1,000.
+    DeadLetters { dead_letters: Vec<DeadLetter> }
     /// `secret` cannot be retrieved later.
     CreatedWebhook { webhook: Webhook, secret: String }
     /// The secret that signs requests to an endpoint, as Standard Webhooks defines it.

@@ -19,10 +19,15 @@ pub fn records() {
     check("webhook", &record);
     check_extended(
         "webhook_coverage",
-        &StoredWebhook { record, extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1 } },
+        &StoredWebhook {
+            record,
+            extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1, dead_letter_after: Some(5) },
+        },
     );
     let (status, error) = (Some(500), Some("HTTP 500".to_owned()));
     let delivery = rest::WebhookDelivery { room: room(), seq: 4, event, at: AT, duration_ms: 12, replay: false, status, error };
+    let letter = schema::rest::DeadLetter { room: room(), seq: 7, target: Some(3), event: delivery.event, status: 400, at: AT };
+    check("dead_letter_list", &DeadLetterList { webhook: id, letters: vec![letter] });
     check("webhook_log_shard", &WebhookLogShard { webhook: id, shard: Some(63), deliveries: vec![delivery.clone()] });
     check("webhook_log", &WebhookLog { webhook: id, deliveries: vec![delivery] });
     let hook = rest::BeforeSendHook { url: url(), timeout_ms: 1000, on_failure: rest::HookFailurePolicy::Block };

@@ -234,6 +234,20 @@ export interface Authors {
   authors: Author[];
 }
 
+/** Background work that is waiting. */
+export interface Backlog {
+  kind: BacklogKind;
+  /** The name of the queue or consumer. A webhook's consumer is `webhook:<id>`. */
+  name: string;
+  /** The age of the oldest waiting work on any node. */
+  lag_ms: number;
+  /** For a feed, the rooms whose last attempt failed. For a queue, the attempts that failed in the last hour. */
+  failing: number;
+}
+
+/** `job` for a job queue, `feed` for a change feed consumer. */
+export type BacklogKind = "job" | "feed";
+
 export interface BatchError {
   code: ErrorCode;
   detail: string;
@@ -611,6 +625,39 @@ export interface ClientTyping {
   on: boolean;
 }
 
+export interface ClusterNode {
+  node: number;
+  /** Empty for a node that runs alone. */
+  address: string;
+  zone: string;
+  release: string;
+  /** As in `hubbub cluster status`, such as `active`, `draining` or `down`. */
+  state: string;
+  voter: boolean;
+  /** Absent if the node did not respond. */
+  health?: NodeHealth;
+}
+
+/** `GET /v1/admin/cluster` */
+export interface ClusterStatus {
+  /** The node that answered. */
+  node: number;
+  nodes: ClusterNode[];
+  /** The node that owns each slot. */
+  owners: number[];
+  /** The slots that are moving between nodes. */
+  moving: number[];
+  backlogs: Backlog[];
+  /** The last hour in steps of 30 s, oldest first, summed over the nodes that responded. A node's history starts with its process. */
+  history: LoadSample[];
+  /** When a backup last failed or lacked files. */
+  backup_failed_at?: number;
+  /** When the last complete backup ended. */
+  backup_succeeded_at?: number;
+  /** Absent without a quorum. */
+  leader?: number;
+}
+
 /** Client-generated id of an ordered request. Retries must reuse it. */
 export type Cmid = string;
 
@@ -815,6 +862,28 @@ export interface DataExport {
   size?: number;
   /** The path of the zip archive. It needs no token and is valid for at least 10 minutes. */
   url?: string;
+}
+
+/** An event that was set aside at the time `at`, because the endpoint kept refusing it with `status`. */
+export interface DeadLetter {
+  room: RoomId;
+  seq: number;
+  event: WebhookEventType;
+  status: number;
+  at: number;
+  /** The expired message, if the event dropped several. */
+  target?: number;
+}
+
+/** `PUT /v1/webhooks/{webhook}/dead-letters/policy` */
+export interface DeadLetterPolicy {
+  /** The number of refusals after which an event is set aside. Without it, retries never stop. */
+  after_attempts?: number;
+}
+
+/** Oldest first, and at most 1,000. */
+export interface DeadLetters {
+  dead_letters: DeadLetter[];
 }
 
 /** Delete your own message. Moderators can delete any message and give a reason. */
@@ -1606,6 +1675,19 @@ export interface LinkedIdentity {
   subject: string;
 }
 
+/** The load during the 30 s before `at`. */
+export interface LoadSample {
+  at: number;
+  connections: number;
+  /** Messages accepted. */
+  messages: number;
+  /** The number of timed deliveries, and the sum of their latencies from room to socket. */
+  deliveries: number;
+  delivery_us: number;
+  cpu_ms: number;
+  memory_bytes: number;
+}
+
 /** `POST /v1/auth/login` */
 export interface LogIn {
   name: string;
@@ -1755,6 +1837,18 @@ export interface Messages {
   room: RoomId;
   before?: number;
   limit?: number;
+}
+
+export interface NodeHealth {
+  ready: boolean;
+  /** The failing health checks, each as `name: reason`. */
+  problems: string[];
+  /** The features that the node's configuration turns off or limits, each as `name: description`. */
+  limitations: string[];
+  connections: number;
+  memory_bytes: number;
+  /** Present for a node with the embedded store. */
+  disk_free_bytes?: number;
 }
 
 /** You were mentioned. */
@@ -3275,9 +3369,23 @@ export interface WebhookDelivery {
 /** The `type` of a webhook payload. */
 export type WebhookEventType = "message.created" | "message.edited" | "message.deleted" | "message.erased" | "reaction.changed" | "pin.changed" | "member.changed" | "room.created" | "room.updated" | "room.deleted" | "message.custom_changed" | "button.clicked" | "user.created" | "user.updated" | "user.disabled" | "user.enabled" | "user.erased";
 
+/** How a webhook's deliveries of room events are going, across all nodes. */
+export interface WebhookStatus {
+  webhook: IntegrationId;
+  /** The rooms whose next event has failed and waits for a retry. */
+  failing_rooms: number;
+  /** The age of the oldest undelivered event. */
+  lag_ms: number;
+  dead_letters: number;
+  /** Present if the webhook sets refused events aside. */
+  dead_letter_after?: number;
+}
+
 export interface Webhooks {
   webhooks: Webhook[];
   before_send?: BeforeSendHook;
+  /** One entry for each webhook. */
+  status?: WebhookStatus[];
 }
 
 /** A workspace invitation link, without its code. */

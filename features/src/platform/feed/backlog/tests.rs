@@ -108,10 +108,10 @@ fn checkpoints_continue_until_one_has_seen_no_work() {
     assert_eq!(backlog.checkpoint_due(), None);
     backlog.committed(SLOT, &event(A, 7), true, 0);
     let work = take(&mut backlog, 0).unwrap();
-    assert_eq!(backlog.begin_checkpoint(5), Status { lag: 5, pending_scans: 0, events: 1 });
+    assert_eq!(backlog.begin_checkpoint(5), Status { lag: 5, pending_scans: 0, events: 1, failing_rooms: 0 });
     backlog.processed(work, 7, 6);
     assert_eq!(backlog.checkpoint_due(), Some(0));
-    assert_eq!(backlog.begin_checkpoint(7), Status { lag: 0, pending_scans: 0, events: 0 });
+    assert_eq!(backlog.begin_checkpoint(7), Status { lag: 0, pending_scans: 0, events: 0, failing_rooms: 0 });
     backlog.saved(&backlog.unsaved(false));
     assert_eq!(backlog.checkpoint_due(), None);
 }
@@ -126,4 +126,19 @@ fn skipped_cursors_are_due_when_the_node_is_quiet_or_they_are_old_or_many() {
     assert_eq!(backlog.checkpoint_due(), Some(10 + SKIPPED_MS_MAX));
     backlog.committed(SLOT, &event(B, 7), false, SKIPPED_MS_MAX);
     assert_eq!(backlog.checkpoint_due(), Some(0));
+}
+
+#[test]
+fn refused_rooms_wait_outside_the_queue_and_space_their_retries() {
+    let mut backlog = scanned(1_000);
+    for number in 10..210 {
+        backlog.committed(SLOT, &event(RoomId::from_bytes([number; 16]), 1), true, 0);
+        let work = take(&mut backlog, 0).unwrap();
+        backlog.refused(work, Duration::ZERO, 0);
+    }
+    backlog.committed(SLOT, &event(A, 1), true, 1);
+    assert_eq!((take(&mut backlog, 1).unwrap().room, backlog.begin_checkpoint(1).failing_rooms), (A, 200));
+    assert_eq!(std::iter::from_fn(|| take(&mut backlog, 1_000)).count(), 67);
+    assert!(backlog.retry_now(1_000));
+    assert_eq!(std::iter::from_fn(|| take(&mut backlog, 1_000)).count(), 133);
 }

@@ -1,0 +1,135 @@
+//! Makes sure that the configured storage is the one that holds the installation's files.
+//!
+//! Otherwise an unmounted volume would take uploads that are hidden later, and deletions would succeed without removing anything.
+
+use std::future::ready;
+use std::time::Duration;
+
+use anyhow::{Context, ensure};
+use media::storage::{PartName, Storage};
+use schema::ErrorCode;
+use schema::level::FeatureLevel;
+use schema::record::{FileRecord, FileState, KnownStorage};
+use store::{Records, RecordsExt};
+
+use super::check::RecordPages;
+use super::{Files, is_archive, telemetry};
+use crate::Error;
+use crate::platform::host::tick;
+use crate::platform::rows;
+
+/// The files that an unknown storage is checked for.
+const SAMPLE_FILES: usize = 16;
+const PROBE_EVERY: Duration = Duration::from_secs(30);
+const PROBE_FAILING_EVERY: Duration = Duration::from_secs(5);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
+
+impl Files {
+    /// Fails with the problem that the last probe of the storage found.
+    pub fn health_check(&self) -> impl Fn() -> Result<(), String> + use<> {
+        self.0.fault.health_check()
+    }
+
+    /// Errors: `Forbidden` without file storage, `Unavailable` if it is not the installation's or failed its last probe.
+    pub async fn require_storage(&self) -> Result<(), Error> {
+        self.own_storage().await?;
+        self.0.fault.check().map_err(|_| unavailable())
+    }
+
+    /// The storage, for an upload or a deletion. It costs one read.
+    pub(super) async fn own_storage(&self) -> Result<&Storage, Error> {
+        let storage = self.storage()?;
+        let Err(error) = verify(self.0.host.records(), storage).await else { return Ok(storage) };
+        Err(error.downcast::<store::Error>().map(Error::from).unwrap_or_else(|error| {
+            tracing::warn!(error = format!("{error:#}"), "file storage failed");
+            telemetry::errors("unavailable").increment(1);
+            unavailable()
+        }))
+    }
+
+    pub(super) async fn watch_storage(self, storage: Storage) {
+        self.0.host.until_level(FeatureLevel::WORKSPACES).await;
+        loop {
+            let probe = async {
+                if let Some(free) = storage.probe().await.context("cannot use the file storage")? {
+                    telemetry::disk_free_bytes().set(free as f64);
+                }
+                verify(self.0.host.records(), &storage).await
+            };
+            let result = tokio::time::timeout(PROBE_TIMEOUT, probe).await.context("the file storage does not respond").flatten();
+            match &result {
+                Ok(()) => self.0.fault.set(None),
+                // The store has its own health check.
+                Err(error) if error.is::<store::Error>() => {}
+                Err(error) => {
+                    // The client's errors repeat their causes.
+                    let reason = Vec::from_iter(error.chain().take(2).map(ToString::to_string)).join(": ");
+                    if self.0.fault.check().is_ok() {
+                        tracing::warn!(reason, "file storage failed its health check");
+                    }
+                    self.0.fault.set(Some(&reason));
+                }
+            }
+            tick::sleep(if result.is_ok() { PROBE_EVERY } else { PROBE_FAILING_EVERY }).await;
+        }
+    }
+}
+
+pub(super) fn unavailable() -> Error {
+    Error::new(ErrorCode::Unavailable, "file storage is unavailable; retry later")
+}
+
+/// Whether the storage is recorded as the installation's. `None` if no storage is.
+pub async fn is_known_storage(records: &dyn Records, storage: &Storage) -> anyhow::Result<Option<bool>> {
+    let Some((known, _)) = records.fetch::<KnownStorage>(KnownStorage::key_of()).await? else { return Ok(None) };
+    Ok(Some(storage.identity().await?.is_some_and(|identity| known.identities.contains(&identity))))
+}
+
+/// Succeeds for a known storage. Another becomes known if it holds the installation's files, or if there are none.
+async fn verify(records: &dyn Records, storage: &Storage) -> anyhow::Result<()> {
+    let is_known = is_known_storage(records, storage).await?;
+    if is_known == Some(true) {
+        return Ok(());
+    }
+    let (lasting, transient) = sample(records).await?;
+    // Data of an earlier release may have lost some files already, and may have been restored without its export archives.
+    let expected = if lasting.is_empty() && is_known.is_some() { transient } else { lasting };
+    let (mut found, needed) = (0, if is_known.is_some() { expected.len() } else { expected.len().min(1) });
+    for name in &expected {
+        found += usize::from(storage.has_part(*name).await?);
+    }
+    ensure!(
+        found >= needed,
+        "the configured storage does not hold this installation's files; mount its volume or correct [files]. If the files are lost, \
+         run `hubbub store check-files --allow-missing`"
+    );
+    accept(records, storage, expected.is_empty()).await
+}
+
+/// Records the storage as the installation's. With `is_only`, every other storage has to prove again that it holds the files.
+pub(super) async fn accept(records: &dyn Records, storage: &Storage, is_only: bool) -> anyhow::Result<()> {
+    let identity = storage.mark().await.context("cannot write to the file storage")?;
+    let add = |known: Option<KnownStorage>| {
+        let mut known = known.filter(|_| !is_only).unwrap_or_default();
+        if !known.identities.contains(&identity) {
+            known.identities.push(identity);
+        }
+        ready(Ok((Some(known), ())))
+    };
+    rows::transact(records, KnownStorage::key_of(), add).await
+}
+
+/// The first parts of some finished files, and of some uploads, archives and files that are being removed.
+async fn sample(records: &dyn Records) -> Result<(Vec<PartName>, Vec<PartName>), store::Error> {
+    let (mut pages, mut lasting, mut transient) = (RecordPages::new(records), Vec::new(), Vec::new());
+    while lasting.len() < SAMPLE_FILES
+        && let Some(page) = pages.next().await?
+    {
+        for FileRecord { id, state, parts, .. } in page {
+            let names = if state == FileState::Ready && !is_archive(id.0) { &mut lasting } else { &mut transient };
+            names.extend(parts.first().map(|(part, _)| PartName { file: id.0, part: *part }));
+            names.truncate(SAMPLE_FILES);
+        }
+    }
+    Ok((lasting, transient))
+}

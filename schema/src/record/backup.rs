@@ -1,0 +1,49 @@
+//! Records about backups, restores and the file storage. They are never encrypted, so that a process without the key can use them.
+
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use super::{Key, Record, Table};
+
+/// Stores the only record of a type under a name in `Installations`.
+macro_rules! singleton {
+    ($name:ident, $partition:literal) => {
+        impl $name {
+            pub fn key_of() -> Key {
+                Key::new(Table::Installations, &[$partition], &[])
+            }
+        }
+
+        impl Record for $name {
+            const TABLE: Table = Table::Installations;
+            codec!();
+            fn key(&self) -> Key {
+                Self::key_of()
+            }
+        }
+    };
+}
+
+singleton!(BackupStatus, b"backup status");
+singleton!(Restored, b"restored");
+singleton!(KnownStorage, b"file storage");
+
+/// When the last backups ended, in Unix milliseconds.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BackupStatus {
+    pub succeeded_at: Option<u64>,
+    pub failed_at: Option<u64>,
+}
+
+/// Exists if the data, or data that it descends from, was restored from a backup.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Restored {
+    /// An event after this time may have the room and seq of another event, which the backup did not contain.
+    pub seqs_reused_after: u64,
+}
+
+/// The directories and buckets that are known to hold the installation's files.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct KnownStorage {
+    pub identities: Vec<Uuid>,
+}

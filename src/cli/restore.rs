@@ -1,0 +1,79 @@
+//! `hubbub restore`. The store is written last, so that a restore that fails on the files leaves nothing that a node could start on.
+
+use std::path::PathBuf;
+
+use anyhow::{Context, ensure};
+use clap::Args;
+
+use super::{erasure, output};
+use crate::admin::client;
+use crate::app::{data, file_transfer};
+use crate::backup::storage::restore_target;
+use crate::backup::{Location, Source, require_all};
+use crate::config::{Config, trial};
+
+#[derive(Args)]
+pub struct RestoreArgs {
+    /// Directory or tar file written by `hubbub backup`, s3://BUCKET/PREFIX, or - for standard input
+    #[arg(value_name = "DIR")]
+    from: PathBuf,
+    /// Current erasure ledger (erasures.jsonl); the accounts in it are erased again at the first start
+    #[arg(long, value_name = "FILE")]
+    ledger: Option<PathBuf>,
+    /// Make a single-node copy that keeps everything in node.data_dir, and sends no webhooks, notifications or e-mail
+    #[arg(long)]
+    trial: bool,
+    /// Go on if files are missing or damaged, and list them
+    #[arg(long)]
+    allow_missing: bool,
+}
+
+pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::Result<()> {
+    let config = &if args.trial { configured.isolated() } else { configured.clone() };
+    let (data_dir, to) = (&config.node.data_dir, data::store_dir(&config.node.data_dir));
+    check_target(config, args.trial).await?;
+    let source = Source::open(&Location::parse(&args.from)?, configured).await?;
+    std::fs::create_dir_all(data_dir).with_context(|| format!("cannot create the data directory {}", client::display_path(data_dir)))?;
+    let live_ledger = Some(configured.privacy.ledger.clone()).filter(|path| args.trial && path.is_file());
+    let erasures = erasure::install_ledger(args.ledger.or(live_ledger), config).await?;
+    let storage = (source.has_files || args.trial).then(|| restore_target(config)).transpose()?;
+    let report = source.read_files(config, storage.as_ref()).await.context("nothing was restored")?;
+    if !args.allow_missing {
+        require_all(&report.missing).context("the store was not restored")?;
+    }
+    let identity = match &storage {
+        Some(storage) => Some(storage.mark().await.context("cannot write to the file storage")?),
+        None => None,
+    };
+    if args.trial {
+        std::fs::File::create(trial::marker(data_dir))?.sync_all()?;
+        std::fs::File::open(data_dir)?.sync_all()?;
+    }
+    let (from, into) = (source.directory.clone(), to.clone());
+    let id = tokio::task::spawn_blocking(move || store::embedded::restore_with_storage(&from, &into, identity)).await??;
+    super::backup::warn(&report);
+    match file_transfer::list_unreferenced(&source.directory, config).await {
+        Ok(None) => {}
+        Ok(Some(list)) => eprintln!("hubbub: erasure cannot reach the stored files that this backup does not know; see {}", list.display()),
+        Err(error) => eprintln!("hubbub: cannot check the file storage for files that this backup does not know: {error:#}"),
+    }
+    let (note, kind) = (erasure::restore_note(erasures), if args.trial { " a trial copy" } else { "" });
+    let line =
+        serde_json::json!({ "installation": id, "into": to, "erasures": erasures, "files": report.files, "missing": report.missing });
+    output::print(&match json {
+        true => format!("{line}\n"),
+        false => format!("restored{kind} into {}; clients will reload their data (installation {id})\n{note}", to.display()),
+    });
+    Ok(())
+}
+
+async fn check_target(config: &Config, is_trial: bool) -> anyhow::Result<()> {
+    let (data_dir, shown) = (&config.node.data_dir, client::display_path(&config.node.data_dir));
+    let is_running = client::connect(data_dir).await.is_ok_and(|running| running.is_some());
+    ensure!(!is_running, "a node is running on {shown}; stop it, or restore into another node.data_dir");
+    let is_used = |path: PathBuf| std::fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some());
+    // A trial copy must not take over a cluster node's identity, nor a real one the marker of a trial.
+    let is_mixed = if is_trial { is_used(crate::app::cluster::folder(data_dir)) } else { config.is_trial() };
+    ensure!(!is_used(data::store_dir(data_dir)) && !is_mixed, "{shown} is not empty; restore into a new node.data_dir");
+    Ok(())
+}

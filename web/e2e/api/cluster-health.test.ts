@@ -1,0 +1,63 @@
+// A cluster says which features are off and which services fail, and refuses work that needs them.
+
+import { once } from 'node:events';
+import { mkdirSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:http';
+import { join } from 'node:path';
+import { expect, onTestFinished, test } from 'vitest';
+import { Api } from '../src/api';
+import { eventually } from '../src/browser';
+import { Group } from '../src/group';
+import { freePort, HubbubNode } from '../src/node';
+
+function exportWithFile(directory: string) {
+  const post = { team: 't', channel: 'c', user: 'lin', message: 'see this', create_at: 1.6e12, attachments: [{ path: 'a.txt' }] };
+  const entries = { version: 1, team: { name: 't', type: 'O' }, channel: { team: 't', name: 'c', type: 'O' }, post };
+  const lines = Object.entries(entries).map(([type, value]) => JSON.stringify({ type, [type]: value }));
+  mkdirSync(join(directory, 'data'), { recursive: true });
+  writeFileSync(join(directory, 'import.jsonl'), lines.join('\n'));
+  writeFileSync(join(directory, 'data/a.txt'), 'text');
+  return directory;
+}
+
+test('without file storage and OpenSearch, every node names what is off', async () => {
+  const group = await Group.start(2);
+  onTestFinished(() => group.stop());
+  const api = new Api(group.urls[0]!);
+  const [admin, ann] = [await api.person('Root'), await api.person('Ann')];
+  const health = { ready: true, problems: [], limitations: [expect.stringMatching(/^files: /), expect.stringMatching(/^search: /)] };
+  await eventually(() => api.ask('GET', '/v1/admin/cluster', admin)).toMatchObject({
+    nodes: [{ health }, { health }],
+    backlogs: expect.arrayContaining([expect.objectContaining({ kind: 'job', name: 'exports', failing: 0 })]),
+  });
+  await expect(api.ask('GET', '/v1/admin/cluster', ann)).rejects.toThrow('403');
+  expect(group.status(1)).toMatch(/note: files: .*\nnote: search: /);
+
+  await expect(api.ask('POST', '/v1/me/export', ann)).rejects.toThrow('no file storage');
+  const words = ['import', exportWithFile(join(group.directory, 'export')), '--json'];
+  expect(() => group.command(0, words)).toThrow('nothing was imported');
+  expect(JSON.parse(group.command(0, [...words, '--skip-bad']))).toMatchObject({ messages: 1, existing: 0, files: 0 });
+}, 120_000);
+
+test('refused credentials and a dead mail server show in health, without a secret', async () => {
+  const [port, closed, secret] = [await freePort(), await freePort(), 'canary-q7x'];
+  const service = createServer((_, response) => response.writeHead(403).end()).listen(port, '127.0.0.1');
+  await once(service, 'listening');
+  const node = await HubbubNode.start([], {
+    HUBBUB_FILES_S3_BUCKET: 'files',
+    HUBBUB_FILES_S3_ENDPOINT: `http://127.0.0.1:${port}`,
+    HUBBUB_FILES_S3_ACCESS_KEY: 'key',
+    HUBBUB_FILES_S3_SECRET: secret,
+    HUBBUB_SEARCH_OPENSEARCH_URL: `http://127.0.0.1:${port}`,
+    HUBBUB_SEARCH_OPENSEARCH_USERNAME: 'hubbub',
+    HUBBUB_SEARCH_OPENSEARCH_PASSWORD: secret,
+    HUBBUB_MAIL_SMTP_URL: `smtp://127.0.0.1:${closed}`,
+    HUBBUB_MAIL_FROM: 'chat@example.org',
+    HUBBUB_NODE_PUBLIC_URL: 'https://chat.example.org',
+  });
+  onTestFinished(() => node.stop().finally(() => service.close()));
+  const probe = async (route: string) => (await fetch(node.admin + route)).text();
+  await eventually(() => probe('/readyz')).toMatch(/"ok":true.*"files: .*403.*"search: .*403.*"mail: /);
+  expect(await probe('/readyz')).not.toContain(secret);
+  expect((await probe('/metrics')).match(/^hubbub_health_failing.* 1$/gm)).toHaveLength(3);
+});
