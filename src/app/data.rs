@@ -154,7 +154,15 @@ pub fn embedded_store_dir(config: &Config) -> Option<PathBuf> {
     (config.store.backend == Backend::Embedded).then(|| store_dir(&config.node.data_dir))
 }
 
+/// Exists until a restore has written the store, so that nothing starts an empty installation in its place.
+pub(crate) fn restore_marker(data_dir: &Path) -> PathBuf {
+    data_dir.join("restore-unfinished")
+}
+
 pub async fn open_embedded(config: &Config, data_dir: &Path) -> anyhow::Result<Arc<Embedded>> {
+    if restore_marker(data_dir).exists() {
+        bail!("the restore into {} did not finish; restore again, or empty the directory", data_dir.display());
+    }
     let (folder, settings) = (store_dir(data_dir), config.store.settings(memory::limit_bytes(&config.limits)));
     make_private(&folder)?;
     Ok(Arc::new(tokio::task::spawn_blocking(move || Embedded::open(folder, settings)).await??))

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context;
-use features::files::Storage;
+use features::files::{Storage, is_archive};
 use schema::record::Table;
 use store::BackupSummary;
 use uuid::Uuid;
@@ -53,6 +53,13 @@ pub async fn add_remaining(config: &Config, backup: &Path) -> anyhow::Result<()>
 pub async fn restore(from: &Path, config: &Config) -> anyhow::Result<()> {
     let source = Source::open(&Location::Path(from.to_owned()), config).await?;
     require_all(&source.read_files(config, Some(&restore_target(config)?)).await?.missing)
+}
+
+/// The export archives that the backup has records of, and that the storage lacks.
+pub(crate) async fn lost_archives(backup: &Path, storage: &Storage) -> anyhow::Result<Vec<Uuid>> {
+    let mut archives = recorded_files(backup).await?;
+    archives.retain(|file| is_archive(*file));
+    Ok(if archives.is_empty() { Vec::new() } else { archives.difference(&storage.files().await?).copied().collect() })
 }
 
 /// Writes the ids of stored files without a record in the backup to a list, and returns its path if there are any.

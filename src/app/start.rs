@@ -130,6 +130,13 @@ impl<'a> Startup<'a> {
         let auth = Auth::open_with_ephemeral(self.records.clone(), self.ephemeral.clone(), self.config.auth.settings()).await?;
         let ring = self.cluster.member.ring();
         auth.set_feature_level_source(move || ring.feature_level());
+        if self.config.is_trial() {
+            // The live installation accepts tokens that are signed with the backup's key. `Busy` follows many restarts.
+            match auth.rotate_keys().await {
+                Ok(_) | Err(crate::auth::Error::Busy) => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
         Ok(auth)
     }
 

@@ -6,13 +6,16 @@ use std::sync::Arc;
 use anyhow::Context;
 use features::files::{PartName, Storage, confirm_defect, defect, is_known_storage};
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
+use schema::FileId;
+use schema::record::{FileRecord, FileState, Record};
 use store::Records;
 use store::encryption::Encrypted;
+use uuid::Uuid;
 
 use super::destination::{Destination, previous_index};
 use super::index::{self, Checksum, Index};
 use super::location::Staging;
-use super::plan::{Plan, UNCHECKED};
+use super::plan::Plan;
 use super::storage::{DIRECTORY, existing_storage};
 use super::{Backup, Location, MANIFEST, PARALLEL_PARTS, Progress, Report, Request, STORE_FILES, require_all, status};
 use crate::config::{Backend, Config};
@@ -43,10 +46,9 @@ impl Backups {
     }
 
     pub async fn create(&self, request: &Request) -> anyhow::Result<Report> {
+        let attempt = status::Attempt(self.records.clone().filter(|_| !request.is_temporary));
         let result = self.write(request).boxed().await;
-        if let Some(records) = self.records.as_deref().filter(|_| !request.is_temporary) {
-            status::record(records, result.as_ref().is_ok_and(|report| report.missing.is_empty())).await;
-        }
+        attempt.finish(result.as_ref().is_ok_and(|report| report.missing.is_empty())).await;
         result
     }
 
@@ -119,11 +121,12 @@ impl Backups {
         if !request.allow_missing {
             require_all(&index.missing).context("no backup was written")?;
         }
+        index.is_unchecked = !plan.opaque.is_empty();
         let json = serde_json::to_vec(&index)?;
         let manifest = format!("{manifest}{}\n", index::manifest_line(&json));
         to.put(index::NAME, json.into()).await?;
         to.finish(manifest).await?;
-        report.warnings.extend((!plan.opaque.is_empty()).then(|| UNCHECKED.to_owned()));
+        report.warnings.extend(plan.warnings());
         report.bytes += index.objects.values().map(|checksum| checksum.bytes).sum::<u64>();
         Ok(Report { files: index.files(), missing: index.missing, ..report })
     }
@@ -140,10 +143,15 @@ impl Backups {
             return Ok(None);
         };
         let unlisted = plan.add_listed(&source).await?;
-        if let Some(records) = self.records.as_deref().filter(|_| !unlisted.is_empty())
-            && (plan.parts.is_empty() || is_known_storage(records, &source).await? == Some(false))
-        {
-            index.missing.extend(unlisted.into_iter().map(missing));
+        if let Some(records) = self.records.as_deref().filter(|_| !unlisted.is_empty()) {
+            let is_own = is_known_storage(records, &source).await?.unwrap_or(!plan.parts.is_empty());
+            for file in unlisted {
+                if is_deleted(records, file).await? {
+                    index.deleted.insert(file);
+                } else if !is_own {
+                    index.missing.extend([missing(file)]);
+                }
+            }
         }
         Ok(Some(plan.unlock(source)))
     }
@@ -162,10 +170,12 @@ impl Backups {
                     index.objects.insert(name, checksum);
                 }
                 Copied::Defect(name, description) => _ = index.missing.insert(name.file, description),
-                Copied::Deleted => {}
+                Copied::Deleted(file) => _ = index.deleted.insert(file),
+                Copied::Replaced => {}
             }
             progress.set(bytes);
         }
+        index.objects.retain(|name, _| PartName::of_object(name).is_some_and(|name| !index.deleted.contains(&name.file)));
         Ok(())
     }
 }
@@ -173,7 +183,14 @@ impl Backups {
 enum Copied {
     Object(String, Checksum),
     Defect(PartName, String),
-    Deleted,
+    Deleted(Uuid),
+    Replaced,
+}
+
+/// A record that is encrypted counts as present.
+async fn is_deleted(records: &dyn Records, file: Uuid) -> Result<bool, store::Error> {
+    let row = records.get(FileRecord::key_of(FileId(file))).await?;
+    Ok(row.is_none_or(|row| FileRecord::decode_row(&row.value).is_ok_and(|file| file.state == FileState::Removing)))
 }
 
 async fn copy_part(
@@ -188,13 +205,13 @@ async fn copy_part(
             to.put(&format!("{DIRECTORY}/{object}"), stored).await?;
             return Ok(Copied::Object(object, checksum));
         }
-        // The storage listed this part a moment ago.
-        Err(error) if length.is_none() && error.kind() == std::io::ErrorKind::NotFound => return Ok(Copied::Deleted),
         Err(error) => defect(error)?,
     };
-    let description = match records.filter(|_| length.is_some()) {
-        Some(records) => confirm_defect(records, name, defect).await?,
-        None => Some(defect.to_owned()),
+    let description = match records {
+        Some(records) if is_deleted(records, name.file).await? => return Ok(Copied::Deleted(name.file)),
+        Some(records) if length.is_some() => confirm_defect(records, name, defect).await?,
+        // A part without a length was listed a moment ago.
+        _ => length.map(|_| defect.to_owned()),
     };
-    Ok(description.map_or(Copied::Deleted, |description| Copied::Defect(name, description)))
+    Ok(description.map_or(Copied::Replaced, |description| Copied::Defect(name, description)))
 }

@@ -100,6 +100,7 @@ pub async fn previous_index(to: &Location, previous: &Location, s3: &config::Bac
         (Location::Bucket { name: own, .. }, Location::Bucket { name, prefix }) if own == name => {
             Index::read(&open_bucket(name, s3)?, prefix).await
         }
+        (Location::Path(_), Location::Path(_)) => bail!("the previous backup {previous} is not a directory"),
         _ => bail!("--incremental needs both backups to be directories, or both to be in one bucket"),
     };
     Ok(index.with_context(|| format!("cannot use {previous} as the previous backup"))?.unwrap_or_default())

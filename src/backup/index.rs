@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, ensure};
 use features::files::{Defects, PartName, Storage};
 use serde::{Deserialize, Serialize};
+use uuid::Uuid;
 
 use super::MANIFEST;
 
@@ -18,6 +19,10 @@ pub struct Index {
     pub objects: BTreeMap<String, Checksum>,
     /// The files that `--allow-missing` left incomplete.
     pub missing: Defects,
+    /// The files that were deleted after the rows were read. A restore drops their records.
+    pub deleted: BTreeSet<Uuid>,
+    /// The writer could not decrypt the records, and copied what it found.
+    pub is_unchecked: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,13 +5,13 @@ use std::path::Path;
 use std::sync::Arc;
 
 use features::files::{PartName, Storage, is_archive, lasting_parts};
-use schema::record::{FileRecord, Record, Table};
+use schema::record::{FileRecord, FileState, Record, Table};
 use store::encryption::Keys;
 use uuid::Uuid;
 
 use crate::config::Config;
 
-pub const UNCHECKED: &str = "the data is encrypted and its encryption.key is not set, so the files were not compared with their records";
+const UNCHECKED: &str = "the data is encrypted and encryption.key is missing or wrong, so the files were not compared with their records";
 
 #[derive(Default)]
 pub struct Plan {
@@ -19,6 +19,8 @@ pub struct Plan {
     pub parts: Vec<(PartName, Option<u32>)>,
     /// The files whose records cannot be decrypted.
     pub opaque: BTreeSet<Uuid>,
+    /// The uploads in progress, whose parts may be replaced at any time.
+    pub unfinished: BTreeSet<Uuid>,
     pub keys: Option<Arc<Keys>>,
 }
 
@@ -30,7 +32,10 @@ impl Plan {
             let keys = store::embedded::visit_backup_rows(&backup, Table::Files, master.as_ref(), |key, value| {
                 let file = value.map(|value| FileRecord::decode_row(&value)).transpose();
                 match file.map_err(|error| store::Error::Corrupt(format!("cannot read a file's record: {error}")))? {
-                    Some(file) => plan.parts.extend(lasting_parts(&file).into_iter().map(|(name, length)| (name, Some(length)))),
+                    Some(file) => {
+                        plan.parts.extend(lasting_parts(&file).into_iter().map(|(name, length)| (name, Some(length))));
+                        plan.unfinished.extend((file.state == FileState::Uploading).then_some(file.id.0));
+                    }
                     None => plan.opaque.extend(Uuid::from_slice(&key.partition).ok().filter(|file| !is_archive(*file))),
                 }
                 Ok(())
@@ -42,6 +47,10 @@ impl Plan {
 
     pub fn files(&self) -> BTreeSet<Uuid> {
         self.parts.iter().map(|(name, _)| name.file).chain(self.opaque.iter().copied()).collect()
+    }
+
+    pub fn warnings(&self) -> Vec<String> {
+        Vec::from_iter((!self.opaque.is_empty()).then(|| UNCHECKED.to_owned()))
     }
 
     pub fn is_encrypted(&self) -> bool {

@@ -15,7 +15,26 @@ pub async fn read(records: &dyn Records) -> Result<BackupStatus, store::Error> {
     Ok(records.fetch(BackupStatus::key_of()).await?.map(|(status, _)| status).unwrap_or_default())
 }
 
-pub(super) async fn record(records: &dyn Records, is_complete: bool) {
+/// Records a failure if it is dropped unfinished, as it is when the command is interrupted or its output fails.
+pub(super) struct Attempt(pub Option<Arc<dyn Records>>);
+
+impl Attempt {
+    pub async fn finish(mut self, is_complete: bool) {
+        if let Some(records) = self.0.take() {
+            record(&*records, is_complete).await;
+        }
+    }
+}
+
+impl Drop for Attempt {
+    fn drop(&mut self) {
+        if let (Some(records), Ok(runtime)) = (self.0.take(), tokio::runtime::Handle::try_current()) {
+            runtime.spawn(async move { record(&*records, false).await });
+        }
+    }
+}
+
+async fn record(records: &dyn Records, is_complete: bool) {
     let change = |stored: Option<BackupStatus>| {
         let mut status = stored.unwrap_or_default();
         *if is_complete { &mut status.succeeded_at } else { &mut status.failed_at } = Some(actors::now_ms());

@@ -85,9 +85,10 @@ pub async fn create(connection: &AdminConnection, request: Request) -> anyhow::R
     let _spinner = spinner(connection);
     let mut response = connection.execute(AdminCommand::CreateBackup(Box::new(request.clone()))).await;
     // A node of an earlier release has only the plain command.
-    if let (Err(error), Location::Path(to)) = (&response, request.to)
+    if let Err(error) = &response
         && matches!(error.downcast_ref(), Some(client::Error::Broken(why)) if why.contains("unknown variant"))
     {
+        let Location::Path(to) = request.to else { bail!("the running node is of an earlier release, which backs up only to a directory") };
         response = connection.execute(AdminCommand::Backup { to }).await;
     }
     match response? {

@@ -82,7 +82,10 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         return Ok(());
     }
     let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
-    loaded.config = loaded.config.effective();
+    // A restore decides for itself, and reads the live erasure ledger also when it repeats a trial.
+    if !matches!(cli.command, Command::Restore(_)) {
+        loaded.config = loaded.config.effective();
+    }
     if matches!(cli.command, Command::Store { command: StoreCommand::Scrub }) {
         // Closes every journal segment, so that the newest ones are trimmed too.
         loaded.config.store.segment_ms = 0;

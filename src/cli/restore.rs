@@ -1,9 +1,15 @@
-//! `hubbub restore`. The store is written last, so that a restore that fails on the files leaves nothing that a node could start on.
+//! `hubbub restore`. The store is written last, so that a restore that fails on the files can be repeated.
 
+use std::fs::File;
 use std::path::PathBuf;
 
 use anyhow::{Context, ensure};
 use clap::Args;
+use futures_util::future::try_join_all;
+use schema::FileId;
+use schema::record::FileRecord;
+use store::Records;
+use uuid::Uuid;
 
 use super::{erasure, output};
 use crate::admin::client;
@@ -36,21 +42,28 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     std::fs::create_dir_all(data_dir).with_context(|| format!("cannot create the data directory {}", client::display_path(data_dir)))?;
     let live_ledger = Some(configured.privacy.ledger.clone()).filter(|path| args.trial && path.is_file());
     let erasures = erasure::install_ledger(args.ledger.or(live_ledger), config).await?;
+    for marker in args.trial.then(|| trial::marker(data_dir)).into_iter().chain([data::restore_marker(data_dir)]) {
+        File::create(marker)?.sync_all()?;
+    }
+    File::open(data_dir)?.sync_all()?;
     let storage = (source.has_files || args.trial).then(|| restore_target(config)).transpose()?;
-    let report = source.read_files(config, storage.as_ref()).await.context("nothing was restored")?;
+    let mut report = source.read_files(config, storage.as_ref()).await.context("the store was not restored")?;
     if !args.allow_missing {
         require_all(&report.missing).context("the store was not restored")?;
     }
-    let identity = match &storage {
-        Some(storage) => Some(storage.mark().await.context("cannot write to the file storage")?),
-        None => None,
-    };
-    if args.trial {
-        std::fs::File::create(trial::marker(data_dir))?.sync_all()?;
-        std::fs::File::open(data_dir)?.sync_all()?;
+    let (mut identity, mut dropped) = (None, source.deleted_files());
+    if !dropped.is_empty() {
+        report.warnings.push(format!("files that were deleted during the backup, and stay deleted: {}", dropped.len()));
+    }
+    if let Some(storage) = &storage {
+        identity = Some(storage.mark().await.context("cannot write to the file storage")?);
+        dropped.extend(file_transfer::lost_archives(&source.directory, storage).await?);
     }
     let (from, into) = (source.directory.clone(), to.clone());
     let id = tokio::task::spawn_blocking(move || store::embedded::restore_with_storage(&from, &into, identity)).await??;
+    std::fs::remove_file(data::restore_marker(data_dir))?;
+    File::open(data_dir)?.sync_all()?;
+    drop_records(dropped, config).await?;
     super::backup::warn(&report);
     match file_transfer::list_unreferenced(&source.directory, config).await {
         Ok(None) => {}
@@ -65,6 +78,16 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
         false => format!("restored{kind} into {}; clients will reload their data (installation {id})\n{note}", to.display()),
     });
     Ok(())
+}
+
+/// Later backups and downloads would otherwise take these files for lost.
+async fn drop_records(files: Vec<Uuid>, config: &Config) -> anyhow::Result<()> {
+    if files.is_empty() {
+        return Ok(());
+    }
+    let store = data::open_embedded(config, &config.node.data_dir).await?;
+    try_join_all(files.into_iter().map(|file| store.delete(FileRecord::key_of(FileId(file))))).await?;
+    Ok(tokio::task::spawn_blocking(move || drop(store)).await?)
 }
 
 async fn check_target(config: &Config, is_trial: bool) -> anyhow::Result<()> {

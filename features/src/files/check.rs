@@ -48,7 +48,7 @@ pub async fn check_storage(
         }
     }
     if allow_missing || check.missing.is_empty() {
-        super::health::accept(records, storage, !check.missing.is_empty() || check.files == 0).await?;
+        super::health::accept(records, storage).await?;
     }
     Ok(check)
 }

@@ -2,7 +2,6 @@
 //!
 //! Otherwise an unmounted volume would take uploads that are hidden later, and deletions would succeed without removing anything.
 
-use std::future::ready;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -10,13 +9,13 @@ use media::storage::{PartName, Storage};
 use schema::ErrorCode;
 use schema::level::FeatureLevel;
 use schema::record::{FileRecord, FileState, KnownStorage};
-use store::{Records, RecordsExt};
+use store::{Expect, Records, RecordsExt};
+use uuid::Uuid;
 
 use super::check::RecordPages;
 use super::{Files, is_archive, telemetry};
 use crate::Error;
 use crate::platform::host::tick;
-use crate::platform::rows;
 
 /// The files that an unknown storage is checked for.
 const SAMPLE_FILES: usize = 16;
@@ -36,7 +35,7 @@ impl Files {
         self.0.fault.check().map_err(|_| unavailable())
     }
 
-    /// The storage, for an upload or a deletion. It costs one read.
+    /// The storage, for an upload or a deletion. It costs one read from the store and one from the storage.
     pub(super) async fn own_storage(&self) -> Result<&Storage, Error> {
         let storage = self.storage()?;
         let Err(error) = verify(self.0.host.records(), storage).await else { return Ok(storage) };
@@ -54,7 +53,8 @@ impl Files {
                 if let Some(free) = storage.probe().await.context("cannot use the file storage")? {
                     telemetry::disk_free_bytes().set(free as f64);
                 }
-                verify(self.0.host.records(), &storage).await
+                verify(self.0.host.records(), &storage).await?;
+                mark_once_used(self.0.host.records(), &storage).await
             };
             let result = tokio::time::timeout(PROBE_TIMEOUT, probe).await.context("the file storage does not respond").flatten();
             match &result {
@@ -82,7 +82,7 @@ pub(super) fn unavailable() -> Error {
 /// Whether the storage is recorded as the installation's. `None` if no storage is.
 pub async fn is_known_storage(records: &dyn Records, storage: &Storage) -> anyhow::Result<Option<bool>> {
     let Some((known, _)) = records.fetch::<KnownStorage>(KnownStorage::key_of()).await? else { return Ok(None) };
-    Ok(Some(storage.identity().await?.is_some_and(|identity| known.identities.contains(&identity))))
+    Ok(Some(storage.marker().await?.or(storage.address()) == Some(known.identity)))
 }
 
 /// Succeeds for a known storage. Another becomes known if it holds the installation's files, or if there are none.
@@ -103,20 +103,32 @@ async fn verify(records: &dyn Records, storage: &Storage) -> anyhow::Result<()> 
         "the configured storage does not hold this installation's files; mount its volume or correct [files]. If the files are lost, \
          run `hubbub store check-files --allow-missing`"
     );
-    accept(records, storage, expected.is_empty()).await
+    match storage.address() {
+        Some(address) if expected.is_empty() => record(records, storage.marker().await?.unwrap_or(address)).await,
+        _ => accept(records, storage).await,
+    }
 }
 
-/// Records the storage as the installation's. With `is_only`, every other storage has to prove again that it holds the files.
-pub(super) async fn accept(records: &dyn Records, storage: &Storage, is_only: bool) -> anyhow::Result<()> {
-    let identity = storage.mark().await.context("cannot write to the file storage")?;
-    let add = |known: Option<KnownStorage>| {
-        let mut known = known.filter(|_| !is_only).unwrap_or_default();
-        if !known.identities.contains(&identity) {
-            known.identities.push(identity);
-        }
-        ready(Ok((Some(known), ())))
-    };
-    rows::transact(records, KnownStorage::key_of(), add).await
+/// A bucket stays empty, and is known by its address, until it holds a file.
+async fn mark_once_used(records: &dyn Records, storage: &Storage) -> anyhow::Result<()> {
+    if storage.marker().await?.is_none()
+        && let Some(name) = sample(records).await?.0.first()
+        && storage.has_part(*name).await?
+    {
+        accept(records, storage).await?;
+    }
+    Ok(())
+}
+
+/// Marks the storage, and records it as the installation's.
+pub(super) async fn accept(records: &dyn Records, storage: &Storage) -> anyhow::Result<()> {
+    record(records, storage.mark().await.context("cannot write to the file storage")?).await
+}
+
+async fn record(records: &dyn Records, identity: Uuid) -> anyhow::Result<()> {
+    let known = KnownStorage { identity };
+    store::retry_unknown(|| records.store(&known, Expect::Any)).await?;
+    Ok(())
 }
 
 /// The first parts of some finished files, and of some uploads, archives and files that are being removed.

@@ -1,11 +1,11 @@
-//! Tells storages apart. A path may lead to any volume, so a directory holds a marker file. A bucket is identified by its address.
+//! Tells storages apart by a marker object, because a path or an address may lead to any volume.
 
 use std::io;
 
 use aws_lc_rs::digest::{SHA256, digest};
 use futures_util::TryStreamExt;
 use object_store::path::Path;
-use object_store::{ObjectStore, PutMode};
+use object_store::{ObjectStore, ObjectStoreExt, PutMode};
 use uuid::Uuid;
 
 use super::{Bucket, Storage};
@@ -21,27 +21,31 @@ fn digest_id(bytes: &[u8]) -> Uuid {
 }
 
 impl Storage {
-    /// `None` for a directory without a marker.
-    pub async fn identity(&self) -> io::Result<Option<Uuid>> {
-        let Some(directory) = &self.directory else { return Ok(self.bucket) };
-        match tokio::fs::read(directory.join(MARKER)).await {
-            Ok(marker) => Ok(Some(digest_id(marker.trim_ascii()))),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(None),
-            Err(error) => Err(error),
+    /// Identifies a bucket that has no marker yet.
+    pub fn address(&self) -> Option<Uuid> {
+        self.bucket
+    }
+
+    /// The identity in the marker.
+    pub async fn marker(&self) -> io::Result<Option<Uuid>> {
+        match self.objects.get(&Path::from(MARKER)).await {
+            Ok(marker) => Ok(Some(digest_id(marker.bytes().await?.trim_ascii()))),
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
         }
     }
 
     /// Returns the identity, after writing a marker if there is none.
     pub async fn mark(&self) -> io::Result<Uuid> {
-        if self.identity().await?.is_none() {
+        if self.marker().await?.is_none() {
             let (path, marker) = (Path::from(MARKER), format!("{}\n", Uuid::new_v4()));
             match self.objects.put_opts(&path, marker.clone().into(), PutMode::Create.into()).await {
                 Ok(_) | Err(object_store::Error::AlreadyExists { .. }) => {}
-                // An exclusive write needs hard links, which some network file systems lack.
+                // Some network file systems and S3 services have no exclusive write.
                 Err(_) => drop(self.objects.put_opts(&path, marker.into(), PutMode::Overwrite.into()).await?),
             }
         }
-        self.identity().await?.ok_or_else(|| io::Error::other("the storage marker has disappeared"))
+        self.marker().await?.ok_or_else(|| io::Error::other("the storage marker has disappeared"))
     }
 
     /// Checks that the storage responds and accepts the credentials. Returns the free bytes of a directory's disk.

@@ -69,7 +69,7 @@ impl PartName {
 pub struct Storage {
     objects: Arc<dyn ObjectStore>,
     directory: Option<PathBuf>,
-    /// A bucket's identity.
+    /// A digest of a bucket's address.
     bucket: Option<Uuid>,
     reserve_bytes: u64,
     key: Option<[u8; 32]>,

@@ -94,8 +94,11 @@ impl Storage {
         writer.shutdown().await
     }
 
-    pub async fn download(&self, name: &str, file: &std::path::Path) -> io::Result<()> {
-        let mut body = self.objects.get(&path(name)?).await?.into_stream();
+    /// Fails with `StorageFull` unless the file's disk would keep `reserve_bytes` free.
+    pub async fn download(&self, name: &str, file: &std::path::Path, reserve_bytes: u64) -> io::Result<()> {
+        let object = self.objects.get(&path(name)?).await?;
+        super::check_space(file.parent().unwrap_or(file), object.meta.size.saturating_add(reserve_bytes))?;
+        let mut body = object.into_stream();
         let mut file = tokio::fs::File::create(file).await?;
         while let Some(bytes) = body.try_next().await? {
             file.write_all(&bytes).await?;

@@ -42,8 +42,8 @@ pub struct Restored {
     pub seqs_reused_after: u64,
 }
 
-/// The directories and buckets that are known to hold the installation's files.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+/// The directory or bucket that is known to hold the installation's files.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct KnownStorage {
-    pub identities: Vec<Uuid>,
+    pub identity: Uuid,
 }

@@ -77,7 +77,7 @@ fn rooms_and_metadata() {
     check("backup_hold", &BackupHold { until: AT });
     check("backup_status", &BackupStatus { succeeded_at: Some(AT), failed_at: None });
     check("restored", &Restored { seqs_reused_after: AT });
-    check("known_storage", &KnownStorage { identities: vec![room.0] });
+    check("known_storage", &KnownStorage { identity: room.0 });
     check("watermark", &Watermark { slot, block: 1 << 40 });
     check("installation", &Installation { id: installation(), created_at: AT, slots: 256 });
     check("installation_of_many_slots", &Installation { id: installation(), created_at: AT, slots: 4_096 });

@@ -126,7 +126,10 @@ pub fn check_space(path: &Path, space: &Space) -> Result<(), Error> {
     let folder = path.parent().unwrap_or(path);
     let free = (space.probe_free)(folder).map_err(|error| cannot_write(path, &error))?;
     if free < space.reserve_bytes {
-        return Err(Error::ReadOnly(format!("the disk holding {} is nearly full; back up to another disk", folder.display())));
+        return Err(Error::ReadOnly(format!(
+            "the disk holding {} is nearly full; back up to a directory on another disk",
+            folder.display()
+        )));
     }
     Ok(())
 }
@@ -229,7 +232,7 @@ pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) 
     let restored = Restored { seqs_reused_after: created_at.min(now).midpoint(now) };
     rewrite(&tables, &Restored::key_of(), |first: Option<Restored>| first.unwrap_or(restored))?;
     if let Some(identity) = file_storage {
-        rewrite(&tables, &KnownStorage::key_of(), |_| KnownStorage { identities: vec![identity] })?;
+        rewrite(&tables, &KnownStorage::key_of(), |_| KnownStorage { identity })?;
     }
     tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("restoring", error))?;
     drop(tables);

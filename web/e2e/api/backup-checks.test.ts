@@ -1,9 +1,11 @@
 // Backups, restores and erasures notice missing and damaged files. The tests share one node and run in order.
 
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
+import { once } from 'node:events';
 import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
@@ -79,8 +81,21 @@ test.each([
   harm(defect);
   const data = `from-${defect}`;
   for (const command of ['backup verify', 'restore']) expect(() => json(data, `${command} ${defect}`)).toThrow(`${file} is ${defect}`);
-  expect(existsSync(path(data, 'store'))).toBe(false);
+  expect(() => json(data, 'user add intruder')).toThrow('did not finish');
   expect(json(data, `restore ${defect} --allow-missing`)).toMatchObject({ files: 1, missing: { [file]: defect } });
+});
+
+test('a backup without checksums is checked by size, and does not replace an intact file', () => {
+  cpSync(path('second'), path('old'), { recursive: true });
+  writeFileSync(path('old/manifest'), readFileSync(path('old/manifest'), 'utf8').replace(/^files .*\n/m, ''));
+  writeFileSync(part('old'), content);
+  cpSync(path('old/files'), path('survivor/files'), { recursive: true });
+  zero('old');
+  expect(json('data', 'backup verify old').warnings).toEqual([expect.stringContaining('only their sizes')]);
+  json('survivor', 'restore old');
+  expect(readFileSync(part('survivor')).equals(content)).toBe(true);
+  writeFileSync(part('old'), content.subarray(1));
+  expect(() => json('data', 'backup verify old')).toThrow(`${file} is damaged`);
 });
 
 test('a file that is damaged in the storage is neither served nor backed up', async () => {
@@ -102,6 +117,26 @@ test('a directory with the files but without the marker is accepted', async () =
   expect(readdirSync(path('data/files'))).toContain('hubbub-storage');
 });
 
+test('a file that is deleted during a backup fails neither it nor later backups, but an interruption counts as a failure', async () => {
+  // Too large for the pipe and for the parts that are read ahead.
+  const large = await ann.upload(room, 'large.bin', Buffer.alloc(50_000_000, 1));
+  const seq = await ann.post(room, large);
+  async function stalledBackup() {
+    const command = spawn(program(), ['backup', '-'], { env: { HUBBUB_NODE_DATA_DIR: node.dataDir }, stdio: ['ignore', 'pipe', 'ignore'] });
+    await once(command.stdout, 'readable');
+    return command;
+  }
+  const before = await cluster();
+  (await stalledBackup()).kill();
+  await eventually(async () => (await cluster()).backup_failed_at).toBeGreaterThan(before.backup_failed_at!);
+
+  const { stdout } = await stalledBackup();
+  await ann.json('DELETE', `/v1/rooms/${room}/messages/${seq}`);
+  await eventually(() => existsSync(path('data/files', large.attachment.id))).toBe(false);
+  expect(json('raced', 'restore -', await buffer(stdout))).toMatchObject({ files: 3 });
+  expect(json('raced', 'backup later')).toMatchObject({ files: 3 });
+}, 120_000);
+
 test('without its volume a node says so, and erases only once the operator accepts the loss', async () => {
   await node.kill();
   renameSync(path('data/files'), path('unmounted'));
@@ -115,7 +150,7 @@ test('without its volume a node says so, and erases only once the operator accep
 
   const { receipt } = await api.ask<{ receipt: string }>('DELETE', `/v1/admin/users/${user.id}`, admin);
   const stage = async () => (await api.ask<{ stage: string }>('GET', `/v1/erasures/${receipt}`, null)).stage;
-  await eventually(() => probe('/metrics'), 60_000).toMatch(/hubbub_feed_failing_rooms\{consumer="files"\} 1/);
+  await eventually(() => probe('/metrics'), 60_000).toMatch(/hubbub_jobs_failures_total\{queue="erasures"\} [1-9]/);
   expect(await stage()).not.toBe('done');
   json('data', 'store check-files --allow-missing');
   await eventually(stage, 90_000).toBe('done');

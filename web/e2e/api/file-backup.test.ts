@@ -10,7 +10,7 @@ import { eventually } from '../src/browser';
 import { FolderClient, SyncedDirectory } from '../src/folder';
 import { Group } from '../src/group';
 import { HubbubNode } from '../src/node';
-import { program } from '../src/program';
+import { Program, program } from '../src/program';
 
 async function folderOn(url: string) {
   const user = await new Api(url).person('Ann');
@@ -68,3 +68,19 @@ test('a cluster syncs through any node, and its store process refuses a backup w
   expect(Object.values(directories[0]!.contents()).sort()).toEqual(['0', '1']);
   expect(directories[1]!.contents()).toEqual(directories[0]!.contents());
 }, 120_000);
+
+test('a store process without the key warns, and verification with the key finds a lost file', async () => {
+  const key = { HUBBUB_ENCRYPTION_KEY: Buffer.alloc(32, 7).toString('base64') };
+  const node = await HubbubNode.start([], { ...key });
+  onTestFinished(() => node.stop());
+  const [ann, files, backup] = [await folderOn(node.url), join(node.dataDir, 'files'), join(node.directory, 'backup')];
+  const { id } = (await ann.upload(ann.room, 'lost.txt', 'text')).attachment;
+  await node.kill();
+  rmSync(join(files, id), { recursive: true });
+  const words = ['store', 'serve', '--data', node.dataDir, '--listen', new URL(node.url).host, '--admin', new URL(node.admin).host];
+  const store = new Program(join(node.directory, 'store.log'), words, { HUBBUB_FILES_DIR: files });
+  onTestFinished(() => store.kill());
+  await store.run(async () => (await fetch(`${node.admin}/readyz`).catch(() => undefined))?.ok === true);
+  expect(node.command(['backup', backup, '--json'])).toContain('not compared with their records');
+  expect(() => node.command(['backup', 'verify', backup])).toThrow(`${id} is missing`);
+});

@@ -87,6 +87,8 @@ test('after a restore old events keep their ids and new ones get new ids, and a 
   await post(room, 'rehearsal');
   await eventually(async () => (await server.webhooks.deliveries(id))[0]?.error ?? '').toContain('not allowed');
   expect([idsOf('rehearsal'), readdirSync(path('live'))]).toEqual([[], []]);
+  const signingKey = (token: string) => token.split('.')[0];
+  expect(signingKey(JSON.parse(node.command(['token', backend.admin.name, '--json'])).access)).not.toBe(signingKey(backend.admin.access));
   expect(node.command(['cluster', 'status'])).toContain('note: trial');
   expect(() => node.command(['store', 'serve', '--data', path('trial')])).toThrow('is a trial copy');
 }, 120_000);
