@@ -27,7 +27,7 @@ use crate::admin::plan::UsageSampler;
 use crate::admin::{self, AdminHandler};
 use crate::auth::Auth;
 use crate::before_send::Gate;
-use crate::config::Config;
+use crate::config::{Backend, Config};
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 use crate::telemetry::logs;
@@ -162,6 +162,10 @@ impl<'a> Startup<'a> {
         let (projecting, trimming) = (node.clone(), node.clone());
         self.health.note_while("projection", move || projecting.check_projection());
         self.health.note_while("trim", move || trimming.check_trim());
+        if config.store.backend == Backend::Remote {
+            let posting = node.clone();
+            self.health.note_while("disk", move || posting.check_store_space());
+        }
         Ok(Actors { node, active, moderation, engagement })
     }
 

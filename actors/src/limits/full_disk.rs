@@ -34,6 +34,11 @@ impl FullDisk {
         self.may_be_paused.store(true, Ordering::Relaxed);
     }
 
+    /// Unlike a pause, this lasts from one refusal to the next while users keep posting.
+    pub fn has_refused_recently(&self) -> bool {
+        self.pause.lock().is_some_and(|(end, _)| Instant::now() < end + PAUSE_MAX)
+    }
+
     pub fn is_paused(&self) -> bool {
         if !self.may_be_paused.load(Ordering::Relaxed) {
             return false;

@@ -102,6 +102,12 @@ impl Node {
         all.collect()
     }
 
+    /// Fails if the store has recently refused a post for lack of disk space.
+    pub fn check_store_space(&self) -> Result<(), String> {
+        let has_refused = self.services.rooms.full_disk.has_refused_recently();
+        if has_refused { Err("the store's disk is nearly full, so new messages are refused".into()) } else { Ok(()) }
+    }
+
     /// Sets what this node answers to another node's [`Self::peer_reports`].
     pub fn on_report(&self, read: impl Fn() -> String + Send + Sync + 'static) {
         let _ = self.services.inbound.on_report.set(Box::new(read));

@@ -44,6 +44,7 @@ async fn deletions_succeed_while_posts_to_the_same_room_are_refused() {
     fixture.post(user(1), room, 1, "large").await.unwrap();
     fixture.store.set_faults(|op| if matches!(op, Op::Append(append) if !append.is_removal()) { Fault::ReadOnly } else { Fault::None });
     assert_eq!(fixture.post(user(1), room, 2, "refused by the store").await, Err(ErrorCode::ReadOnly));
+    assert!(fixture.node.check_store_space().is_err());
     let delete = fixture.execute(user(1), header(room, 2), RoomCommand::Delete { target: 2, reason: None });
     let (posted, deleted) = tokio::join!(fixture.post(user(1), room, 2, "refused by the node"), delete);
     assert_eq!((posted, deleted.map(|committed| committed.seq)), (Err(ErrorCode::ReadOnly), Ok(3)));
