@@ -120,6 +120,38 @@ class PackageTest(unittest.TestCase):
         with mock.patch("time.time", return_value=time.time() + 600):
             self.assertRaises(WebhookVerificationError, verify_webhook, secret, body, headers)
 
+    def test_replays_and_discards_dead_letters(self):
+        received = []
+
+        class Refuser(BaseHTTPRequestHandler):
+            def do_POST(self):
+                received.append(self.rfile.read(int(self.headers["Content-Length"])))
+                self.send_response_only(400)
+                self.end_headers()
+
+        room = client.ensure_room("refused", members=[user := client.upsert_user("sender")["id"]])["id"]
+        with HTTPServer(("127.0.0.1", 0), Refuser) as server:
+            server.timeout = 0.1
+
+            def serve_until(is_done):
+                deadline = time.monotonic() + 60
+                while not is_done():
+                    self.assertLess(time.monotonic(), deadline)
+                    server.handle_request()
+
+            url = f"http://127.0.0.1:{server.server_port}"
+            webhook = client.create_webhook(url, events=["message.created"], rooms=[room])["webhook"]["id"]
+            client.set_dead_letter_policy(webhook, after_attempts=1)
+            client.post(room, user, "refused")
+            serve_until(lambda: client.dead_letters(webhook))
+            received.clear()
+            client.replay_dead_letters(webhook)
+            serve_until(lambda: received)
+        self.assert_shape(client.dead_letters(webhook)[0], models.DeadLetter)
+        client.discard_dead_letters(webhook)
+        self.assertEqual(client.dead_letters(webhook), [])
+        client.set_dead_letter_policy(webhook, after_attempts=None)
+
 
 if __name__ == "__main__":
     unittest.main()

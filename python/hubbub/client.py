@@ -10,6 +10,7 @@ from .models import (
     BatchResults,
     Bot,
     CreatedWebhook,
+    DeadLetter,
     Json,
     Message,
     Page,
@@ -189,6 +190,20 @@ class Client(Transport):
     def create_webhook(self, url: str, *, events: Sequence[str] = (), rooms: Sequence[str] = ()) -> CreatedWebhook:
         """Store the returned secret: it cannot be retrieved later."""
         return cast(CreatedWebhook, self.request("POST", "/v1/webhooks", {"url": url, "events": list(events), "rooms": list(rooms)}))
+
+    def set_dead_letter_policy(self, webhook: str, *, after_attempts: int | None) -> None:
+        """Set an event aside after this many refusals, so that its room continues. With `None`, retries never stop."""
+        self.request("PUT", f"/v1/webhooks/{webhook}/dead-letters/policy", {"after_attempts": after_attempts}, retry=True)
+
+    def dead_letters(self, webhook: str) -> list[DeadLetter]:
+        return cast(list[DeadLetter], self.request("GET", f"/v1/webhooks/{webhook}/dead-letters", retry=True)["dead_letters"])
+
+    def replay_dead_letters(self, webhook: str) -> None:
+        """Send them in the background. Each leaves the list when the endpoint accepts it."""
+        self.request("POST", f"/v1/webhooks/{webhook}/dead-letters/replay")
+
+    def discard_dead_letters(self, webhook: str) -> None:
+        self.request("DELETE", f"/v1/webhooks/{webhook}/dead-letters")
 
     def _entries(self, name: str, **filters: str | bool | None) -> Iterator[Any]:
         cursor = None

@@ -132,6 +132,15 @@ class CreatedWebhook(TypedDict):
     secret: str
 
 
+class DeadLetter(TypedDict):
+    room: str
+    seq: int
+    target: NotRequired[int]
+    event: str
+    status: int
+    at: int
+
+
 class WebhookPayload(TypedDict):
     type: str
     timestamp: str

@@ -8,6 +8,7 @@ export { Auth } from './auth';
 export { AnswerWatcher } from './answer-watcher';
 export { AssistantApi, postedAnswerOf, type PostedAnswer } from './assistant';
 export { ASSISTANT_USER } from './events';
+export { ClusterApi } from './cluster';
 export { SecurityApi } from './identity';
 export { RequestError } from './codes';
 export { LIMITS } from './generated/types';

@@ -15,6 +15,9 @@ import type {
   CreateWebhook,
   Custom,
   CustomData,
+  DeadLetter,
+  DeadLetterPolicy,
+  DeadLetters,
   IncomingWebhook,
   IncomingWebhooks,
   IssueToken,
@@ -95,6 +98,25 @@ export class WebhooksApi {
   /** Resolves once the replay is scheduled. */
   replay(id: string, body: ReplayWebhook): Promise<void> {
     return this.ask(`/v1/webhooks/${id}/replay`, { method: 'POST', body });
+  }
+
+  /** Sets an event aside after `after_attempts` refusals, so that its room continues. With `{}`, retries never stop. */
+  setDeadLetterPolicy(id: string, body: DeadLetterPolicy): Promise<void> {
+    return this.ask(`/v1/webhooks/${id}/dead-letters/policy`, { method: 'PUT', body });
+  }
+
+  /** The events that were set aside, oldest first. */
+  async deadLetters(id: string): Promise<DeadLetter[]> {
+    return (await this.ask<DeadLetters>(`/v1/webhooks/${id}/dead-letters`)).dead_letters;
+  }
+
+  /** Resolves once the replay is scheduled. Each event leaves the list when the endpoint accepts it. */
+  replayDeadLetters(id: string): Promise<void> {
+    return this.ask(`/v1/webhooks/${id}/dead-letters/replay`, { method: 'POST' });
+  }
+
+  discardDeadLetters(id: string): Promise<void> {
+    return this.ask(`/v1/webhooks/${id}/dead-letters`, { method: 'DELETE' });
   }
 
   setBeforeSend(body: SetBeforeSendHook): Promise<SigningSecret> {
