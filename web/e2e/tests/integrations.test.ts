@@ -5,6 +5,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Backend } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { row, rowAction, sees } from '../src/controls';
 import { misfits, picture, serious } from '../src/look';
 import { Receiver } from '../src/receiver';
 
@@ -73,6 +74,48 @@ test('an administrator adds webhooks, reads the log and replays from it', async 
   expect(events.seqs(room)).toEqual([2, 2]);
   await picture(tab, 'integrations-log');
   await click('Close');
+});
+
+test('a failing webhook is marked, and its dead letters are replayed or discarded', async () => {
+  const other = (await backend.server.ensureRoom({ external_id: 'orders', settings: { name: 'Orders' }, members: [backend.admin.id] })).id;
+  const post = (text: string) => backend.server.post({ room: other, user: backend.admin.id, text });
+  const policy = async () => (await backend.server.webhooks.list()).status?.[0]?.dead_letter_after;
+  const refuse = () => (events.respond = ({ type }) => ({ status: type === 'message.created' ? 422 : 200 }));
+  refuse();
+  const { seq } = await post('Replayed later');
+  await eventually(() => row(tab, events.url).innerText()).toMatch(/Failing.*Rooms waiting for a retry: 1/s);
+
+  await rowAction(tab, events.url, 'Retry policy');
+  await dialog().getByRole('combobox').selectOption('Move it to the dead letters');
+  await dialog().getByLabel('Number of attempts').fill('1');
+  await picture(tab, 'integrations-policy');
+  await click('Save');
+  await sees(tab, 'Dead letters: 1');
+  await rowAction(tab, events.url, 'Dead letters');
+  await eventually(() => dialog().getByRole('listitem').innerText()).toMatch(/message\.created.*Status 422.*Orders/s);
+  await picture(tab, 'integrations-dead-letters');
+  expect([...(await serious(tab)), ...(await misfits(tab))]).toEqual([]);
+  events.respond = () => ({});
+  await click('Replay all');
+  await sees(tab, 'No dead letters.');
+
+  refuse();
+  await post('Discarded');
+  await click('Discard all');
+  await sees(tab, 'The endpoint will not receive these events.');
+  await click('Discard all');
+  await sees(tab, 'No dead letters.');
+  expect(events.seqs(other).at(-1)).toBe(seq);
+  events.respond = () => ({});
+  await click('Close');
+
+  await rowAction(tab, events.url, 'Retry policy');
+  expect(await dialog().getByLabel('Number of attempts').inputValue()).toBe('1');
+  await dialog().getByRole('combobox').selectOption('Keep retrying');
+  await click('Save');
+  await eventually(policy).toBeUndefined();
+  await page.getByRole('link', { name: 'Audit log' }).click();
+  for (const action of ['setDeadLetterPolicy', 'replayDeadLetters', 'discardDeadLetters']) await sees(tab, action);
 });
 
 test('a new bot posts through its incoming webhook, with a badge', async () => {

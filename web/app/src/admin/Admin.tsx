@@ -1,6 +1,7 @@
 // The administration area. A feature adds its page with one entry in `pages`.
 
 import type { ReactNode } from 'react';
+import { ClusterPage } from '../cluster/ClusterPage';
 import { BackLink, EmptyState } from '../components/EmptyState';
 import { TabbedPage, type PageTab } from '../components/TabbedPage';
 import { ApiKeysPage } from '../integrations/ApiKeysPage';
@@ -14,6 +15,7 @@ import { ImportPage } from '../transfer/ImportPage';
 import { t as transferWords } from '../words/features/transfer';
 import { say } from '../words';
 import { t as accountsText } from '../words/features/accounts';
+import { t as clusterWords } from '../words/features/cluster';
 import { t as integrationWords } from '../words/features/integrations';
 import { t as privacyWords } from '../words/features/privacy';
 import { t as moderationText } from '../words/features/moderation-admin';
@@ -29,6 +31,7 @@ const pages = (): PageTab[] => [
   { path: 'users', title: accountsText('users.title'), content: <Users /> },
   { path: 'invitations', title: say('invites.title'), content: <Invitations /> },
   { path: 'security', title: settingsText('title'), content: <ServerSettings /> },
+  { path: 'cluster', title: clusterWords('title'), content: <ClusterPage /> },
   { path: 'import', title: transferWords('import'), content: <ImportPage /> },
   { path: 'engagement', title: moderationText('engagement'), content: <Engagement /> },
   ...moderationPages('server'),

@@ -84,7 +84,7 @@ export function Row({
   title: string;
   badges?: ReactNode;
   detail?: ReactNode;
-  children: ReactNode;
+  children?: ReactNode;
 }): ReactNode {
   return (
     <li className="flex min-h-15 items-center gap-3 px-3 py-2">

@@ -1,7 +1,7 @@
 // A webhook's latest delivery attempts, and the form that replays events.
 
 import { WebhooksApi, type Webhook, type WebhookDelivery } from '@hubbub/sdk';
-import { useEffect, useEffectEvent, useState, type ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { Field } from '../components/Form';
 import { Icon } from '../components/Icon';
@@ -10,23 +10,17 @@ import { useApi } from '../model/api';
 import { toast } from '../model/state';
 import { exactOf } from '../model/times';
 import { useLoad } from '../model/useLoad';
+import { usePolling } from '../model/usePolling';
 import { t } from '../words/features/integrations';
-import { FormDialog } from './parts';
+import { FormDialog, REFRESH_MS } from './parts';
 import { useRoomNames } from './useRoomNames';
-
-const REFRESH_MS = 2_000;
 
 export function DeliveryLog({ webhook, onClose }: { webhook: Webhook; onClose: () => void }): ReactNode {
   const api = useApi(WebhooksApi);
   const log = useLoad(webhook.id, () => api.deliveries(webhook.id));
   const names = useRoomNames();
   const [replayFrom, setReplayFrom] = useState<WebhookDelivery | null>(null);
-  const refresh = useEffectEvent(log.reload);
-  useEffect(() => {
-    if (!log.data) return;
-    const timer = setTimeout(() => refresh(), REFRESH_MS);
-    return () => clearTimeout(timer);
-  }, [log.data]);
+  usePolling(log, true, REFRESH_MS);
   return (
     <Dialog wide top title={t('log')} hint={webhook.url} onClose={onClose}>
       <List source={log} items={log.data ?? []} empty={t('log.none')}>

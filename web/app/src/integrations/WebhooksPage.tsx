@@ -1,19 +1,22 @@
 // Manages outgoing webhooks.
 
-import { WebhooksApi, type Webhook, type WebhookEventType } from '@hubbub/sdk';
+import { WebhooksApi, type Webhook, type WebhookEventType, type WebhookStatus } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { useConfirm } from '../components/Confirm';
 import { Icon } from '../components/Icon';
 import { Badge, List, Row } from '../components/List';
 import { RowMenu, type MenuItem } from '../components/Menu';
 import { useApi } from '../model/api';
+import { agoOf } from '../model/times';
 import { useLoad } from '../model/useLoad';
+import { usePolling } from '../model/usePolling';
 import { toastError } from '../rooms/useBusy';
 import { say } from '../words';
 import { t } from '../words/features/integrations';
 import { BeforeSend } from './BeforeSend';
+import { DeadLetters, RetryPolicy } from './DeadLetters';
 import { DeliveryLog, ReplayDialog } from './DeliveryLog';
-import { Checkboxes, FormDialog, Section, UrlField } from './parts';
+import { Checkboxes, FormDialog, REFRESH_MS, Section, UrlField } from './parts';
 
 /** What a webhook without a filter receives. */
 const ROOM_EVENTS: WebhookEventType[] = [
@@ -39,9 +42,13 @@ const EVENTS: WebhookEventType[] = [
   'user.erased',
 ];
 
+const LAG_SHOWN_MS = 60_000;
+
 export function WebhooksPage(): ReactNode {
   const api = useApi(WebhooksApi);
   const all = useLoad('webhooks', () => api.list());
+  usePolling(all, !!all.data?.webhooks.length, REFRESH_MS);
+  const statusOf = ({ id }: Webhook): WebhookStatus | undefined => all.data?.status?.find(({ webhook }) => webhook === id);
   const [dialog, open] = useState<ReactNode>(null);
   const [confirmation, confirm] = useConfirm();
   const close = (): void => {
@@ -51,6 +58,12 @@ export function WebhooksPage(): ReactNode {
   const actions = (webhook: Webhook): MenuItem[] => [
     { label: t('log'), icon: 'eye', onSelect: () => open(<DeliveryLog webhook={webhook} onClose={close} />) },
     { label: t('replay'), icon: 'retry', onSelect: () => open(<ReplayDialog webhook={webhook} onClose={close} />) },
+    { label: t('dead'), icon: 'archive', onSelect: () => open(<DeadLetters webhook={webhook} onClose={close} />) },
+    {
+      label: t('policy'),
+      icon: 'gear',
+      onSelect: () => open(<RetryPolicy webhook={webhook} attempts={statusOf(webhook)?.dead_letter_after} onClose={close} />),
+    },
     { label: t('edit'), icon: 'pen', onSelect: () => open(<WebhookForm webhook={webhook} onClose={close} />) },
     {
       label: t(webhook.paused ? 'hooks.resume' : 'hooks.pause'),
@@ -86,8 +99,8 @@ export function WebhooksPage(): ReactNode {
               key={webhook.id}
               icon={<Icon name="send" className="text-ink-3" />}
               title={webhook.url}
-              badges={<Status webhook={webhook} />}
-              detail={webhook.events.join(', ') || t('hooks.all')}
+              badges={<Status webhook={webhook} status={statusOf(webhook)} />}
+              detail={<Detail webhook={webhook} status={statusOf(webhook)} />}
             >
               <RowMenu name={webhook.url} items={actions(webhook)} />
             </Row>
@@ -101,11 +114,30 @@ export function WebhooksPage(): ReactNode {
   );
 }
 
-function Status({ webhook }: { webhook: Webhook }): ReactNode {
+function Status({ webhook, status }: { webhook: Webhook; status?: WebhookStatus }): ReactNode {
   const api = useApi(WebhooksApi);
-  const latest = useLoad(webhook.id, () => api.deliveries(webhook.id)).data?.[0];
-  if (webhook.paused) return <Badge>{t('hooks.paused')}</Badge>;
-  return latest?.error && <Badge warning>{t('hooks.failing')}</Badge>;
+  // `status` covers only room events. The log also has account events and clicks.
+  const log = useLoad(`${webhook.id} ${!status?.failing_rooms} ${!status?.dead_letters}`, () => api.deliveries(webhook.id));
+  const hasFailed = !!log.data?.[0]?.error;
+  usePolling(log, hasFailed, 5 * REFRESH_MS);
+  return (
+    <>
+      {webhook.paused && <Badge>{t('hooks.paused')}</Badge>}
+      {!webhook.paused && (hasFailed || !!status?.failing_rooms) && <Badge warning>{t('hooks.failing')}</Badge>}
+      {!!status?.dead_letters && <Badge warning>{t('dead.count', { total: status.dead_letters })}</Badge>}
+    </>
+  );
+}
+
+function Detail({ webhook, status }: { webhook: Webhook; status?: WebhookStatus }): ReactNode {
+  const { failing_rooms: rooms = 0, lag_ms: lag = 0 } = status ?? {};
+  return (
+    <>
+      {webhook.events.join(', ') || t('hooks.all')}
+      {rooms > 0 && !webhook.paused && <span className="block">{t('hooks.waiting', { rooms })}</span>}
+      {lag >= LAG_SHOWN_MS && <span className="block">{t('hooks.oldest', { ago: agoOf(0, lag) })}</span>}
+    </>
+  );
 }
 
 function WebhookForm({ webhook, onClose }: { webhook?: Webhook; onClose: () => void }): ReactNode {

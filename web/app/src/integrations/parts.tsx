@@ -9,6 +9,8 @@ import { useBusy } from '../rooms/useBusy';
 import { say } from '../words';
 import { t } from '../words/features/integrations';
 
+export const REFRESH_MS = 2_000;
+
 export function Section({
   title,
   text,

@@ -11,7 +11,7 @@ import { exactOf } from '../model/times';
 import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/privacy';
-import { usePolling } from './usePolling';
+import { usePolling } from '../model/usePolling';
 
 export function Erasures(): ReactNode {
   const api = useApi(PrivacyApi);

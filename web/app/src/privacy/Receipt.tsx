@@ -11,7 +11,7 @@ import { AuthLayout } from '../screens/AuthLayout';
 import { numberOf, say, spoken } from '../words';
 import { sentence } from '../words/errors';
 import { t } from '../words/features/privacy';
-import { usePolling } from './usePolling';
+import { usePolling } from '../model/usePolling';
 
 export default function Receipt({ code }: { code: string }): ReactNode {
   const receipt = useLoad(code, () => fetchErasureReceipt(serverUrl(''), code));

@@ -15,7 +15,7 @@ import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
 import { codeOf } from '../words/errors';
 import { t } from '../words/features/privacy';
-import { usePolling } from './usePolling';
+import { usePolling } from '../model/usePolling';
 
 export function YourData(): ReactNode {
   return (
