@@ -171,3 +171,99 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found unsafe database settings"
           runbook: docs/runbooks/HubbubDatabaseSettings.md
+      - alert: HubbubDiskBelowReserve
+        expr: |-
+          (hubbub_health_failing{check="disk"} or vector(0)) > 0
+        for: 30s
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "the disk of {{ $labels.instance }} is below its reserve, so users cannot post"
+          runbook: docs/runbooks/HubbubDiskBelowReserve.md
+      - alert: HubbubFileStorageFailing
+        expr: |-
+          (hubbub_health_failing{check="files"} or vector(0)) > 0
+        for: 1m
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its file storage"
+          runbook: docs/runbooks/HubbubFileStorageFailing.md
+      - alert: HubbubFileErrors
+        expr: |-
+          sum by (kind) ((hubbub_files_errors_total and on (instance) time() - process_start_time_seconds < 30 * 60) or increase(hubbub_files_errors_total[30m])) > 0
+        for: 2m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "file operations have failed: {{ $labels.kind }}"
+          runbook: docs/runbooks/HubbubFileErrors.md
+      - alert: HubbubJobsFailing
+        expr: |-
+          sum by (queue) ((hubbub_jobs_failures_total and on (instance) time() - process_start_time_seconds < 70 * 60) or increase(hubbub_jobs_failures_total[70m])) > 0
+        for: 3m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "jobs in the queue {{ $labels.queue }} have failed"
+          runbook: docs/runbooks/HubbubJobsFailing.md
+      - alert: HubbubJobsBehind
+        expr: |-
+          max by (queue) (hubbub_jobs_lag_seconds{queue!~"videos|exports"}) > 120
+        for: 1m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "the job queue {{ $labels.queue }} is {{ $value | humanizeDuration }} behind"
+          runbook: docs/runbooks/HubbubJobsBehind.md
+      - alert: HubbubBackupFailed
+        expr: |-
+          max(hubbub_backup_last_failure_seconds) - max(hubbub_backup_last_success_seconds) > 0
+        for: 1m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "the last backup failed or lacked files"
+          runbook: docs/runbooks/HubbubBackupFailed.md
+      - alert: HubbubBackupOverdue
+        expr: |-
+          time() - max(hubbub_backup_last_success_seconds) > 26 * 3600 and (max(hubbub_backup_last_success_seconds) != 0 or max(hubbub_backup_last_success_seconds offset 26h))
+        for: 2m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "no backup has succeeded for 26 hours"
+          runbook: docs/runbooks/HubbubBackupOverdue.md
+      - alert: HubbubMailFailing
+        expr: |-
+          (hubbub_health_failing{check="mail"} or vector(0)) > 0
+        for: 2m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot send e-mail"
+          runbook: docs/runbooks/HubbubMailFailing.md
+      - alert: HubbubRedisFailing
+        expr: |-
+          (hubbub_health_failing{check="redis"} or vector(0)) > 0
+        for: 2m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use Redis"
+          runbook: docs/runbooks/HubbubRedisFailing.md
+      - alert: HubbubSearchFailing
+        expr: |-
+          (hubbub_health_failing{check="search"} or vector(0)) > 0
+        for: 2m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its search index"
+          runbook: docs/runbooks/HubbubSearchFailing.md
+      - alert: HubbubWebhookFailing
+        expr: |-
+          (sum by (consumer) (hubbub_feed_failing_rooms{consumer=~"webhook:.*"}) or vector(0)) > 0
+        for: 3m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.consumer }} is failing in {{ $value }} rooms"
+          runbook: docs/runbooks/HubbubWebhookFailing.md
+      - alert: HubbubWebhookDeadLetters
+        expr: |-
+          sum((hubbub_webhook_dead_letters_total and on (instance) time() - process_start_time_seconds < 60 * 60) or increase(hubbub_webhook_dead_letters_total[60m])) > 0
+        for: 1m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "a webhook has set refused events aside"
+          runbook: docs/runbooks/HubbubWebhookDeadLetters.md

@@ -94,7 +94,7 @@ tests:
   - name: HubbubStoreAway is quiet
     interval: 1m
     input_series:
-      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"group\", instance=\"a\"}", values: "1x20" }
       - { series: "hubbub_health_failing{check=\"store\", instance=\"a\"}", values: "0x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
@@ -315,8 +315,8 @@ tests:
   - name: HubbubProjectionFailing is quiet
     interval: 1m
     input_series:
+      - { series: "hubbub_health_failing{check=\"group\", instance=\"a\"}", values: "1x20" }
       - { series: "hubbub_health_failing{check=\"projection\", instance=\"a\"}", values: "0x20" }
-      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
@@ -332,7 +332,7 @@ tests:
   - name: HubbubTrimFailing is quiet
     interval: 1m
     input_series:
-      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"group\", instance=\"a\"}", values: "1x20" }
       - { series: "hubbub_health_failing{check=\"trim\", instance=\"a\"}", values: "0x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
@@ -350,7 +350,204 @@ tests:
     interval: 1m
     input_series:
       - { series: "hubbub_health_failing{check=\"database\", instance=\"a\"}", values: "0x20" }
-      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"group\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubDiskBelowReserve fires, a page
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"disk\", instance=\"a\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubDiskBelowReserve\", severity=\"page\"}", value: 1 }]
+  - name: HubbubDiskBelowReserve is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"disk\", instance=\"a\"}", values: "0x9 1 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubFileStorageFailing fires, a page
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"files\", instance=\"a\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubFileStorageFailing\", severity=\"page\"}", value: 1 }]
+  - name: HubbubFileStorageFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"files\", instance=\"a\"}", values: "0x9 1 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubFileErrors fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_files_errors_total{instance=\"a\", kind=\"damaged\"}", values: "_x6 1x15" }
+      - { series: "process_start_time_seconds{instance=\"a\"}", values: "_x6 350x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubFileErrors\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubFileErrors is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_files_errors_total{instance=\"a\", kind=\"damaged\"}", values: "1x20" }
+      - { series: "process_start_time_seconds{instance=\"a\"}", values: "-86400x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubJobsFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_jobs_failures_total{instance=\"a\", queue=\"erasures\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubJobsFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubJobsFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_jobs_failures_total{instance=\"a\", queue=\"erasures\"}", values: "0x5 1x80" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 80m
+        exp_samples: []
+  - name: HubbubJobsBehind fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_jobs_lag_seconds{instance=\"a\", queue=\"mail\"}", values: "0x5 0+60x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubJobsBehind\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubJobsBehind is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_jobs_lag_seconds{instance=\"a\", queue=\"mail\"}", values: "1x20" }
+      - { series: "hubbub_jobs_lag_seconds{instance=\"a\", queue=\"videos\"}", values: "0+60x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubBackupFailed fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_backup_last_failure_seconds{instance=\"a\"}", values: "0x5 350x15" }
+      - { series: "hubbub_backup_last_success_seconds{instance=\"a\"}", values: "0x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubBackupFailed\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubBackupFailed is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_backup_last_failure_seconds{instance=\"a\"}", values: "0 50x20" }
+      - { series: "hubbub_backup_last_success_seconds{instance=\"a\"}", values: "0x5 350x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubBackupOverdue fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_backup_last_success_seconds{instance=\"a\"}", values: "-93250x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubBackupOverdue\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubBackupOverdue is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_backup_last_success_seconds{instance=\"a\"}", values: "-86400x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubMailFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"mail\", instance=\"a\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubMailFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubMailFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"mail\", instance=\"a\"}", values: "0x9 1 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubRedisFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubRedisFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubRedisFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"redis\", instance=\"a\"}", values: "0x9 1 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubSearchFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"search\", instance=\"a\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubSearchFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubSearchFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"search\", instance=\"a\"}", values: "0x9 1 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubWebhookFailing fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_feed_failing_rooms{instance=\"a\", consumer=\"webhook:1\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubWebhookFailing\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubWebhookFailing is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_feed_failing_rooms{instance=\"a\", consumer=\"webhook:1\"}", values: "0x8 5 5 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubWebhookDeadLetters fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_webhook_dead_letters_total{instance=\"a\"}", values: "0x5 1x15" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubWebhookDeadLetters\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubWebhookDeadLetters is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_webhook_dead_letters_total{instance=\"a\"}", values: "3x20" }
     promql_expr_test:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
