@@ -2,5 +2,5 @@
 import { defineConfig } from 'vitest/config';
 
 export default defineConfig({
-  test: { include: ['sdk/test/**/*.test.ts', 'app/test/**/*.test.ts'], environment: 'node' },
+  test: { include: ['sdk/test/**/*.test.ts', 'app/test/**/*.test.ts', 'e2e/grafana/schema.test.ts'], environment: 'node' },
 });

@@ -64,6 +64,27 @@ jobs:
       - if: failure()
         run: docker logs scylla
 
+  grafana:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    env:
+      COMPOSE_FILE: deploy/compose/compose.yaml
+      COMPOSE_PROFILES: observability
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: docker compose up --detach
+      - name: Open every dashboard in Grafana
+        working-directory: web
+        env:
+          GRAFANA_URL: http://127.0.0.1:3000
+          CHROMIUM: /usr/bin/google-chrome
+        run: npm ci && npm exec --workspace=e2e -- vitest run grafana/load
+      - if: failure()
+        run: docker compose logs
+
   package:
     strategy:
       fail-fast: false
