@@ -3,6 +3,7 @@
 #   docker compose --profile core up -d                                 embedded store
 #   docker compose --profile scylla up -d                               ScyllaDB (see docs/operate/scylladb.md for its licence)
 #   docker compose --profile cassandra up -d                            Cassandra
+#   docker compose --profile scylla --profile s3 --profile opensearch up -d    a bucket and a shared index (see services.env)
 #   HUBBUB_REDIS_URL=redis://redis:6379 docker compose --profile core --profile redis up -d
 #   docker compose --profile core --profile observability up -d         Prometheus, and Grafana on port 3000
 #   docker compose --profile core --profile turn --profile livekit up -d    media servers (see docs/operate/call-servers.md)
@@ -127,6 +128,40 @@ services:
       timeout: 10s
       start_period: 120s
 
+  s3:
+    profiles: [s3]
+    image: chrislusf/seaweedfs:4.18
+    restart: unless-stopped
+    environment:
+      AWS_ACCESS_KEY_ID: ${HUBBUB_FILES_S3_ACCESS_KEY:-hubbub}
+      AWS_SECRET_ACCESS_KEY: ${HUBBUB_FILES_S3_SECRET:-}
+      BUCKET: ${HUBBUB_FILES_S3_BUCKET:-hubbub}
+    entrypoint: [sh, -c]
+    # The master, volume server and filer have no authentication, so they listen on loopback.
+    command:
+      - |
+        : "$${AWS_SECRET_ACCESS_KEY:?set HUBBUB_FILES_S3_SECRET}"
+        until echo s3.bucket.list | weed shell -master=127.0.0.1:9333 | grep -qw "$$BUCKET"; do
+          echo "s3.bucket.create -name $$BUCKET" | weed shell -master=127.0.0.1:9333
+          sleep 1
+        done &
+        exec weed server -dir=/data -ip=127.0.0.1 -volume.max=0 -master.volumeSizeLimitMB=256 -s3 -s3.ip.bind=0.0.0.0 -s3.port.iceberg=0
+    volumes: ["s3:/data"]
+
+  # Runs without authentication, so do not publish its port.
+  opensearch:
+    profiles: [opensearch]
+    image: opensearchproject/opensearch:2.19.3
+    restart: unless-stopped
+    environment:
+      discovery.type: single-node
+      DISABLE_INSTALL_DEMO_CONFIG: "true"
+      DISABLE_SECURITY_PLUGIN: "true"
+      OPENSEARCH_JAVA_OPTS: -Xms512m -Xmx512m
+    ulimits:
+      nofile: 65536
+    volumes: ["opensearch:/usr/share/opensearch/data"]
+
   # Holds only disposable data, so persistence is off.
   redis:
     profiles: [redis]
@@ -209,5 +244,7 @@ volumes:
   cassandra:
   data-on-scylla:
   scylla:
+  s3:
+  opensearch:
   prometheus:
   grafana:

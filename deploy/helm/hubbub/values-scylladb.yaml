@@ -13,8 +13,4 @@ store:
     secret: hubbub-scylla
     replication: 3
 
-# Uploads and data exports need a bucket that all nodes share, and searching all history needs OpenSearch:
-# config:
-#   files: {s3_bucket: hubbub, s3_region: eu-central-1}
-#   search: {opensearch_url: "https://opensearch.search.svc:9200", opensearch_username: hubbub}
-# envSecret: hubbub-env   # with HUBBUB_FILES_S3_ACCESS_KEY, HUBBUB_FILES_S3_SECRET and HUBBUB_SEARCH_OPENSEARCH_PASSWORD
+# With this file alone, uploads, pictures and data exports are off, and searches find only recent messages. Add values-services.yaml.

@@ -1,7 +1,7 @@
 // Lets Docker Compose resolve compose.yaml, and gives the resulting variables to the server. No container starts.
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
@@ -29,6 +29,15 @@ test('settings in .env and in the shell reach every node', () => {
   for (const env of environments(dotenv, { HUBBUB_TRACE_RATIO: '0.25', HUBBUB_CALLS_TURN_SECRET_FILE: '/dev/null' })) {
     expect(env).toMatchObject({ HUBBUB_ENCRYPTION_KEY: key, HUBBUB_CALLS_TURN_SECRET_FILE: '/dev/null' });
     expect(printedConfig(env)).toMatch(/^s3_bucket = "chat".*^ratio = 0\.25/ms);
+  }
+});
+
+test('services.env gives every node the bucket and OpenSearch', () => {
+  for (const env of environments([readFileSync(join(SOURCE, 'services.env'), 'utf8'), 'HUBBUB_FILES_S3_SECRET=canary-q7x'], {})) {
+    const config = printedConfig(env);
+    for (const line of ['dir = ""', 's3_endpoint = "http://s3:8333"', 'opensearch_url = "http://opensearch:9200"']) {
+      expect(config).toContain(`\n${line}`);
+    }
   }
 });
 
