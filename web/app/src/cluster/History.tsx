@@ -42,7 +42,7 @@ function Chart({ name, format, samples }: (typeof CHARTS)[number] & { samples: L
   const lines = linesOf(samples, MEASURES[name]);
   const [points, last] = [lines.flat(), samples.at(-1)!];
   const [latest, peak] = [MEASURES[name](last), points.toSorted((a, b) => a.value - b.value).at(-1)];
-  const from = Math.min(samples[0]!.at, last.at - SPAN_MIN_MS);
+  const from = Math.min(samples[0]!.at - STEP_MS, last.at - SPAN_MIN_MS);
   const x = (at: number): number => (at - from) / STEP_MS;
   const y = (value: number): number => 100 - (100 * value) / (peak?.value || 1);
   return (
@@ -55,16 +55,18 @@ function Chart({ name, format, samples }: (typeof CHARTS)[number] & { samples: L
       <div aria-hidden="true" dir="ltr">
         <svg viewBox={`0 0 ${x(last.at)} 100`} preserveAspectRatio="none">
           {lines.map((line) => {
-            const path = `M${line.map(({ at, value }) => `${x(at)} ${y(value)}`).join('L')}`;
+            // A sample covers the step before its time.
+            const start = x(line[0]!.at - STEP_MS);
+            const path = `M${start} ${y(line[0]!.value)}L${line.map(({ at, value }) => `${x(at)} ${y(value)}`).join('L')}`;
             return (
               <g key={line[0]!.at}>
-                <path className="cluster-area" d={`${path}V100H${x(line[0]!.at)}Z`} />
-                <path className="cluster-line" d={`${path}h0.01`} />
+                <path className="cluster-area" d={`${path}V100H${start}Z`} />
+                <path className="cluster-line" d={path} />
               </g>
             );
           })}
           {points.map(({ at, value }) => (
-            <rect key={at} x={x(at) - 0.5} width={1} height={100}>
+            <rect key={at} x={x(at) - 1} width={1} height={100}>
               <title>{`${clockOf(at)}: ${format(value)}`}</title>
             </rect>
           ))}

@@ -24,8 +24,8 @@ export function Ring({ shares, slots: total }: { shares: Share[]; slots: number 
           <g key={node}>
             <circle r={68} stroke={colour} strokeWidth={20} {...arc(start, slots - gap)} />
             <circle r={52} stroke="var(--ink)" strokeWidth={6} {...arc(start + slots - moving, moving)} />
-            {slots / total >= LABELLED_SHARE_MIN && (
-              <text x={90 * Math.sin(angle)} y={-90 * Math.cos(angle)}>
+            {slots < total && slots / total >= LABELLED_SHARE_MIN && (
+              <text x={85 * Math.sin(angle)} y={-90 * Math.cos(angle)} textAnchor={angle < Math.PI ? 'start' : 'end'}>
                 {node}
               </text>
             )}
