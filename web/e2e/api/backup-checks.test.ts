@@ -102,7 +102,8 @@ test('a file that is damaged in the storage is neither served nor backed up', as
   zero('data');
   await expect(ann.download((await ann.info(file)).url)).rejects.toThrow('503');
   expect(await probe('/metrics')).toContain('hubbub_files_errors_total{kind="damaged"} 1');
-  for (const command of ['store check-files', 'backup third']) expect(() => json('data', command)).toThrow(`${file} is damaged (room ${room}`);
+  for (const command of ['store check-files', 'backup third'])
+    expect(() => json('data', command)).toThrow(`${file} is damaged (room ${room}`);
   expect(json('data', 'backup third --allow-missing')).toMatchObject({ files: 1 });
   expect(() => json('data', 'backup verify third')).toThrow(`${file} is damaged`);
   const status = await cluster();

@@ -10,9 +10,9 @@ import { HubbubNode } from '../src/node';
 import { Proxy, type Kind } from './proxy';
 
 const BODY = Buffer.alloc(48 << 20);
+const CHUNKED = { 'transfer-encoding': 'chunked' };
 const FRAMINGS: [string, OutgoingHttpHeaders][] = [
   ['a length', { 'content-length': BODY.length }],
-  ['chunks', { 'transfer-encoding': 'chunked' }],
   ['Expect', { 'content-length': BODY.length, expect: '100-continue' }],
 ];
 
@@ -57,6 +57,8 @@ describe.each<Kind>(['nginx', 'HAProxy'])('%s', (kind) => {
 
   test.each(FRAMINGS)('an upload with %s and a bad token gets 401', (_, framing) => expectRefusals('expired', framing, 401));
   test.each(FRAMINGS)('an upload with %s over the size limit gets 413', (_, framing) => expectRefusals(uploader.access, framing, 413));
+  test('a chunked upload with a bad token gets 401', () => expectRefusals('expired', CHUNKED, 401));
+  test('a chunked upload gets 400, because the route needs a length', () => expectRefusals(uploader.access, CHUNKED, 400));
 });
 
 test('a few broken requests do not make nginx give up on the nodes', async () => {
