@@ -9,6 +9,7 @@ import { Api } from '../src/api';
 import { eventually } from '../src/browser';
 import { Group } from '../src/group';
 import { freePort, HubbubNode } from '../src/node';
+import { Receiver } from '../src/receiver';
 
 function exportWithFile(directory: string) {
   const post = { team: 't', channel: 'c', user: 'lin', message: 'see this', create_at: 1.6e12, attachments: [{ path: 'a.txt' }] };
@@ -37,6 +38,23 @@ test('without file storage and OpenSearch, every node names what is off', async 
   const words = ['import', exportWithFile(join(group.directory, 'export')), '--json'];
   expect(() => group.command(0, words)).toThrow('nothing was imported');
   expect(JSON.parse(group.command(0, [...words, '--skip-bad']))).toMatchObject({ messages: 1, existing: 0, files: 0 });
+}, 120_000);
+
+test('canary messages reach no webhook, and slots that wait for their move count as moving', async () => {
+  const group = await Group.start(2, { HUBBUB_OUTBOUND_ALLOW: '127.0.0.1', HUBBUB_CANARY_EVERY_MS: '1000' });
+  const [api, receiver] = [new Api(group.urls[0]!), await Receiver.start()];
+  onTestFinished(() => group.stop().finally(() => receiver.stop()));
+  const admin = await api.person('Root');
+  receiver.secret = (await api.ask<{ secret: string }>('POST', '/v1/webhooks', admin, { url: receiver.url })).secret;
+  const stored = () => (JSON.parse(group.command(0, ['room', 'list', '--json'])) as { rooms: { at: number }[] }).rooms.map(({ at }) => at);
+  await eventually(() => Math.max(...stored()), 60_000).toBeGreaterThan(Date.now());
+  const room = await api.room(admin, 'group', {}, []);
+  await eventually(() => receiver.seqs(room)).toContain(1);
+  expect(receiver.attempts.filter(({ data }) => data.room !== room)).toEqual([]);
+
+  group.command(0, ['cluster', 'rebalance', '--max-moves', '0']);
+  group.command(0, ['cluster', 'drain', '1']);
+  await eventually(async () => (await api.ask<{ moving: number[] }>('GET', '/v1/admin/cluster', admin)).moving.length).toBeGreaterThan(100);
 }, 120_000);
 
 test('refused credentials and a dead mail server show in health, without a secret', async () => {
