@@ -47,6 +47,7 @@ pub struct Detector {
 struct LastHeartbeat {
     incarnation: u64,
     at_ms: u64,
+    is_disconnected: bool,
 }
 
 impl Detector {
@@ -65,13 +66,22 @@ impl Detector {
     /// Records a heartbeat. Heartbeats from a process that is not yet in the state are ignored.
     pub fn on_heartbeat(&mut self, node: NodeId, incarnation: u64, now_ms: u64) {
         if let Some(last) = self.last_heartbeats.get_mut(&node).filter(|last| last.incarnation == incarnation) {
-            last.at_ms = now_ms;
+            (last.at_ms, last.is_disconnected) = (now_ms, false);
         }
         if self.suspected.get(&node) == Some(&incarnation) {
             self.suspected.remove(&node);
             self.timeout_ms = (self.timeout_ms * 2).min(TIMEOUT_MAX_MS);
             self.stable_since_ms = now_ms;
         }
+    }
+
+    pub(crate) fn on_disconnected(&mut self, node: NodeId) {
+        self.last_heartbeats.entry(node).and_modify(|last| last.is_disconnected = true);
+    }
+
+    /// Whether the node's connection closed after its last heartbeat. A silent node has then probably crashed, and is not just slow.
+    pub(crate) fn is_disconnected(&self, node: NodeId) -> bool {
+        self.last_heartbeats.get(&node).is_some_and(|last| last.is_disconnected)
     }
 
     pub fn timeout_ms(&self) -> u64 {
@@ -90,7 +100,11 @@ impl Detector {
         self.last_heartbeats
             .retain(|id, last| state.nodes.get(id).is_some_and(|node| is_up(node.status) && node.incarnation == last.incarnation));
         for (id, node) in state.nodes.iter().filter(|(id, node)| **id != self.node && is_up(node.status)) {
-            self.last_heartbeats.entry(*id).or_insert(LastHeartbeat { incarnation: node.incarnation, at_ms: now_ms });
+            self.last_heartbeats.entry(*id).or_insert(LastHeartbeat {
+                incarnation: node.incarnation,
+                at_ms: now_ms,
+                is_disconnected: false,
+            });
         }
         if !was_running || leader != Some(self.node) {
             self.last_heartbeats.values_mut().for_each(|last| last.at_ms = now_ms);
@@ -99,7 +113,10 @@ impl Detector {
         let previous = std::mem::replace(&mut self.leader, leader);
         if let Some(last) = previous.filter(|_| previous != leader).and_then(|id| self.last_heartbeats.get_mut(&id)) {
             // The previous leader was replaced for being silent, so it gets half a timeout. If it is alive, it sends a heartbeat at once.
-            last.at_ms = now_ms.saturating_sub(self.timeout_ms / 2);
+            // If its connection has closed too, it is suspected now.
+            let silence_ms =
+                if last.is_disconnected && was_running && leader == Some(self.node) { self.timeout_ms + 1 } else { self.timeout_ms / 2 };
+            last.at_ms = now_ms.saturating_sub(silence_ms);
         }
         if now_ms.saturating_sub(self.stable_since_ms) > DECAY_INTERVAL_MS {
             self.timeout_ms = (self.timeout_ms / 2).max(TIMEOUT_MS);

@@ -3,6 +3,7 @@
 
 use std::collections::{HashMap, HashSet};
 use std::io;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -29,6 +30,7 @@ struct Inner {
     endpoints: Mutex<HashMap<String, Endpoint>>,
     names: Mutex<HashMap<String, Vec<String>>>,
     faults: watch::Sender<Faults>,
+    delivered_bytes: AtomicU64,
 }
 
 #[derive(Clone)]
@@ -104,6 +106,11 @@ impl SimNet {
         self.0.faults.send_modify(|faults| *faults.broken.entry((a.min(b), a.max(b))).or_default() += 1);
     }
 
+    /// The total over all connections so far.
+    pub fn delivered_bytes(&self) -> u64 {
+        self.0.delivered_bytes.load(Ordering::Relaxed)
+    }
+
     fn endpoint(&self, address: &str) -> io::Result<Endpoint> {
         self.0.endpoints.lock().get(address).cloned().ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
     }
@@ -136,16 +143,18 @@ impl SimNet {
         let breaks = faults.borrow().breaks(from, to);
         let mut broken = self.0.faults.subscribe();
         let copy = async {
-            let mut bytes = vec![0; PIPE_BYTES];
-            while let Ok(count @ 1..) = read.read(&mut bytes).await {
+            let mut bytes = Vec::with_capacity(PIPE_BYTES);
+            while let Ok(count @ 1..) = read.read_buf(&mut bytes).await {
                 let delay = faults.borrow().delay;
                 if !delay.is_zero() {
                     tokio::time::sleep(delay).await;
                 }
                 let is_open = faults.wait_for(|faults| !faults.cut.contains(&(from, to))).await.is_ok();
-                if !is_open || write.write_all(&bytes[..count]).await.is_err() {
+                if !is_open || write.write_all(&bytes).await.is_err() {
                     break;
                 }
+                self.0.delivered_bytes.fetch_add(count as u64, Ordering::Relaxed);
+                bytes.clear();
             }
         };
         tokio::select! {

@@ -9,7 +9,7 @@ use std::time::Duration;
 use super::Membership;
 use crate::ring::NodeId;
 
-/// Shorter than openraft's own timeout, so it has no effect in a healthy cluster.
+/// Shorter than openraft's own timeout, and longer than its leader lease, during which voters reject candidates.
 const WAIT_MIN_MS: u64 = 200;
 const WAIT_MAX_MS: u64 = 4_000;
 /// Extra time, before the minimum wait, for the leader to reach a starting node.
@@ -117,6 +117,8 @@ impl ElectionBackoff {
 impl Membership {
     pub(super) async fn gate_elections(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
+        // The last term in which this node stood early. The metrics show the next term only after a disk write.
+        let mut early_term = None;
         loop {
             ticks.tick().await;
             let (term, leader, is_alone) = {
@@ -132,8 +134,20 @@ impl Membership {
                 may_stand
             };
             self.inner.raft.runtime_config().elect(may_stand || is_alone);
+            if may_stand && leader.is_some_and(|(leader, _)| self.is_successor_of_crashed(leader)) && early_term.replace(term) != Some(term)
+            {
+                // This fails only if Raft has stopped, which `track_cluster` reports.
+                _ = self.inner.raft.trigger().elect().await;
+            }
             self.sleep_while_alone().await;
         }
+    }
+
+    /// If the leader has disconnected, the voter with the lowest ID stands without waiting for openraft's timer. Only one does, so that
+    /// candidates do not compete. If it cannot win, the others stand at their usual time.
+    fn is_successor_of_crashed(&self, leader: NodeId) -> bool {
+        let successor = self.inner.raft.metrics().borrow().membership_config.voter_ids().map(NodeId).filter(|id| *id != leader).min();
+        successor == Some(self.node()) && self.inner.detector.lock().is_disconnected(leader)
     }
 }
 

@@ -16,7 +16,9 @@ impl LinkHandler for Membership {
     fn arrived(&self, from: SenderInfo) {
         self.inner.mesh.redial_now(from.node);
     }
-    fn gone(&self, _from: SenderInfo) {}
+    fn gone(&self, from: SenderInfo) {
+        self.inner.detector.lock().on_disconnected(from.node);
+    }
     /// The membership runtime, which chat load does not affect.
     fn runtime(&self, _lane: Lane) -> Option<Handle> {
         Some(self.inner.runtime.clone())

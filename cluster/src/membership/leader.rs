@@ -22,13 +22,16 @@ const LEARNER_LAG_MAX: u64 = 100;
 
 impl Membership {
     /// Runs on every node, but proposes only on the leader. A tick commits `Down` for the suspects or, if there are none, the slot plan.
-    /// A dead node's slots are therefore reassigned on a later tick than its `Down`.
+    /// A slow node therefore has one tick to activate again and keep its slots. A disconnected node loses them at once.
     pub(super) async fn run_leader_loop(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         // `balanced_version` is the state version whose plan was empty. A plan depends only on the state, so it need not be recomputed.
         let (mut pacer, mut balanced_version) = (MovePacer::default(), None);
+        let mut is_plan_urgent = false;
         loop {
-            ticks.tick().await;
+            if !std::mem::take(&mut is_plan_urgent) {
+                ticks.tick().await;
+            }
             let state = self.state();
             let suspects = self.inner.detector.lock().check(&state, self.leader(), self.now_ms());
             if !self.is_leader() {
@@ -48,7 +51,10 @@ impl Membership {
             for entry in entries {
                 let Some(outcome) = self.propose_once(&entry, Instant::now() + ENTRY_TIMEOUT).await else { break };
                 match (&entry, outcome) {
-                    (Command::Down { node, .. }, Outcome::Done) => tracing::info!(node = node.0, "node missed its heartbeats"),
+                    (Command::Down { node, .. }, Outcome::Done) => {
+                        tracing::info!(node = node.0, "node missed its heartbeats");
+                        is_plan_urgent |= self.inner.detector.lock().is_disconnected(*node);
+                    }
                     (_, outcome) => tracing::debug!(?entry, ?outcome, "applying the cluster plan"),
                 }
             }

@@ -12,6 +12,7 @@
 //! 6. **Grants.** Each change of owner and each activation gives the affected slots a grant higher than all earlier ones. The owner derives
 //!    its journal epoch from the grant and fences its predecessors, so a wrong `Down` costs a move but never data.
 //! 7. **Elections.** A voter stands 260 to 410 ms after its last contact with the leader, or later if it was paused or has just started.
+//!    If the leader's connection has closed, one voter stands after 200 to 250 ms.
 //!    The wait grows to almost 8 s when a replaced leader proves to be alive or elections keep failing.
 //! 8. **Quorum loss.** A node without a majority commits nothing. It keeps serving its slots unless a new owner fences them.
 

@@ -1,6 +1,7 @@
 //! Tests of an in-process cluster with real files, a network that can be partitioned, and a clock that skips ahead when all tasks wait.
 
 mod detector;
+mod failover;
 mod failure;
 mod fixture;
 mod growth;

@@ -20,8 +20,8 @@ const PER_SECOND: f64 = 300.0;
 const ON_DATABASE: (usize, f64) = (90, 20.0);
 /// Additional active rooms without posts, used on a database. No post waits for them.
 const IDLE_ROOMS: usize = 10_000;
-/// A node is suspected only after a longer silence than this.
-const MOVED_THRESHOLD_US: u64 = 200_000;
+/// No node is declared down sooner: an election needs 200 ms of silence, up to 90 of them before the kill, and a check follows 50 ms later.
+const MOVED_THRESHOLD_US: u64 = 150_000;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cluster = launcher.start("group-kills", &[100; NODES], 0, launcher.all_cpus()).await?;
