@@ -1,5 +1,6 @@
 //! `hubbub-bench user-memory`: measures private memory per user on independent nodes once all actors are passive, then checks delivery.
 
+mod failover;
 mod monitor;
 
 use std::cell::OnceCell;
@@ -31,22 +32,32 @@ pub struct Options {
     /// Do not wait for the nodes to become idle. The run is about 90 s shorter and does not report memory per user
     #[arg(long)]
     skip_idle: bool,
+    /// Run one cluster and kill a node while users post. If time or memory runs out first, continue with the users connected so far
+    #[arg(long, conflicts_with_all = ["history", "join", "workers"])]
+    failover: bool,
     #[command(flatten)]
     scenario: BuiltInOptions,
 }
 
-pub async fn user_memory(Options { connect_timeout, skip_idle, scenario: options }: &Options) -> Result<u8> {
+pub async fn user_memory(Options { connect_timeout, skip_idle, failover, scenario: options }: &Options) -> Result<u8> {
     let mut scenario = options.scenario("crowd")?;
     if *skip_idle {
         shorten_idle_phase(&mut scenario);
     }
     let mut node = node::Options { start: true, ..options.node.clone() };
-    node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE));
+    // Each member of a cluster costs CPU time even when idle, so `--nodes` may ask for fewer.
+    if !failover || node.nodes == 1 {
+        node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE));
+    }
     node.workers = node.workers.max(node.nodes);
     // The store cache is small so that it is full before users connect and does not count as memory per user. Canaries are off because
     // those of many nodes would keep their room active.
     for key in ["store.cache_bytes=2097152", "rooms.room_idle_ms=2000", "canary.every_ms=0"] {
         node.set.push(crate::process::parse_override(key).map_err(anyhow::Error::msg)?);
+    }
+    let deadline = connect_timeout.map_or(Duration::MAX, Span::duration);
+    if *failover {
+        return failover::execute(&scenario, node, &options.output, deadline).await;
     }
     let (monitor, nodes) = (Monitor::new(scenario.people.users), OnceCell::new());
     let configure = |run_options: &mut run::Options| {
@@ -55,7 +66,6 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, scenario: options
     };
     let started_nodes = || nodes.get().map_or(&[][..], Vec::as_slice);
     let too_slow = async {
-        let deadline = connect_timeout.map_or(Duration::MAX, Span::duration);
         if timeout(deadline, monitor.all_connected(started_nodes)).await.is_ok() {
             pending::<()>().await;
         }
@@ -66,7 +76,7 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, scenario: options
     let reason = tokio::select! {
         result = &mut running => return result.inspect(|_| eprintln!("{monitor}")).with_context(|| monitor.to_string()),
         reason = too_slow => reason,
-        reason = monitor.memory_shortage() => reason,
+        reason = monitor.memory_shortage(1) => reason,
     };
     // The workers and nodes keep running until this function returns, so their connections can still be counted.
     monitor.count(started_nodes()).await;

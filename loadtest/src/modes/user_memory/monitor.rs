@@ -49,12 +49,21 @@ impl Monitor {
         }
     }
 
-    /// Returns a description of the shortage when the machine is nearly out of memory.
-    pub async fn memory_shortage(&self) -> String {
+    /// Counts connections that the workers have reported.
+    pub fn add(&self, connections: u32) {
+        self.peak.set((self.peak.get().0 + u64::from(connections), self.elapsed()));
+    }
+
+    pub fn elapsed(&self) -> Duration {
+        self.start.elapsed()
+    }
+
+    /// Returns a description of the shortage when the available memory falls below this many reserves.
+    pub async fn memory_shortage(&self, reserves: u64) -> String {
         loop {
             if let Some(memory) = std::fs::read_to_string("/proc/meminfo").ok().as_deref().and_then(Memory::parse) {
                 self.used_bytes_max.set(self.used_bytes_max.get().max(memory.total_bytes.saturating_sub(memory.available_bytes)));
-                if memory.is_short() {
+                if memory.is_short(reserves) {
                     let (available, total) = (memory.available_bytes as f64 / GIB, memory.total_bytes as f64 / GIB);
                     return format!("only {available:.1} of the machine's {total:.1} GiB of memory are still available");
                 }
@@ -85,8 +94,8 @@ impl Memory {
     }
 
     /// The reserve is 5% of the machine's memory, and at most 1 GiB.
-    fn is_short(&self) -> bool {
-        self.available_bytes < (self.total_bytes / 20).min(1 << 30)
+    fn is_short(&self, reserves: u64) -> bool {
+        self.available_bytes < reserves * (self.total_bytes / 20).min(1 << 30)
     }
 }
 
@@ -104,7 +113,7 @@ mod tests {
     #[test]
     fn the_reserve_is_five_percent_up_to_one_gibibyte() {
         let is_short =
-            |total_mib: u64, available_mib: u64| Memory { total_bytes: total_mib << 20, available_bytes: available_mib << 20 }.is_short();
+            |total_mib: u64, available_mib: u64| Memory { total_bytes: total_mib << 20, available_bytes: available_mib << 20 }.is_short(1);
         assert!(is_short(4000, 199) && !is_short(4000, 200));
         assert!(is_short(64_000, 1023) && !is_short(64_000, 1024));
     }
