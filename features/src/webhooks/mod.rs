@@ -16,6 +16,7 @@ mod supervisor;
 
 use std::sync::Arc;
 
+use schema::Event;
 use schema::record::Restored;
 use tokio::sync::OnceCell;
 
@@ -36,6 +37,7 @@ pub struct Webhooks {
     replays: Queue,
     dead_letter_replays: Queue,
     notices: Notices,
+    is_internal: fn(&Event) -> bool,
     /// Read on first use. It never changes while a node runs.
     restored: Arc<OnceCell<Option<Restored>>>,
 }
@@ -46,6 +48,21 @@ impl Webhooks {
             ["webhook_replays", "webhook_dead_letters"].map(|name| Queue::new(registry.host.clone(), name));
         let notices = Notices::new(registry.clone());
         dead_letters::added().increment(0);
-        Self { registry, outbound, data, log: Arc::default(), replays, dead_letter_replays, notices, restored: Arc::default() }
+        Self {
+            registry,
+            outbound,
+            data,
+            log: Arc::default(),
+            replays,
+            dead_letter_replays,
+            notices,
+            restored: Arc::default(),
+            is_internal: |_| false,
+        }
+    }
+
+    /// Keeps the server's own traffic from every webhook.
+    pub fn without(self, is_internal: fn(&Event) -> bool) -> Self {
+        Self { is_internal, ..self }
     }
 }

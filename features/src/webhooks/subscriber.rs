@@ -107,7 +107,10 @@ impl Consumer for Subscriber {
     fn wants(&self, event: &Event) -> bool {
         let stored = self.record.borrow();
         let is_imported = matches!(&event.body, EventBody::Message(message) if message.origin.is_some());
-        !is_imported && matches_filters(&stored.record.webhook, event) && event.at >= starts_at(&stored, event.room)
+        !is_imported
+            && !(self.webhooks.is_internal)(event)
+            && matches_filters(&stored.record.webhook, event)
+            && event.at >= starts_at(&stored, event.room)
     }
 
     fn rooms(&self) -> Option<&[RoomId]> {

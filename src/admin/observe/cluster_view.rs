@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use actors::Node;
 use cluster::Member;
+use cluster::plan::{in_flight, plan};
 use schema::rest::{Backlog, ClusterNode, ClusterStatus, LoadSample};
 use store::Records;
 
@@ -42,7 +43,7 @@ impl ClusterView {
             leader: overview.leader,
             nodes: overview.nodes.into_iter().map(describe).collect(),
             owners: slots.iter().map(|slot| slot.owner.0).collect(),
-            moving: (0..=u16::MAX).zip(slots.iter()).filter(|(_, slot)| slot.moving.is_some()).map(|(number, _)| number).collect(),
+            moving: in_flight(&status.state).chain(plan(&status.state, usize::MAX).begin).map(|moved| moved.slot.0).collect(),
             backlogs,
             backup_succeeded_at: backup.succeeded_at,
             backup_failed_at: backup.failed_at,

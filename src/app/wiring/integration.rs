@@ -13,6 +13,7 @@ use features::webhooks::{BeforeSend, Notices, Webhooks};
 use futures_util::FutureExt;
 
 use super::context::Wiring;
+use crate::admin::canary::{is_canary, is_canary_room};
 use crate::http::ServerApi;
 
 const LOAD_RETRIES: usize = 30;
@@ -38,7 +39,8 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         budget: cx.config.api_keys.budget(),
     }));
 
-    let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone());
+    let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone())
+        .without(|event| is_canary_room(event.room) && is_canary(event.user));
     cx.tasks.spawn(webhooks.clone().run().boxed());
     cx.provide(webhooks);
     cx.auth.announce_to(Notices::new(registry.clone()));

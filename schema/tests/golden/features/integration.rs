@@ -17,11 +17,13 @@ pub fn records() {
     let webhook = rest::Webhook { id, url: url(), events: vec![event], rooms: vec![room()], paused: true, created_at: AT };
     let record = WebhookRecord { webhook, secret: secret(), previous: Some((secret(), AT)) };
     check("webhook", &record);
+    let extra = WebhookCoverage { dead_letter_after: Some(5), ..WebhookCoverage::default() };
+    check_extended("webhook_dead_letter_policy", &StoredWebhook { record: record.clone(), extra });
     check_extended(
         "webhook_coverage",
         &StoredWebhook {
             record,
-            extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1, dead_letter_after: Some(5) },
+            extra: WebhookCoverage { room_starts: vec![(room(), AT)], others_start: AT + 1, dead_letter_after: None },
         },
     );
     let (status, error) = (Some(500), Some("HTTP 500".to_owned()));
