@@ -8,6 +8,7 @@ pub mod canary;
 pub mod check;
 pub mod client;
 pub mod cluster;
+mod deployment;
 #[rustfmt::skip]
 mod deprecated;
 pub mod history;

@@ -9,6 +9,8 @@ use serde::Serialize;
 use super::Options;
 use super::job::Outcome;
 use crate::measure::Latencies;
+use crate::report::Figure;
+use crate::report::file::Benchmark;
 use crate::report::judge::CPU_PERCENT_MAX;
 
 /// A server's counters and resident memory at one moment.
@@ -131,6 +133,13 @@ const ROWS: [Row; 10] = [
     ("socket writes per viewer and second", 2, |it| it.writes_per_viewer_and_second),
     ("time until the last delivery, s", 1, |it| it.elapsed_s),
 ];
+
+impl Benchmark for Report {
+    fn figures(&self) -> Vec<Figure> {
+        let ratio = self.cpu_ratio.map(|ratio| Figure::cost("CPU relative to the peer", ratio, "×"));
+        ROWS.iter().map(|(label, _, value)| Figure::cost(*label, value(&self.hubbub), "")).chain(ratio).collect()
+    }
+}
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

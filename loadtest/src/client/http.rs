@@ -12,10 +12,12 @@ use schema::wire::{from_json, to_json};
 use schema::{DeviceId, RoomId};
 use serde::de::DeserializeOwned;
 use tokio::net::TcpSocket;
+use uuid::Uuid;
 
 use super::stream::Stream;
 use super::{Error, Tls};
 
+pub(crate) const JSON: &str = "application/json";
 const RESPONSE_BYTES_MAX: usize = 16 << 20;
 
 /// A node's address, the local source address, and the TLS settings.
@@ -92,10 +94,16 @@ impl Api {
 
     /// Calls any route. `body` is JSON.
     pub async fn call<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Bytes>) -> Result<T, Error> {
+        let body = self.send(method, path, body.map(|body| (JSON, body)), None).await?;
+        from_json(&body).map_err(|error| Error::Answer { path: path.to_owned(), reason: error.0 })
+    }
+
+    /// Returns the response's bytes. `body` has a content type, and `key` is an idempotency key.
+    pub(crate) async fn send(&self, method: Method, path: &str, body: Option<(&str, Bytes)>, key: Option<Uuid>) -> Result<Bytes, Error> {
         let stream = self.target.connect().await?;
         let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(Error::http)?;
         let connection = tokio::spawn(connection);
-        let response = sender.send_request(self.request(method, path, body)?).await.map_err(Error::http)?;
+        let response = sender.send_request(self.request(method, path, body, key)?).await.map_err(Error::http)?;
         let status = response.status();
         let data =
             Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
@@ -103,7 +111,7 @@ impl Api {
         drop(sender);
         connection.abort();
         if status.is_success() {
-            return from_json(&body).map_err(|error| Error::Answer { path: path.to_owned(), reason: error.0 });
+            return Ok(body);
         }
         match serde_json::from_slice::<Problem>(&body) {
             Ok(problem) => Err(Error::Problem(Box::new(problem))),
@@ -111,17 +119,20 @@ impl Api {
         }
     }
 
-    fn request(&self, method: Method, path: &str, body: Option<Bytes>) -> Result<Request<Full<Bytes>>, Error> {
+    fn request(&self, method: Method, path: &str, body: Option<(&str, Bytes)>, key: Option<Uuid>) -> Result<Request<Full<Bytes>>, Error> {
         let mut request = Request::builder().method(method).uri(path).header(header::HOST, self.target.host());
         // Native clients get the refresh token in the body instead of a cookie.
         request = request.header("hubbub-client", "native");
         if let Some(access) = &self.access {
             request = request.header(header::AUTHORIZATION, format!("Bearer {access}"));
         }
-        if body.is_some() {
-            request = request.header(header::CONTENT_TYPE, "application/json");
+        if let Some(key) = key {
+            request = request.header("idempotency-key", key.to_string());
         }
-        request.body(Full::new(body.unwrap_or_default())).map_err(|error| Error::Http(error.to_string()))
+        if let Some((content_type, _)) = &body {
+            request = request.header(header::CONTENT_TYPE, *content_type);
+        }
+        request.body(Full::new(body.unwrap_or_default().1)).map_err(|error| Error::Http(error.to_string()))
     }
 }
 

@@ -10,6 +10,7 @@ mod http;
 mod log;
 pub(crate) mod outbox;
 pub mod request;
+mod retry;
 mod socket;
 mod stream;
 mod trust;
@@ -27,8 +28,10 @@ use tokio::task::JoinHandle;
 use uuid::Uuid;
 
 pub use self::core::{Core, Outcome, PageRequest, Start};
+pub(crate) use http::JSON;
 pub use http::{Api, Target};
 pub use log::RoomLog;
+pub(crate) use retry::Backoff;
 pub use socket::{Received, Socket};
 pub use stream::Stream;
 pub use trust::{Tls, Trust};
@@ -76,6 +79,10 @@ pub enum Error {
 }
 
 impl Error {
+    pub(crate) fn has_code(&self, code: ErrorCode) -> bool {
+        matches!(self, Self::Problem(problem) if problem.code == code.text())
+    }
+
     fn http(error: hyper::Error) -> Self {
         // The connection closed before the request was sent, which happens when a node is at its connection limit.
         if error.is_canceled() {
@@ -218,7 +225,8 @@ pub fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Connect(_) | Error::Lost(_) => true,
         Error::Problem(problem) => problem.temporary,
-        Error::Status { status, .. } => *status == ErrorCode::Busy.http_status(),
+        // A load balancer responds with 502 or 504 while a node is down.
+        Error::Status { status, .. } => (502..=504).contains(status),
         _ => false,
     }
 }

@@ -88,6 +88,17 @@ impl Socket {
         self.try_receive()
     }
 
+    /// Waits for an event. Fails if the connection closes first.
+    pub(crate) async fn next_event(&mut self) -> Result<ServerEvent, Error> {
+        loop {
+            match self.receive().await? {
+                Some(Received::Event(event)) => return Ok(*event),
+                Some(Received::Closed(code)) => return Err(Error::Lost(io::Error::other(format!("closed with {code}")))),
+                None => {}
+            }
+        }
+    }
+
     /// Returns the next complete event that is already buffered.
     pub fn try_receive(&mut self) -> Result<Option<Received>, Error> {
         while let Some(message) = self.incoming.next_message()? {

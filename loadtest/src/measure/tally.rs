@@ -34,6 +34,21 @@ action_kinds! {
     Replay = "replay",
     Connect = "connect",
     Resume = "resume",
+    Thread = "thread",
+    Upload = "upload",
+    Search = "search",
+    Inbox = "inbox",
+    ServerPost = "server_post",
+    View = "view",
+}
+
+impl ActionKind {
+    pub(crate) fn uses_rest(self) -> bool {
+        matches!(self, Self::Thread | Self::Upload | Self::Search | Self::Inbox) || self.needs_api_key()
+    }
+    pub(crate) fn needs_api_key(self) -> bool {
+        matches!(self, Self::ServerPost | Self::View)
+    }
 }
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ use clap::{ValueEnum, value_parser};
 use rustix::thread::{CpuSet, sched_getaffinity};
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::output;
+use super::output::{self, BenchmarkOutput};
 use crate::audience::{self, Count};
 use crate::process::{self, ConfigOverride, parse_override};
 use crate::report::judge;
@@ -138,17 +138,10 @@ fn pin_generator() -> Result<Option<usize>> {
 }
 
 async fn measure(options: &Options, benchmark: &audience::Options) -> Result<u8> {
-    if let Some(file) = &options.json {
-        // A path that cannot be written must fail now, not after the run.
-        output::write(file, b"")?;
-    }
-    let report = audience::run(benchmark).await?;
-    output::print(&report.to_string());
+    let out = BenchmarkOutput::start("audience", options.json.as_deref())?;
+    out.finish(&audience::run(benchmark).await?, judge::GREEN)?;
     if let Some(reason) = &options.missing {
         output::print(&format!("Not compared: {reason}\n"));
-    }
-    if let Some(file) = &options.json {
-        output::write(file, &serde_json::to_vec_pretty(&report)?)?;
     }
     Ok(judge::GREEN)
 }

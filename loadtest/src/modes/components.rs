@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 
+use super::output::BenchmarkOutput;
 use crate::cluster::Database;
 use crate::load;
 use crate::process;
@@ -52,14 +53,11 @@ fn benchmark_parser() -> impl TypedValueParser<Value = String> {
 
 pub fn components(options: Options) -> Result<u8> {
     let Options { server, echo, seconds, connections, only, kills, database, rooms, messages, json } = options;
+    let out = BenchmarkOutput::start("components", json.as_deref())?;
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let options = load::Options { server, echo, seconds, connections, only, kills, database, rooms, messages, processors };
     let report = runtime(processors)?.block_on(load::bench(&options))?;
-    print!("{report}");
-    if let Some(file) = json {
-        std::fs::write(&file, serde_json::to_vec_pretty(&report)?).with_context(|| format!("cannot write {}", file.display()))?;
-    }
-    Ok(judge::GREEN)
+    out.finish(&report, judge::GREEN)
 }
 
 /// Pins the harness to the last core, so that it does not disturb the node under measurement.

@@ -2,8 +2,9 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
+use super::output::BenchmarkOutput;
 use crate::peers::counts;
 use crate::report::judge;
 
@@ -20,11 +21,8 @@ pub struct Options {
 }
 
 pub fn counts(options: &Options) -> Result<u8> {
+    let out = BenchmarkOutput::start("counts", options.json.as_deref())?;
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     let report = options.counts.run(&options.server, processors)?;
-    print!("{report}");
-    if let Some(file) = &options.json {
-        std::fs::write(file, serde_json::to_vec_pretty(&report)?).with_context(|| format!("cannot write {}", file.display()))?;
-    }
-    Ok(judge::GREEN)
+    out.finish(&report, judge::GREEN)
 }

@@ -4,6 +4,7 @@ mod audience;
 mod capacity;
 mod chaos;
 mod check;
+mod cleanup;
 mod compare;
 mod components;
 mod counts;
@@ -61,6 +62,8 @@ enum Mode {
     UserMemory(user_memory::Options),
     /// Disconnect every client for 2 s every 15 s while each posts two messages per second
     Jitter(jitter::Options),
+    /// Remove the accounts and rooms that a killed or aborted run left on a server
+    Cleanup(cleanup::Options),
     /// Regenerate the HTML report from a JSON report
     Report(report::Options),
     /// Compare two reports, or two sets of reports, for significant changes
@@ -125,6 +128,7 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Storm(options) => runtime()?.block_on(storm::storm(&options)),
         Mode::UserMemory(options) => runtime()?.block_on(user_memory::user_memory(&options)),
         Mode::Jitter(options) => runtime()?.block_on(jitter::jitter(&options)),
+        Mode::Cleanup(options) => runtime()?.block_on(cleanup::cleanup(&options)),
         Mode::Report(options) => report::report(&options),
         Mode::Compare(options) => compare::compare_reports(&options),
         Mode::Record(options) => record::record(&options),

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::client::Trust;
+use crate::client::{Target, Trust};
 use crate::cluster::{ClusterSpec, Database, LocalCluster};
+use crate::deployment::ServerApi;
 use crate::process::{self, ConfigOverride, Process, parse_override};
 use crate::run::{self, MonitoredNode, RemoteWorkers, WorkerKind, WorkerOptions};
 
+// How to reach a running server.
 #[derive(Clone, Debug, clap::Args)]
-#[group(id = "node_options")]
-pub struct Options {
-    /// Node URL, such as https://chat.example.com; defaults to the `cargo xtask up` node. Multiple nodes are treated as independent, with
-    /// users and rooms divided among them
+pub struct Connection {
+    /// URL of a node or load balancer, such as https://chat.example.com; defaults to the `cargo xtask up` node. Without --cluster or an
+    /// API key, multiple nodes are treated as independent, with users and rooms divided among them
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:8080", value_parser = parse_node_address, value_delimiter = ',')]
     pub node: Vec<Address>,
     /// PEM file of trusted CA certificates; defaults to the system roots
@@ -25,13 +26,26 @@ pub struct Options {
     /// Skip TLS certificate verification
     #[arg(long, conflicts_with = "ca")]
     pub insecure_any_certificate: bool,
+    /// File with an API key that has the scopes users, tokens, rooms, messages and privacy; without one, sign-up must be open
+    #[arg(long, value_name = "FILE")]
+    pub api_key_file: Option<PathBuf>,
+}
+
+#[derive(Clone, Debug, clap::Args)]
+#[group(id = "node_options")]
+pub struct Options {
+    #[command(flatten)]
+    pub connection: Connection,
+    /// Admin ports of the nodes, whose metrics show what limits the run; a host name stands for all its addresses
+    #[arg(long, value_name = "ADDRESS", value_delimiter = ',', conflicts_with = "start")]
+    pub admin: Vec<String>,
     /// Start a node for this run in a temporary directory, with raised limits
     #[arg(long)]
     pub start: bool,
     /// Number of nodes to start
     #[arg(long, default_value_t = 1, value_name = "N")]
     pub nodes: u32,
-    /// Run the started nodes as one cluster on a shared store process
+    /// The nodes form one cluster; with --start, they share a store process
     #[arg(long = "cluster", alias = "group")]
     pub group: bool,
     /// Run the cluster in network namespaces to allow network faults; requires Linux, root and nftables
@@ -56,7 +70,27 @@ pub struct Options {
     pub listen: Option<SocketAddr>,
 }
 
-impl Options {
+impl Connection {
+    pub fn api_key(&self) -> Result<Option<String>> {
+        let Some(file) = &self.api_key_file else { return Ok(None) };
+        let key = std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?.trim().to_owned();
+        ensure!(!key.is_empty() && key.bytes().all(|byte| byte.is_ascii_graphic()), "{} must contain only an API key", file.display());
+        Ok(Some(key))
+    }
+
+    /// Fails if a node does not accept connections.
+    pub async fn targets(&self) -> Result<Vec<Target>> {
+        for Address { socket: address, .. } in &self.node {
+            let connect_result = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await;
+            ensure!(
+                connect_result.is_ok_and(|connected| connected.is_ok()),
+                "cannot connect to {address}; start a node with `cargo xtask up`, choose another with --node, or use --start"
+            );
+        }
+        let tls = self.trust()?.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
+        Ok(self.node.iter().map(|address| Target { tls, ..Target::new(address.socket) }).collect())
+    }
+
     /// Returns the TLS trust settings, or `None` for plain HTTP. Fails if the nodes differ in scheme or TLS host name.
     fn trust(&self) -> Result<Option<Trust>> {
         let name = &self.node[0].tls;
@@ -68,7 +102,9 @@ impl Options {
         let trust = if self.insecure_any_certificate { Ok(Trust::insecure(name)) } else { Trust::of(name, self.ca.as_deref()) };
         Ok(Some(trust.map_err(anyhow::Error::msg)?))
     }
+}
 
+impl Options {
     fn worker_options(&self) -> Result<WorkerOptions> {
         let remote_workers = self.listen.filter(|_| self.join > 0).map(|listen| RemoteWorkers { listen, count: self.join });
         let worker_options = WorkerOptions { workers: self.workers, kind: WorkerKind::Process, guests: remote_workers };
@@ -80,10 +116,10 @@ impl Options {
 impl Default for Options {
     fn default() -> Self {
         let server = std::env::var_os("HUBBUB_BIN").map_or_else(|| "hubbub".into(), PathBuf::from);
+        let node = vec![Address { socket: ([127, 0, 0, 1], 8080).into(), tls: None }];
         Self {
-            node: vec![Address { socket: ([127, 0, 0, 1], 8080).into(), tls: None }],
-            ca: None,
-            insecure_any_certificate: false,
+            connection: Connection { node, ca: None, insecure_any_certificate: false, api_key_file: None },
+            admin: Vec::new(),
             start: false,
             nodes: 1,
             group: false,
@@ -118,42 +154,76 @@ fn parse_node_address(text: &str) -> Result<Address, String> {
 
 /// Resolves `host:port`.
 pub(super) fn parse_address(text: &str) -> Result<SocketAddr, String> {
+    Ok(resolve_all(text)?[0])
+}
+
+/// Returns at least one address, all of one IP version.
+fn resolve_all(text: &str) -> Result<Vec<SocketAddr>, String> {
     let host = text.trim_start_matches("http://").trim_end_matches('/');
     let resolved = host.to_socket_addrs().map_err(|error| format!("{error}; expected an address such as 127.0.0.1:8080"))?;
     // IPv4 is preferred, because a node listens on it by default.
     let mut resolved: Vec<_> = resolved.collect();
     resolved.sort_by_key(SocketAddr::is_ipv6);
-    resolved.first().copied().ok_or_else(|| format!("cannot resolve {host}"))
+    let is_ipv6 = resolved.first().ok_or_else(|| format!("cannot resolve {host}"))?.is_ipv6();
+    resolved.retain(|address| address.is_ipv6() == is_ipv6);
+    resolved.dedup();
+    Ok(resolved)
 }
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
+/// The other modes measure a started node's memory or CPU time, which sampling its metrics would change, or stop it on purpose.
+const DIAGNOSED_MODES: [&str; 4] = ["quick", "run", "capacity", "soak"];
+
+fn create_api_key(node: &Process) -> Result<String> {
+    let output = node.command(&["apikey", "create", "load", "--scopes", ServerApi::SCOPES]).output()?;
+    ensure!(output.status.success(), "cannot create an API key: {}", String::from_utf8_lossy(&output.stderr).trim());
+    Ok(String::from_utf8(output.stdout)?.trim().to_owned())
+}
 
 /// The nodes under test. Dropping this removes the directory of any nodes that were started.
 pub struct TargetNodes {
     pub options: run::Options,
     pub nodes: Vec<MonitoredNode>,
+    /// The nodes or load balancers that were already running.
+    pub running: Vec<Target>,
+    /// The admin ports to sample.
+    pub admins: Vec<SocketAddr>,
+    pub api_key: Option<String>,
     folder: Option<tempfile::TempDir>,
 }
 
 impl TargetNodes {
-    pub async fn prepare(options: &Options, mode: &str) -> Result<Self> {
-        let worker_options = options.worker_options()?;
-        if !options.start {
-            let requires_start = options.nodes > 1 || options.group || !options.set.is_empty();
-            ensure!(!requires_start, "--nodes, --cluster and --set require --start");
-            for Address { socket: address, .. } in &options.node {
-                let connect_result = tokio::time::timeout(CONNECT_TIMEOUT, tokio::net::TcpStream::connect(address)).await;
-                ensure!(
-                    connect_result.is_ok_and(|connected| connected.is_ok()),
-                    "cannot connect to {address}; start a node with `cargo xtask up`, choose another with --node, or use --start"
-                );
-            }
-            let addresses: Vec<_> = options.node.iter().map(|address| address.socket).collect();
-            let nodes: Vec<_> = addresses.iter().filter_map(|address| MonitoredNode::find_local(*address)).collect();
-            let (first, trust) = (addresses[0], options.trust()?);
-            let run = run::Options { addresses, trust, nodes: nodes.clone(), hiring: worker_options, ..run::Options::new(mode, first) };
-            return Ok(Self { nodes, options: run, folder: None });
+    async fn connect(options: &Options, mode: &str) -> Result<Self> {
+        let (hiring, connection) = (options.worker_options()?, &options.connection);
+        ensure!(options.nodes <= 1 && !options.net && options.set.is_empty(), "--nodes, --net and --set require --start");
+        let (api_key, running, mut admins) = (connection.api_key()?, connection.targets().await?, Vec::new());
+        for admin in &options.admin {
+            admins.extend(resolve_all(admin).map_err(|error| anyhow::anyhow!("--admin {admin}: {error}"))?);
         }
+        let addresses: Vec<_> = running.iter().map(|target| target.node).collect();
+        // The process behind a port may be a proxy, so metrics take precedence.
+        let nodes: Vec<_> = addresses.iter().filter(|_| admins.is_empty()).filter_map(|it| MonitoredNode::find_local(*it)).collect();
+        let run = run::Options {
+            addresses,
+            trust: connection.trust()?,
+            nodes: nodes.clone(),
+            hiring,
+            ..run::Options::new(mode, running[0].node)
+        };
+        Ok(Self { nodes, options: run, running, admins, api_key, folder: None })
+    }
+
+    /// With `needs_api_key`, started nodes get a key.
+    pub async fn prepare(options: &Options, mode: &str, needs_api_key: bool) -> Result<Self> {
+        if !options.start {
+            return Self::connect(options, mode).await;
+        }
+        let worker_options = options.worker_options()?;
+        ensure!(options.connection.api_key_file.is_none(), "--api-key-file is for a running server, but this run starts its own");
+        ensure!(
+            !needs_api_key || options.group || options.nodes == 1,
+            "the actions `server_post` and `view` require one node or --cluster"
+        );
         let keys = process::with_overrides(process::quiet_keys(), &options.set);
         let folder = tempfile::tempdir()?;
         ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
@@ -192,7 +262,12 @@ impl TargetNodes {
             config,
             ..run::Options::new(mode, first)
         };
-        Ok(Self { nodes, options: run, folder: Some(folder) })
+        let mut admins = Vec::new();
+        for node in nodes.iter().filter(|_| DIAGNOSED_MODES.contains(&mode)) {
+            admins.push(node.process().await?.admin_address());
+        }
+        let api_key = if needs_api_key { Some(create_api_key(&*nodes[0].process().await?)?) } else { None };
+        Ok(Self { nodes, options: run, running: Vec::new(), admins, api_key, folder: Some(folder) })
     }
 
     /// Appends the end of the first node's log to `error`, if the harness started that node.
@@ -214,7 +289,7 @@ mod tests {
     #[test]
     fn addresses_accept_urls_and_host_port_pairs() {
         for text in ["127.0.0.1:8080", "http://127.0.0.1:8080", "http://127.0.0.1:8080/", "localhost:8080"] {
-            assert_eq!(parse_address(text), Ok(Options::default().node[0].socket), "{text}");
+            assert_eq!(parse_address(text), Ok(Options::default().connection.node[0].socket), "{text}");
         }
         assert!(parse_address("127.0.0.1").unwrap_err().contains("such as 127.0.0.1:8080"));
         let node = parse_node_address("https://localhost:8443/").unwrap();

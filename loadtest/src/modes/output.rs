@@ -1,5 +1,6 @@
 //! Writes a run's report to the terminal and to JSON and HTML files.
 
+use std::fmt::Display;
 use std::fs::OpenOptions;
 use std::io::Write;
 use std::net::SocketAddr;
@@ -7,7 +8,8 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::report::{RunReport, html, screen, summary};
+use crate::report::file::{Benchmark, ReportFile};
+use crate::report::{html, screen, summary};
 use crate::scenario::Scenario;
 
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -45,7 +47,7 @@ pub fn schema(document: Document) -> String {
             schema.pointer_mut("").into_iter().for_each(crate::spelling::add_to_schema);
             schema
         }
-        Document::Run => schemars::schema_for!(RunReport),
+        Document::Run => schemars::schema_for!(ReportFile),
     };
     serde_json::to_string_pretty(&schema).unwrap_or_default()
 }
@@ -60,6 +62,39 @@ pub fn write(file: &Path, bytes: &[u8]) -> Result<()> {
     std::fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()))
 }
 
+fn check_writable(file: &Path) -> Result<()> {
+    let is_new = !file.exists();
+    OpenOptions::new().append(true).create(true).open(file).with_context(|| format!("cannot write {}", file.display()))?;
+    if is_new {
+        std::fs::remove_file(file)?;
+    }
+    Ok(())
+}
+
+/// The output of a benchmark that is not a single run of a scenario.
+pub struct BenchmarkOutput<'a> {
+    mode: &'static str,
+    json: Option<&'a Path>,
+    started_us: u64,
+}
+
+impl<'a> BenchmarkOutput<'a> {
+    /// Fails now, not after the benchmark, if `json` cannot be written.
+    pub fn start(mode: &'static str, json: Option<&'a Path>) -> Result<Self> {
+        json.into_iter().try_for_each(check_writable)?;
+        Ok(Self { mode, json, started_us: crate::run::unix_us() })
+    }
+
+    /// Prints the results, writes the report and returns `exit_code`.
+    pub fn finish(self, results: &(impl Benchmark + Display), exit_code: u8) -> Result<u8> {
+        print(&results.to_string());
+        if let Some(file) = self.json {
+            write(file, &serde_json::to_vec_pretty(&results.to_report(self.mode, self.started_us, exit_code))?)?;
+        }
+        Ok(exit_code)
+    }
+}
+
 impl Options {
     /// Checks that the report files are writable, so that a long run does not fail at its end.
     pub fn check(&self) -> Result<()> {
@@ -70,14 +105,7 @@ impl Options {
                 json.display()
             );
         }
-        for file in self.json.iter().chain(self.html_path().as_ref()) {
-            let is_new = !file.exists();
-            OpenOptions::new().append(true).create(true).open(file).with_context(|| format!("cannot write {}", file.display()))?;
-            if is_new {
-                std::fs::remove_file(file)?;
-            }
-        }
-        Ok(())
+        self.json.iter().chain(self.html_path().as_ref()).try_for_each(|file| check_writable(file))
     }
 
     fn html_path(&self) -> Option<PathBuf> {
@@ -85,18 +113,19 @@ impl Options {
     }
 
     /// Prints the report, writes the requested files and returns the exit code.
-    pub fn finish(&self, report: &RunReport) -> Result<u8> {
-        print(&if self.is_brief { summary::summary(report) } else { screen::screen(report) });
+    pub fn finish(&self, report: &ReportFile) -> Result<u8> {
+        let ReportFile { run, diagnosis } = report;
+        print(&if self.is_brief { summary::summary_with(run, diagnosis) } else { screen::screen_with(run, diagnosis) });
         if let Some(file) = &self.json {
             write(file, &serde_json::to_vec_pretty(report)?)?;
         }
         if let Some(file) = self.html_path() {
-            write(&file, html::page(report).as_bytes())?;
+            write(&file, html::page_with(run, diagnosis).as_bytes())?;
             print(&format!("HTML report: {}\n", file.display()));
         } else if self.is_brief {
             print("Full results:  hubbub-bench quick --html FILE\n");
         }
-        Ok(report.exit_code)
+        Ok(run.exit_code)
     }
 }
 

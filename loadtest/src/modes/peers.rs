@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result, ensure};
 use clap::ValueEnum;
 
+use super::output::BenchmarkOutput;
 use crate::peers::{self, Workload};
 use crate::process;
 use crate::report::judge;
@@ -25,6 +26,7 @@ pub struct Options {
 }
 
 pub fn peers(options: &Options) -> Result<u8> {
+    let out = BenchmarkOutput::start("peers", options.json.as_deref())?;
     let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
     if processors > 1 {
         // The harness uses only the last core, so that it does not disturb the servers under measurement.
@@ -32,12 +34,10 @@ pub fn peers(options: &Options) -> Result<u8> {
     }
     let workloads = if options.workloads.is_empty() { Workload::value_variants() } else { &options.workloads };
     let results = options.peers.run_workloads(&options.server, processors, workloads)?;
-    print!("{results}");
-    if let Some(file) = &options.json {
-        std::fs::write(file, serde_json::to_vec_pretty(&results)?).with_context(|| format!("cannot write {}", file.display()))?;
-    }
+    let over_limit = options.peers.first_row_over_limit(&results.report);
+    out.finish(&results, if results.is_empty() { judge::RED } else { over_limit.map_or(judge::GREEN, |_| judge::THRESHOLD_MISSED) })?;
     ensure!(!results.is_empty(), "no peer could be measured");
-    let Some(row) = options.peers.first_row_over_limit(&results.report) else { return Ok(judge::GREEN) };
+    let Some(row) = over_limit else { return Ok(judge::GREEN) };
     eprintln!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.under_way, row.ratio);
     Ok(judge::THRESHOLD_MISSED)
 }

@@ -7,7 +7,7 @@ use anyhow::{Context, Result, bail};
 use clap::value_parser;
 use rustix::thread::{CpuSet, sched_getaffinity};
 
-use super::output;
+use super::output::BenchmarkOutput;
 use crate::process;
 use crate::realistic::{self, Clients, Feature};
 use crate::report::judge;
@@ -63,12 +63,9 @@ pub struct Options {
 }
 
 pub async fn realistic(options: &Options) -> Result<u8> {
-    if let Some(file) = &options.json {
-        // A path that cannot be written must fail now, not after the run.
-        output::write(file, b"")?;
-    }
+    let out = BenchmarkOutput::start("realistic", options.json.as_deref())?;
     if !options.cql.is_empty() {
-        return on_database(options).await;
+        return out.finish(&on_database(options).await?, judge::GREEN);
     }
     let allowed = sched_getaffinity(None)?;
     let cores: Vec<_> = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
@@ -93,19 +90,15 @@ pub async fn realistic(options: &Options) -> Result<u8> {
         report = realistic::run_with(&benchmark, clients) => report?,
         _ = tokio::signal::ctrl_c() => bail!("interrupted"),
     };
-    output::print(&report.to_string());
-    if let Some(file) = &options.json {
-        output::write(file, &serde_json::to_vec_pretty(&report)?)?;
-    }
     let writes = report.writes_per_delivery_max();
     if let Some(max) = options.writes_max.filter(|max| writes > *max) {
         eprintln!("a trial made {writes:.2} socket writes per delivered message; --writes-max is {max}");
-        return Ok(judge::THRESHOLD_MISSED);
+        return out.finish(&report, judge::THRESHOLD_MISSED);
     }
-    Ok(if options.steps > 0 && report.users_per_core.is_none() { judge::THRESHOLD_MISSED } else { judge::GREEN })
+    out.finish(&report, if options.steps > 0 && report.users_per_core.is_none() { judge::THRESHOLD_MISSED } else { judge::GREEN })
 }
 
-async fn on_database(options: &Options) -> Result<u8> {
+async fn on_database(options: &Options) -> Result<realistic::StatementReport> {
     let benchmark = realistic::ClusterOptions {
         server: options.server.clone(),
         nodes: options.nodes.into(),
@@ -114,13 +107,8 @@ async fn on_database(options: &Options) -> Result<u8> {
         users: options.users,
         duration: Span::from_us(options.seconds * 1_000_000),
     };
-    let report = tokio::select! {
-        report = realistic::count_statements(&benchmark) => report?,
+    tokio::select! {
+        report = realistic::count_statements(&benchmark) => report,
         _ = tokio::signal::ctrl_c() => bail!("interrupted"),
-    };
-    output::print(&report.to_string());
-    if let Some(file) = &options.json {
-        output::write(file, &serde_json::to_vec_pretty(&report)?)?;
     }
-    Ok(judge::GREEN)
 }

@@ -5,7 +5,8 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 
 use super::output;
-use crate::report::{FORMAT, RunReport, html, judge, screen};
+use crate::report::file::ReportFile;
+use crate::report::{FORMAT, html, judge, screen};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -17,19 +18,19 @@ pub struct Options {
 }
 
 /// Reads a JSON report. Errors name the file and the problem.
-pub fn read(path: &Path) -> Result<RunReport> {
+pub fn read(path: &Path) -> Result<ReportFile> {
     let text = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let report: RunReport = serde_json::from_slice(&text).with_context(|| format!("{} is not a run report", path.display()))?;
-    ensure!(report.format == FORMAT, "{} has format {}, but this version reads {FORMAT}", path.display(), report.format);
+    let report = ReportFile::parse(&text).with_context(|| format!("{} is not a run report", path.display()))?;
+    ensure!(report.run.format == FORMAT, "{} has format {}, but this version reads {FORMAT}", path.display(), report.run.format);
     Ok(report)
 }
 
 /// Returns exit code 0 if the HTML report was written, regardless of the run's own result.
 pub fn report(options: &Options) -> Result<u8> {
-    let report = read(&options.run)?;
+    let ReportFile { run, diagnosis } = read(&options.run)?;
     let file = options.html.clone().unwrap_or_else(|| options.run.with_extension("html"));
-    output::print(&screen::screen(&report));
-    output::write(&file, html::page(&report).as_bytes())?;
+    output::print(&screen::screen_with(&run, &diagnosis));
+    output::write(&file, html::page_with(&run, &diagnosis).as_bytes())?;
     println!("HTML report: {}", file.display());
     Ok(judge::GREEN)
 }

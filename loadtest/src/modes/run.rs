@@ -1,16 +1,25 @@
 //! `hubbub-bench run`: runs a scenario file or a built-in scenario.
 
 use std::path::Path;
+use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
+use tokio::sync::Notify;
 
 use super::node::TargetNodes;
 use super::{node, output};
+use crate::deployment::{Deployment, limits};
+use crate::measure::ActionKind;
 use crate::process;
+use crate::report::diagnosis::{Diagnosis, NodeMetrics};
+use crate::report::file::ReportFile;
 use crate::report::{Figure, RunReport};
-use crate::run::{self, StopSignal};
+use crate::run::{self, RunEvent, StopSignal, scrape};
 use crate::scenario::{BUILT_IN, Scenario, Span, built_in};
 use crate::view::View;
+
+/// After a cancelled set-up, the server may still be creating what was last requested.
+const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -135,23 +144,86 @@ pub async fn execute(
     // From here on, Ctrl-C requests a graceful stop, so that started processes are shut down.
     let stop = StopSignal::default();
     process::shield_from_interrupts();
-    let view = View::open(scenario, &stop, output.metrics).await?;
-    let targets = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
-    let mut run_options = targets.options.clone();
-    run_options.history.clone_from(&output.history);
-    configure(&mut run_options);
-    run_options.stop = stop.clone();
-    let on_event = |event| view.on_event(event);
+    let view = View::plain(&stop, output.metrics).await?;
+    let mut targets = stop.cancel_on_request(TargetNodes::prepare(node, mode, scenario.has_action(ActionKind::needs_api_key))).await?;
+    targets.options.history.clone_from(&output.history);
+    configure(&mut targets.options);
+    targets.options.stop = stop.clone();
+    let has_key = targets.api_key.is_some();
+    let scenario = &run::fit_to_nodes(scenario, &targets.options, node.group || has_key, has_key)?;
+    let deployment = Deployment::new(scenario, targets.api_key.clone(), node.group || has_key);
+    let mut warnings = stop.cancel_on_request(check_server(scenario, &targets, &deployment)).await?;
     let report = tokio::select! {
-        report = run::run(scenario, &run_options, &on_event) => report,
+        report = measure(scenario, &targets, &deployment, view, &mut warnings) => report,
         () = stop.aborted() => Err(anyhow::anyhow!("aborted without a report")),
     };
-    drop(view);
-    match report {
-        Ok(mut report) => {
-            report.figures = results(&report);
-            output.finish(&report)
+    let code = match report {
+        Ok((mut run, nodes)) => {
+            run.figures = results(&run);
+            output.finish(&ReportFile { diagnosis: Diagnosis::new(&run, nodes, warnings), run })
         }
         Err(error) => Err(targets.with_log_tail(error).await),
+    };
+    if !targets.running.is_empty() {
+        clean_up(&targets, &deployment, if code.is_err() { IN_FLIGHT_GRACE } else { Duration::ZERO }).await;
+    }
+    code
+}
+
+/// Checks a running server before anything is created on it, and returns warnings.
+async fn check_server(scenario: &Scenario, targets: &TargetNodes, deployment: &Deployment) -> Result<Vec<String>> {
+    let TargetNodes { running, admins, options: run::Options { hiring, .. }, api_key, .. } = targets;
+    if running.is_empty() {
+        return Ok(Vec::new());
+    }
+    for target in running {
+        deployment.check_access(*target).await?;
+    }
+    let mut warnings = scrape::check(admins, scenario.people.users).await?;
+    let machines = (!running[0].node.ip().is_loopback()).then(|| hiring.total() - hiring.workers.saturating_sub(1));
+    warnings.extend(limits::above_defaults(scenario, running.len().max(admins.len()) as u32, machines, api_key.is_some()));
+    if api_key.is_none() {
+        warnings.extend(deployment.save_password().err().map(|error| format!("a later `cleanup` will not work: {error:#}")));
+    }
+    Ok(warnings)
+}
+
+/// Runs the scenario while it samples the nodes' metrics.
+async fn measure(
+    scenario: &Scenario,
+    targets: &TargetNodes,
+    deployment: &Deployment,
+    mut view: View,
+    warnings: &mut Vec<String>,
+) -> Result<(RunReport, Vec<NodeMetrics>)> {
+    if let Some(target) = targets.running.first() {
+        eprintln!("if this run is killed, remove its data with `hubbub-bench cleanup {}`", deployment.id);
+        warnings.extend(targets.options.stop.cancel_on_request(limits::check_user_rate(deployment, scenario, *target)).await?);
+        warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+    }
+    view.go_live(scenario, &targets.options.stop, warnings);
+    let begun = Notify::new();
+    let on_event = |event| {
+        if matches!(event, RunEvent::Begun { .. }) {
+            begun.notify_one();
+        }
+        view.on_event(event);
+    };
+    let mut nodes: Vec<_> = targets.admins.iter().map(|address| NodeMetrics { address: *address, samples: Vec::new() }).collect();
+    let report = tokio::select! {
+        report = run::run_on(scenario, &targets.options, deployment, &on_event) => report?,
+        never = async { begun.notified().await; scrape::sample(&mut nodes).await } => match never {},
+    };
+    Ok((report, nodes))
+}
+
+/// A failure is only printed, because the exit code describes the run.
+async fn clean_up(targets: &TargetNodes, deployment: &Deployment, delay: Duration) {
+    let result = tokio::select! {
+        result = async { tokio::time::sleep(delay).await; deployment.clean_up(&targets.running).await } => result,
+        () = targets.options.stop.aborted() => Err(anyhow::anyhow!("aborted")),
+    };
+    if let Err(error) = result {
+        eprintln!("test data remains ({error:#}); run `hubbub-bench cleanup {}` with the same connection options", deployment.id);
     }
 }

@@ -1,24 +1,40 @@
 //! `hubbub-bench worker`: generates one share of a run's load. The coordinator starts local workers; remote ones are started manually.
 
-use std::net::SocketAddr;
+use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Error, Result};
+use tokio::net::TcpStream;
+use tokio::time::{sleep, timeout};
 
 use super::node::parse_address;
 use crate::report::judge;
 use crate::run::{KEY_ENV, join};
+use crate::scenario::Span;
+
+const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
     /// Address printed by the coordinator
-    #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
-    coordinator: SocketAddr,
+    #[arg(long, value_name = "ADDRESS")]
+    coordinator: String,
     /// Key printed by the coordinator
     #[arg(long, env = KEY_ENV, hide_env_values = true, value_name = "KEY")]
     key: String,
+    /// Wait up to this long for the coordinator to listen, such as 30m
+    #[arg(long, value_name = "TIME")]
+    wait: Option<Span>,
 }
 
 pub async fn worker(options: &Options) -> Result<u8> {
-    join(options.coordinator, &options.key).await?;
+    let resolve = || parse_address(&options.coordinator).map_err(Error::msg);
+    if let Some(wait) = options.wait {
+        eprintln!("waiting for the coordinator at {}", options.coordinator);
+        let (started, connect) = (Instant::now(), async || anyhow::Ok(timeout(RETRY_INTERVAL, TcpStream::connect(resolve()?)).await??));
+        while connect().await.is_err() && started.elapsed() < wait.duration() {
+            sleep(RETRY_INTERVAL).await;
+        }
+    }
+    join(resolve()?, &options.key).await?;
     Ok(judge::GREEN)
 }

@@ -146,6 +146,9 @@ impl Process {
     pub fn target(&self) -> Target {
         Target::new(self.launch.http)
     }
+    pub(crate) fn admin_address(&self) -> SocketAddr {
+        self.launch.admin
+    }
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
@@ -350,11 +353,15 @@ pub async fn metric(admin: SocketAddr, name: &str) -> Result<f64, Error> {
 /// Returns a metric's values by labels, such as `{table="members"}`. The list is empty if it has no value yet.
 pub async fn metric_by_labels(admin: SocketAddr, name: &str) -> Result<Vec<(String, f64)>, Error> {
     let text = get(admin, "/metrics").await.map_err(io_error("the node's metrics"))?;
-    let parse_line = |line: &str| {
+    Ok(parse_metric(&text, name).map(|(labels, value)| (labels.to_owned(), value)).collect())
+}
+
+/// Yields the labels and values of one metric in Prometheus text.
+pub(crate) fn parse_metric<'a>(text: &'a str, name: &'a str) -> impl Iterator<Item = (&'a str, f64)> {
+    text.lines().filter_map(move |line| {
         let (labels, value) = line.strip_prefix(name).filter(|rest| rest.starts_with([' ', '{']))?.rsplit_once(' ')?;
-        Some((labels.to_owned(), value.parse().ok()?))
-    };
-    Ok(text.lines().filter_map(parse_line).collect())
+        Some((labels, value.parse().ok()?))
+    })
 }
 
 /// Returns the admin port's whole HTTP response.

@@ -8,6 +8,8 @@ use serde::Serialize;
 use super::Clients;
 use super::capacity::{self, Limit, P99_MS_MAX};
 use super::variant::{self, Evidence, Feature};
+use crate::report::Figure;
+use crate::report::file::Benchmark;
 
 #[derive(Debug, Serialize)]
 pub struct Report {
@@ -113,6 +115,15 @@ impl Report {
             None => writeln!(f, "\nNo capacity trial passed.")?,
         }
         writeln!(f, "Limited by {}", limit.describe())
+    }
+}
+
+impl Benchmark for Report {
+    fn figures(&self) -> Vec<Figure> {
+        let cost = |it: &Trial| Figure::cost(format!("CPU per post, features: {}", variant::name(&it.features)), it.cpu_us_per_post, "µs");
+        let users = self.users_per_core.map(|users| Figure { less_is_better: false, ..Figure::cost("users per core", users.into(), "") });
+        let writes = Figure::cost("socket writes per delivery", self.writes_per_delivery_max(), "");
+        users.into_iter().chain(self.costs.iter().map(cost)).chain([writes]).collect()
     }
 }
 

@@ -17,7 +17,8 @@ use super::{server, trial};
 use crate::client::{Target, Trust};
 use crate::cluster::{ClusterSpec, Database, LocalCluster};
 use crate::process::{self, Process};
-use crate::report::{Verdict, screen};
+use crate::report::file::Benchmark;
+use crate::report::{Figure, Verdict, screen};
 use crate::run::{self, Connected, Prepared};
 use crate::scenario::{Scenario, Span};
 
@@ -175,6 +176,15 @@ async fn measure(
         per_post: total.minus(idle_per_second.times(elapsed_s)).times(1.0 / posts as f64),
         evidence,
     })
+}
+
+impl Benchmark for StatementReport {
+    fn figures(&self) -> Vec<Figure> {
+        let Statements { conditional, reads, writes } = self.per_post;
+        [("conditional statements", conditional), ("reads", reads), ("writes", writes)]
+            .map(|(name, n)| Figure::cost(name, n, "per post"))
+            .into()
+    }
 }
 
 impl fmt::Display for StatementReport {

@@ -1,6 +1,8 @@
 //! A run's report: its data, verdict, comparison and rendering.
 
 pub mod compare;
+pub(crate) mod diagnosis;
+pub(crate) mod file;
 pub mod headline;
 pub mod html;
 pub mod judge;

@@ -16,7 +16,7 @@ pub struct RunReport {
     pub format: u32,
     /// Unique id of the run.
     pub id: String,
-    /// `quick`, `run`, `capacity`, `soak`, `chaos`, `storm` or `jitter`.
+    /// The command that wrote the report, such as `run` or `peers`.
     pub mode: String,
     /// Unix time in milliseconds.
     pub started_ms: u64,
@@ -119,8 +119,7 @@ pub struct Fault {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct Action {
-    /// `post`, `edit`, `react`, `read`, `typing`, `page`, `ping`, `deliver`, `replay` (a delivery that was missed, after a new
-    /// connection), `connect` or `resume`.
+    /// A persona's action, `deliver`, `replay` (a delivery that was missed, after a new connection), `connect` or `resume`.
     pub name: String,
     /// Number started; for `deliver` and `replay`, number received.
     pub count: u64,

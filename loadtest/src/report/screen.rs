@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use super::diagnosis::Diagnosis;
 use super::{Action, Latency, RunReport, Verdict};
 
 /// Formats microseconds as milliseconds, with fewer decimals for larger values.
@@ -28,9 +29,19 @@ pub fn grouped(value: u64) -> String {
 }
 
 pub fn screen(report: &RunReport) -> String {
+    screen_with(report, &Diagnosis::default())
+}
+
+pub(crate) fn screen_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut text = String::new();
+    if report.has_only_figures() {
+        figures(report, &mut text).ok();
+        return text;
+    }
     header(report, &mut text).ok();
     actions(report, &mut text).ok();
+    figures(report, &mut text).ok();
+    write!(text, "{diagnosis}").ok();
     integrity(report, &mut text).ok();
     certification(report, &mut text).ok();
     verdict(report, &mut text).ok();
@@ -59,11 +70,11 @@ fn header(report: &RunReport, out: &mut String) -> std::fmt::Result {
 fn actions(report: &RunReport, out: &mut String) -> std::fmt::Result {
     let (measured_s, total_s) = (report.measured_s(), report.duration_s());
     writeln!(out, "measured {measured_s:.0} of {total_s:.0} s (connect and resume: the whole run)")?;
-    writeln!(out, "{:9} {:>9} {:>9} {:>9} {:>9} {:>9} {:>9}  ms from intended time", "", "done", "per s", "p50", "p99", "p99.9", "max")?;
+    writeln!(out, "{:11} {:>9} {:>9} {:>9} {:>9} {:>9} {:>9}  ms from intended time", "", "done", "per s", "p50", "p99", "p99.9", "max")?;
     for action in &report.actions {
         let Action { name, done, late, per_second, from_intended, refused, put_off: deferred, .. } = action;
         let Latency { p50_us, p99_us, p999_us, max_us, .. } = from_intended.clone().unwrap_or_default();
-        write!(out, "{name:9} {done:>9} {per_second:>9.1} {:>9} {:>9} {:>9} {:>9}", ms(p50_us), ms(p99_us), ms(p999_us), ms(max_us))?;
+        write!(out, "{name:11} {done:>9} {per_second:>9.1} {:>9} {:>9} {:>9} {:>9}", ms(p50_us), ms(p99_us), ms(p999_us), ms(max_us))?;
         if *late > 0 {
             write!(out, "  {late} finished after the last phase (not in the rate)")?;
         }
@@ -86,6 +97,10 @@ fn actions(report: &RunReport, out: &mut String) -> std::fmt::Result {
         let until = fault.until_s.map_or_else(String::new, |until| format!(", recovered at {until:.2} s"));
         writeln!(out, "fault at {:.2} s: {} {}{until}", fault.at_s, fault.name, fault.detail)?;
     }
+    Ok(())
+}
+
+fn figures(report: &RunReport, out: &mut String) -> std::fmt::Result {
     for result in &report.figures {
         writeln!(out, "{}: {:.2} {} {}", result.name, result.value, result.unit, result.detail)?;
     }

@@ -2,6 +2,7 @@
 
 use std::fmt::Write;
 
+use super::diagnosis::Diagnosis;
 use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::{Integrity, Latency, RunReport, Verdict};
@@ -13,7 +14,12 @@ const LINE_WIDTH: usize = 80;
 const VIOLATIONS_MAX: usize = 3;
 
 pub fn summary(report: &RunReport) -> String {
-    let mut text = wrap(&sentence(report));
+    summary_with(report, &Diagnosis::default())
+}
+
+pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
+    let mut text = wrap(&sentence_with(report, diagnosis));
+    text.extend(diagnosis.warnings.iter().map(|warning| wrap(&format!("Warning: {warning}."))));
     writeln!(text).ok();
     write_details(report, &mut text).ok();
     text
@@ -21,11 +27,15 @@ pub fn summary(report: &RunReport) -> String {
 
 /// Returns the verdict and, for a passing run, the throughput, the latency and whether the node reached its limit.
 pub fn sentence(report: &RunReport) -> String {
+    sentence_with(report, &Diagnosis::default())
+}
+
+fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let integrity = &report.integrity;
     match (&integrity.unfinished, report.verdict) {
         (Some(reason), _) => format!("RED: verification did not finish: {reason}"),
         (None, Verdict::Red) => format!("RED: integrity check failed: {}.", violation_summary(integrity)),
-        (None, Verdict::Green) => match throughput_summary(report) {
+        (None, Verdict::Green) => match throughput_with(report, diagnosis) {
             Some(throughput) => format!("GREEN: integrity checks passed at {throughput}."),
             None => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
         },
@@ -34,8 +44,13 @@ pub fn sentence(report: &RunReport) -> String {
 
 /// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
 pub fn throughput_summary(report: &RunReport) -> Option<String> {
+    throughput_with(report, &Diagnosis::default())
+}
+
+pub(crate) fn throughput_with(report: &RunReport, diagnosis: &Diagnosis) -> Option<String> {
     let (post, deliver) = (report.action("post")?, report.action("deliver")?);
-    let (latency, limit) = (deliver.from_intended.as_ref()?, Limit::of(report).text());
+    let latency = deliver.from_intended.as_ref()?;
+    let limit = diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
     // Latencies include harness lag, so in an uncertified run they are an upper bound.
     let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
     let (posts, deliveries) = (rate(post.per_second), rate(deliver.per_second));

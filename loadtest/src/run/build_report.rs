@@ -81,7 +81,7 @@ pub(super) fn write_faults(folder: &std::path::Path, scenario: &Scenario, report
     recorder.finish()
 }
 
-fn machine() -> Machine {
+pub(crate) fn machine() -> Machine {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     let value = |text: &str, key: &str| {
         text.lines().find(|line| line.starts_with(key)).and_then(|line| Some(line.split_once(':')?.1.trim().to_owned()))

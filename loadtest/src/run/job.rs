@@ -40,6 +40,9 @@ pub struct Job {
     /// Whether each user sends `show` for the room of their latest action.
     #[serde(default)]
     pub show: bool,
+    /// Present only if the scenario's actions need it.
+    #[serde(default)]
+    pub api_key: Option<String>,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -13,7 +13,9 @@ mod job;
 mod ledger;
 mod nodes;
 mod prepare;
+mod product;
 mod prose;
+pub(crate) mod scrape;
 mod slices;
 mod stages;
 mod stop;
@@ -36,13 +38,15 @@ pub use fleet::{KEY_ENV, RemoteWorkers, WorkerKind, WorkerOptions, join};
 pub use nodes::MonitoredNode;
 pub use stop::StopSignal;
 
+pub(crate) use build_report::machine;
 pub(crate) use clock::unix_us;
 pub(crate) use prepare::Prepared;
 pub(crate) use stages::Connected;
 
 use crate::client::Trust;
 use crate::cluster::LocalCluster;
-use crate::measure::Tally;
+use crate::deployment::Deployment;
+use crate::measure::{ActionKind, Tally};
 use crate::report::{self, Moment, RunReport};
 use crate::scenario::{FaultRequirement, Scenario};
 use clock::RunClock;
@@ -133,16 +137,28 @@ pub enum RunEvent {
 pub type RunEventSink<'a> = &'a (dyn Fn(RunEvent) + Sync);
 
 /// Creates users and rooms, runs all phases, waits for outstanding deliveries, audits the rooms and judges the run.
+/// It is for temporary nodes: only the command line checks a server first and removes the data afterwards.
 pub async fn run(scenario: &Scenario, options: &Options, on_event: RunEventSink<'_>) -> Result<RunReport> {
+    let is_cluster = options.group.is_some();
+    let scenario = &fit_to_nodes(scenario, options, is_cluster, false)?;
+    run_on(scenario, options, &Deployment::new(scenario, None, is_cluster), on_event).await
+}
+
+/// `scenario` must come from `fit_to_nodes`.
+pub(crate) async fn run_on(
+    scenario: &Scenario,
+    options: &Options,
+    deployment: &Deployment,
+    on_event: RunEventSink<'_>,
+) -> Result<RunReport> {
     let started_us = unix_us();
-    let scenario = &fit_to_nodes(scenario, options)?;
-    let mut prepared = options.stop.cancel_on_request(prepare(scenario, options, on_event)).await?;
+    let mut prepared = options.stop.cancel_on_request(prepare(scenario, options, deployment, on_event)).await?;
     options.stop.cancel_on_request(prepared.renew_old_tokens(options, on_event)).await?;
     Connected::new(scenario, options, prepared, started_us, on_event).await?.load().await?.verify().await
 }
 
 /// Divides the scenario among the nodes. Fails if it does not fit, or if it needs faults or TLS that the setup does not support.
-fn fit_to_nodes(scenario: &Scenario, options: &Options) -> Result<Scenario> {
+pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: bool, has_key: bool) -> Result<Scenario> {
     ensure!(!options.addresses.is_empty(), "a run needs a node");
     for fault in &scenario.fault {
         let (available, flag) = match &options.group {
@@ -162,8 +178,10 @@ fn fit_to_nodes(scenario: &Scenario, options: &Options) -> Result<Scenario> {
     if options.hiring.guests.is_some() && options.history.is_some() {
         bail!("--history does not support remote workers; omit it or use only --workers");
     }
+    ensure!(has_key || !scenario.has_action(ActionKind::needs_api_key), "the actions `server_post` and `view` require --api-key-file");
+    ensure!(options.history.is_none() || !scenario.has_action(ActionKind::uses_rest), "--history does not support actions that use REST");
     let mut scenario = scenario.clone();
-    scenario.people.nodes = Some(options.addresses.len() as u32).filter(|nodes| *nodes > 1 && options.group.is_none());
+    scenario.people.nodes = Some(options.addresses.len() as u32).filter(|nodes| *nodes > 1 && !is_cluster);
     Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
 }
 
@@ -172,7 +190,10 @@ fn worker_count(scenario: &Scenario, worker_options: WorkerOptions) -> u32 {
     let files = u32::try_from(crate::process::raise_open_files()).unwrap_or(u32::MAX);
     let min = scenario.people.users.div_ceil(files.saturating_sub(FILES_RESERVED).max(1));
     let remote_count = worker_options.total() - worker_options.workers;
-    worker_options.workers.max(min.saturating_sub(remote_count)).clamp(1, scenario.people.accounts().saturating_sub(remote_count).max(1))
+    worker_options
+        .workers
+        .max(min.saturating_sub(remote_count))
+        .clamp(u32::from(remote_count == 0), scenario.people.accounts().saturating_sub(remote_count).max(1))
 }
 
 async fn wait_until_connected(fleet: &mut Fleet, users: u32, on_event: RunEventSink<'_>) -> Result<()> {

@@ -11,9 +11,11 @@ use super::job::Job;
 use super::nodes::MonitoredNode;
 use super::targets::TargetConfig;
 use super::{Options, RunEvent, RunEventSink};
+use crate::deployment::Deployment;
+use crate::measure::ActionKind;
 use crate::plan::Population;
 use crate::scenario::Scenario;
-use crate::users::{TestUser, create_rooms, sign_up};
+use crate::users::{TestUser, create_rooms};
 
 /// Concurrent initial connection attempts across all workers. More would only queue on the nodes until they time out.
 const CONNECTING_MAX: u32 = 256;
@@ -34,18 +36,19 @@ pub struct Prepared {
     prose: bool,
     /// Whether each user sends `show` for the room of their latest action.
     pub show: bool,
+    api_key: Option<String>,
 }
 
 /// Creates the accounts and rooms that the plan assigns to each independent node. A cluster is set up through its first node.
-pub async fn prepare(scenario: &Scenario, options: &Options, on_event: RunEventSink<'_>) -> Result<Prepared> {
+pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<Prepared> {
     let population = Population::of(scenario);
     // Each run uses different source addresses, because the sign-up limit per address lasts for hours.
     let is_local = options.addresses.iter().all(|address| address.ip().is_loopback());
     let sources = is_local.then(|| rand::random_range(0..10_000_000));
     let target_config =
-        TargetConfig { nodes: options.addresses.clone(), together: options.group.is_some(), sources, trust: options.trust.clone() };
+        TargetConfig { nodes: options.addresses.clone(), together: deployment.is_cluster, sources, trust: options.trust.clone() };
     let targets = target_config.build()?;
-    let prefix = format!("load-{:08x}-", rand::random::<u32>());
+    let prefix = deployment.id.prefix();
     let mut accounts = vec![None; population.accounts() as usize];
     let mut rooms = vec![(RoomId::default(), 0); population.rooms.len()];
     let (signed_up, rooms_created, created_at) = (AtomicU32::new(0), AtomicU32::new(0), Instant::now());
@@ -59,7 +62,7 @@ pub async fn prepare(scenario: &Scenario, options: &Options, on_event: RunEventS
         let count = population.accounts_on(node).len() as u32;
         match options.nodes.get(node as usize).filter(|_| options.nodes.iter().all(MonitoredNode::is_managed)) {
             Some(node) => node.create_users(&prefix, count, &on_sign_up).await,
-            None => sign_up(target(node), sources, &prefix, count, &on_sign_up).await,
+            None => deployment.create_users(target(node), sources, count, &on_sign_up).await,
         }
     };
     let users: Vec<Vec<TestUser>> = stream::iter(0..population.nodes()).map(create_users).buffered(CONCURRENT_NODES).try_collect().await?;
@@ -68,7 +71,11 @@ pub async fn prepare(scenario: &Scenario, options: &Options, on_event: RunEventS
         let index_of = |account: &u32| node_accounts.binary_search(account).unwrap_or_default();
         let numbers: Vec<_> = (0..population.rooms.len()).filter(|number| population.rooms[*number].node == node).collect();
         let members: Vec<Vec<_>> = numbers.iter().map(|number| population.rooms[*number].members.iter().map(index_of).collect()).collect();
-        let ids = create_rooms(target(node), sources, &users[node as usize], &members, &on_room_created).await?;
+        let (users, has_viewers) = (&users[node as usize], scenario.has_action(|kind| kind == ActionKind::View));
+        let ids = match deployment.server_api(target(node)) {
+            Some(api) => api.create_rooms(deployment.id, users, &members, has_viewers, &on_room_created).await?,
+            None => create_rooms(target(node), sources, users, &members, &on_room_created).await?,
+        };
         anyhow::Ok(numbers.into_iter().zip(ids))
     };
     let created: Vec<_> = stream::iter(0..population.nodes()).map(create_rooms).buffered(CONCURRENT_NODES).try_collect().await?;
@@ -76,7 +83,18 @@ pub async fn prepare(scenario: &Scenario, options: &Options, on_event: RunEventS
     for (node, users) in (0..).zip(users) {
         population.accounts_on(node).into_iter().zip(users).for_each(|(account, user)| accounts[account as usize] = Some(user));
     }
-    Ok(Prepared { accounts: accounts.into_iter().flatten().collect(), prefix, created_at, rooms, target_config, prose: false, show: false })
+    let accounts = accounts.into_iter().flatten().collect();
+    let api_key = deployment.api_key.clone().filter(|_| scenario.has_action(ActionKind::needs_api_key));
+    Ok(Prepared {
+        accounts,
+        prefix,
+        created_at,
+        rooms,
+        target_config,
+        prose: scenario.has_action(ActionKind::uses_rest),
+        show: false,
+        api_key,
+    })
 }
 
 impl Prepared {
@@ -84,7 +102,7 @@ impl Prepared {
     pub fn existing(accounts: Vec<TestUser>, rooms: Vec<(RoomId, u64)>, options: &Options) -> Self {
         let target_config =
             TargetConfig { nodes: options.addresses.clone(), together: false, sources: Some(0), trust: options.trust.clone() };
-        Self { accounts, prefix: String::new(), created_at: Instant::now(), rooms, target_config, prose: true, show: false }
+        Self { accounts, prefix: String::new(), created_at: Instant::now(), rooms, target_config, prose: true, show: false, api_key: None }
     }
 
     /// Renews the tokens if preparing a cluster took long. Otherwise many first connections would be rejected.
@@ -115,6 +133,7 @@ impl Prepared {
             converge_us: options.converge.as_micros() as u64,
             prose: self.prose,
             show: self.show,
+            api_key: self.api_key.clone(),
         }
     }
 }

@@ -52,7 +52,8 @@ impl<'a> Connected<'a> {
             options.stop.cancel_on_request(nodes::wait_until_all_idle(&options.nodes, on_event)).await?;
         }
         let monitor = ResourceMonitor::new(&options.nodes);
-        let mut fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Wanted(instruction))).await?;
+        let fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Wanted(instruction)));
+        let mut fleet = options.stop.cancel_on_request(fleet).await?;
         options.stop.cancel_on_request(wait_until_connected(&mut fleet, scenario.people.users, on_event)).await?;
         Ok(Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, fleet, monitor })
     }
@@ -86,7 +87,7 @@ impl Loaded<'_> {
         if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
             on_event(RunEvent::Auditing);
             write_faults(folder, scenario, &report).context("cannot write the complete history")?;
-            let tolerances = if options.group.is_some() { Tolerances::for_cluster() } else { Tolerances::default() };
+            let tolerances = if prepared.target_config.together { Tolerances::for_cluster() } else { Tolerances::default() };
             let verdict = check::check(&Run::read(folder)?, tolerances);
             report.integrity.history = Some(folder.display().to_string());
             report.integrity.checker = Some(verdict.to_string());

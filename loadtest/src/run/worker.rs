@@ -16,6 +16,7 @@ use super::accounting::Accounting;
 use super::audit;
 use super::clock::RunClock;
 use super::job::{CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
+use super::product::ProductActions;
 use super::ticker::Ticker;
 use super::user::{Core, Shared, Timing, User};
 use crate::history::Recorder;
@@ -30,12 +31,14 @@ const ENTRIES_MAX: usize = 400_000;
 const CONNECT_STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The audit starts after this time even if connections are still open.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(300);
+const ADDRESS_LIMIT_HINT: &str = "; raise `limits.connections_per_address_max`, and behind a proxy set `edge.trusted_proxies`";
 
 struct Worker {
     job: Job,
     plan: Option<Plan>,
     users: HashMap<u32, Rc<User>>,
     shared: Rc<Shared>,
+    product: Rc<ProductActions>,
     outgoing: mpsc::Sender<WorkerMessage>,
     /// The start of the first phase, on the run clock.
     start_us: u64,
@@ -93,7 +96,8 @@ impl Worker {
             (number, User::new(core, targets.for_user(population, number), account))
         });
         let users = users.collect();
-        Ok(Self { job, plan: Some(plan), users, shared, outgoing, start_us: 0, seconds: 0, cpu_us: own::cpu_us() })
+        let product = ProductActions::new(&job, Rc::clone(&shared));
+        Ok(Self { job, plan: Some(plan), users, shared, product, outgoing, start_us: 0, seconds: 0, cpu_us: own::cpu_us() })
     }
 
     async fn send(&self, message: WorkerMessage) -> Result<()> {
@@ -143,8 +147,9 @@ impl Worker {
                 (best, progress_at) = (done, Instant::now());
             } else if progress_at.elapsed() > CONNECT_STALL_TIMEOUT {
                 let last_error = self.shared.last_error.borrow().clone().unwrap_or_else(|| "no reason was given".to_owned());
+                let hint = if last_error.contains("status 429") { ADDRESS_LIMIT_HINT } else { "" };
                 bail!(
-                    "{best} of {total} connections established, none in the last {} s; last error: {last_error}",
+                    "{best} of {total} connections established, none in the last {} s; last error: {last_error}{hint}",
                     CONNECT_STALL_TIMEOUT.as_secs()
                 );
             }
@@ -197,7 +202,11 @@ impl Worker {
                 // Two clock readings may differ by a microsecond, so the actual time is clamped to the scheduled time.
                 let timing = Timing { intended_us, actual_us: actual_us.max(intended_us) };
                 self.shared.accounting.borrow_mut().tally.lag.record(timing.actual_us - intended_us);
-                user.act(kind, room, bytes, timing, &self.shared);
+                if kind.uses_rest() {
+                    self.product.start(user, kind, room, bytes, timing);
+                } else {
+                    user.act(kind, room, bytes, timing, &self.shared);
+                }
             }
         }
     }
@@ -211,7 +220,7 @@ impl Worker {
     }
 
     fn unanswered(&self) -> u64 {
-        self.users.values().map(|user| user.core().in_flight() as u64).sum()
+        self.users.values().map(|user| user.core().in_flight() as u64).sum::<u64>() + self.product.in_flight.get()
     }
 
     async fn report_second(&mut self) -> Result<()> {
@@ -253,7 +262,7 @@ impl Worker {
     }
 
     async fn finish(self, heads: &[u64]) -> Result<()> {
-        let unknown = self.users.values().map(|user| user.end(&self.shared)).sum();
+        let unknown = self.users.values().map(|user| user.end(&self.shared)).sum::<u64>() + self.product.in_flight.get();
         self.wait_until_closed().await;
         let rooms_audited = audit::audit(&self.job, &self.users.keys().copied().collect::<Vec<_>>(), &self.shared).await?;
         let recorder = std::mem::take(&mut *self.shared.recorder.borrow_mut());

@@ -115,7 +115,7 @@ pub struct Persona {
     pub per_minute: f64,
     #[serde(default)]
     pub think: Think,
-    /// Weights of `post`, `edit`, `react`, `read`, `typing`, `page` and `ping`.
+    /// Weights of `post`, `edit`, `react`, `read`, `typing`, `page`, `ping`, `thread`, `upload`, `search`, `inbox`, `server_post` and `view`.
     #[serde(default)]
     pub actions: BTreeMap<String, f64>,
     /// Post size including its tracking marker; at least 64.
@@ -230,8 +230,10 @@ pub struct Threshold {
     pub at_least: Option<f64>,
 }
 
-pub const PERSONA_ACTIONS: &[ActionKind] =
-    &[ActionKind::Post, ActionKind::Edit, ActionKind::React, ActionKind::Read, ActionKind::Typing, ActionKind::Page, ActionKind::Ping];
+pub const PERSONA_ACTIONS: &[ActionKind] = {
+    use ActionKind::*;
+    &[Post, Edit, React, Read, Typing, Page, Ping, Thread, Upload, Search, Inbox, ServerPost, View]
+};
 
 impl Scenario {
     /// Parses and validates a scenario file. Each error has a line and a key.
@@ -239,6 +241,12 @@ impl Scenario {
         let scenario: Self = toml::from_str(text).map_err(|error| vec![ScenarioError::from_toml(&error, text)])?;
         let errors = scenario.validate(text);
         if errors.is_empty() { Ok(scenario) } else { Err(errors) }
+    }
+
+    /// Whether any persona performs an action of such a kind.
+    pub(crate) fn has_action(&self, matches: impl Fn(ActionKind) -> bool) -> bool {
+        let actions = self.persona.values().flat_map(|persona| &persona.actions);
+        actions.filter(|(_, weight)| **weight > 0.0).filter_map(|(name, _)| ActionKind::of(name)).any(matches)
     }
 
     pub fn to_toml(&self) -> String {

@@ -16,13 +16,14 @@ use uuid::Uuid;
 pub use provision::provision;
 pub use rooms::create_rooms;
 pub use sign_up::sign_up;
+pub(crate) use sign_up::sign_up_one;
 pub use source::source;
 
 use crate::client::{Api, Error, Settings, Target};
 
 pub use crate::deprecated::users::*;
 
-/// The password of every user who signs up. Users created through the CLI have none.
+/// The password of the users of `sign_up`, which is only for temporary nodes. Scenarios use a random one.
 pub const PASSWORD: &str = "a load test's password canary-q7x";
 /// Set-up fails after this long without progress.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(60);

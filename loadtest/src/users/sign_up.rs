@@ -29,7 +29,7 @@ pub async fn sign_up(target: Target, sources: Option<u32>, prefix: &str, count: 
             let (name, done) = (format!("{prefix}{n}"), &done);
             let target = Target { source: sources.map(|first| source(first, n)), ..target };
             async move {
-                let user = sign_up_one(target, &name).await.with_context(|| format!("cannot sign up {name}"))?;
+                let user = sign_up_one(target, &name, PASSWORD).await.with_context(|| format!("cannot sign up {name}"))?;
                 on_progress(done.fetch_add(1, Ordering::Relaxed) + 1);
                 anyhow::Ok(user)
             }
@@ -39,14 +39,15 @@ pub async fn sign_up(target: Target, sources: Option<u32>, prefix: &str, count: 
 }
 
 /// Retries while the node is busy hashing or is shutting down.
-async fn sign_up_one(target: Target, name: &str) -> Result<TestUser> {
+pub(crate) async fn sign_up_one(target: Target, name: &str, password: &str) -> Result<TestUser> {
     let (device, started) = (DeviceId(Uuid::now_v7()), Instant::now());
     let (api, mut is_retry) = (Api::anonymous(target), false);
     loop {
-        let mut result = api.sign_up(name, PASSWORD, device).await;
+        let response = tokio::time::timeout(SETUP_TIMEOUT, api.sign_up(name, password, device)).await;
+        let mut result = response.with_context(|| format!("{} did not respond within a minute", target.node))?;
         // An attempt that failed temporarily may have created the account.
         if is_retry && matches!(&result, Err(Error::Problem(problem)) if problem.code == ErrorCode::NameTaken.text()) {
-            result = api.log_in(name, PASSWORD, device).await;
+            result = api.log_in(name, password, device).await;
         }
         is_retry = true;
         match result {
@@ -58,7 +59,7 @@ async fn sign_up_one(target: Target, name: &str) -> Result<TestUser> {
                 bail!("{} did not respond like a Hubbub node ({error}); check the port and the scheme (http:// or https://)", target.node)
             }
             Err(error) => bail!(
-                "{error}. By default one address may sign up 60 users, then one every 30 s; use fewer accounts or raise \
+                "{error}. By default one address may sign up 60 users, then one every 30 s; use an API key or raise \
                  `auth.signups_per_address_burst`"
             ),
         }
@@ -106,8 +107,8 @@ mod tests {
         let taken = || ("signup", problem(ErrorCode::NameTaken, false));
         let tokens = json!({ "user": Uuid::nil(), "login": Uuid::nil(), "access": "token", "expires_in_s": 60 });
         let interrupted = respond(vec![("signup", problem(ErrorCode::Unavailable, true)), taken(), ("login", (200, tokens))]);
-        assert_eq!(sign_up_one(interrupted, "ada").await.unwrap().tokens.access, "token");
-        let error = sign_up_one(respond(vec![taken()]), "ada").await.err().unwrap();
+        assert_eq!(sign_up_one(interrupted, "ada", PASSWORD).await.unwrap().tokens.access, "token");
+        let error = sign_up_one(respond(vec![taken()]), "ada", PASSWORD).await.err().unwrap();
         assert!(error.to_string().starts_with("name_taken"), "{error}");
     }
 }

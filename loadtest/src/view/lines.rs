@@ -17,8 +17,8 @@ pub struct LineLogger {
 }
 
 impl LineLogger {
-    pub fn line(&mut self, event: &RunEvent) -> Option<String> {
-        self.line_at(event, Instant::now())
+    pub fn print(&mut self, event: &RunEvent) {
+        self.line_at(event, Instant::now()).iter().for_each(|line| eprintln!("{line}"));
     }
 
     fn line_at(&mut self, event: &RunEvent, now: Instant) -> Option<String> {

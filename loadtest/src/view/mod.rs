@@ -19,7 +19,7 @@ use crate::run::{RunEvent, StopSignal};
 use crate::scenario::Scenario;
 use dashboard::Dashboard;
 use endpoint::Endpoint;
-use lines::LineLogger;
+pub(crate) use lines::LineLogger;
 use terminal::LiveScreen;
 
 /// Dropping the view restores the terminal.
@@ -35,20 +35,38 @@ enum Renderer {
     Plain(Mutex<LineLogger>),
 }
 
+fn is_terminal() -> bool {
+    std::io::stderr().is_terminal() && std::env::var_os("TERM").is_some_and(|term| term != "dumb")
+}
+
 impl View {
     /// Fails if the `metrics` address cannot be bound.
     pub async fn open(scenario: &Scenario, stop: &StopSignal, metrics: Option<SocketAddr>) -> Result<Self> {
+        let mut view = Self::plain(stop, metrics).await?;
+        view.go_live(scenario, stop, &[]);
+        Ok(view)
+    }
+
+    /// Prints lines until `go_live`, so that earlier output stays in the terminal's scrollback.
+    pub(crate) async fn plain(stop: &StopSignal, metrics: Option<SocketAddr>) -> Result<Self> {
         let endpoint = match metrics {
             Some(address) => Some(Endpoint::open(address).await?),
             None => None,
         };
-        let is_terminal = std::io::stderr().is_terminal() && std::env::var_os("TERM").is_some_and(|term| term != "dumb");
-        // Fall back to plain lines if the terminal does not support the live screen.
-        let live = is_terminal.then(|| LiveScreen::open(Dashboard::of(scenario), stop.clone()).ok()).flatten();
         let has_started = Arc::new(AtomicBool::new(false));
-        interrupt::handle_signals(stop, live.is_none().then_some(&has_started));
-        let renderer = live.map_or_else(|| Renderer::Plain(Mutex::new(LineLogger::default())), Renderer::Live);
-        Ok(Self { renderer, has_started, endpoint })
+        interrupt::handle_signals(stop, (!is_terminal()).then_some(&has_started));
+        Ok(Self { renderer: Renderer::Plain(Mutex::default()), has_started, endpoint })
+    }
+
+    /// Switches to the live screen, if the terminal supports it.
+    pub(crate) fn go_live(&mut self, scenario: &Scenario, stop: &StopSignal, warnings: &[String]) {
+        let mut dashboard = Dashboard::of(scenario);
+        dashboard.instruction = (!warnings.is_empty()).then(|| warnings.join("\n"));
+        if is_terminal()
+            && let Ok(live) = LiveScreen::open(dashboard, stop.clone())
+        {
+            self.renderer = Renderer::Live(live);
+        }
     }
 
     pub fn on_event(&self, event: RunEvent) {
@@ -60,10 +78,7 @@ impl View {
         }
         match &self.renderer {
             Renderer::Live(live) => live.on_event(event),
-            Renderer::Plain(logger) => {
-                let line = logger.lock().ok().and_then(|mut logger| logger.line(&event));
-                line.iter().for_each(|line| eprintln!("{line}"));
-            }
+            Renderer::Plain(logger) => logger.lock().into_iter().for_each(|mut logger| logger.print(&event)),
         }
     }
 }

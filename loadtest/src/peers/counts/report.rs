@@ -7,6 +7,8 @@ use clap::ValueEnum;
 use serde::Serialize;
 
 use super::{Count, Workload};
+use crate::report::Figure;
+use crate::report::file::Benchmark;
 
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
@@ -49,6 +51,19 @@ impl fmt::Display for Count {
 impl fmt::Display for Workload {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(self.to_possible_value().ok_or(fmt::Error)?.get_name())
+    }
+}
+
+impl Benchmark for Report {
+    fn figures(&self) -> Vec<Figure> {
+        let counts = self.per_operation.iter().flat_map(|(workload, counts)| {
+            counts.iter().map(move |(count, value)| Figure::cost(format!("{workload}: {count}"), *value, "per operation"))
+        });
+        let idle = self
+            .idle
+            .iter()
+            .flat_map(|it| [("idle: CPU ms", it.cpu_ms_per_second), ("idle: context switches", it.context_switches_per_second)]);
+        counts.chain(idle.map(|(name, value)| Figure::cost(name, value, "per second"))).collect()
     }
 }
 

@@ -111,7 +111,7 @@ fn is_same_scenario(first: &[RunReport], second: &[RunReport]) -> bool {
     fn settings(run: &RunReport) -> impl Iterator<Item = &str> {
         run.scenario.toml.lines().filter(|line| !line.starts_with("about = "))
     }
-    first.iter().chain(second).all(|run| settings(run).eq(settings(&first[0])))
+    first.iter().chain(second).all(|run| run.scenario.name == first[0].scenario.name && settings(run).eq(settings(&first[0])))
 }
 
 fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
@@ -126,7 +126,7 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
     for (side, runs) in [("first", first), ("second", second)] {
         for (index, run) in runs.iter().enumerate() {
             let name = if runs.len() == 1 { format!("the {side} run") } else { format!("run {} of the {side} side", index + 1) };
-            if !run.generator.certified {
+            if !run.generator.certified && !run.has_only_figures() {
                 caveats.push(format!("{name} is not certified: {}", run.generator.reasons.join("; ")));
             }
             if run.verdict == Verdict::Red {

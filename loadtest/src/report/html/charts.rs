@@ -3,6 +3,7 @@
 use super::axis::{Axis, format_compact};
 use super::chart::{Chart, FaultMarker, Series, downsample, max, mean};
 use super::markup::Markup;
+use crate::report::diagnosis::{Diagnosis, NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
 use crate::report::{Beat, Moment, RunReport, judge};
 
 /// The actions in the percentile chart, most important first.
@@ -108,6 +109,31 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
         let y = Axis::from_zero(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).filter(|value| !value.is_nan()));
         time_chart(report, title, unit, y, series, None, out);
     }
+    out.close("div");
+}
+
+/// Draws the clients' latency and the nodes' metrics on the same time axis.
+pub fn diagnosis(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
+    if diagnosis.nodes.is_empty() {
+        return;
+    }
+    out.open("div", "charts");
+    let latency = |moment: &Moment| moment.actions.get("deliver").map_or(0.0, |it| it.p99_us as f64 / 1000.0);
+    plot(report, "Client latency, delivery p99", "ms", "p99", latency, None, out);
+    let mut chart = |title, unit, threshold: Option<f64>, value: fn(&NodeSample) -> Option<f64>| {
+        let lines = diagnosis.nodes.iter().map(|node| {
+            let points = node.samples.iter().filter_map(|sample| Some((sample.at_s.round(), value(sample)?)));
+            Series { name: node.address.to_string(), points: downsample(points.collect(), max) }
+        });
+        let series: Vec<_> = lines.collect();
+        let y = Axis::from_zero(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).chain(threshold));
+        time_chart(report, title, unit, y, series, threshold, out);
+    };
+    chart("Store latency", "ms per append", Some(STORE_MS_MAX), |it| Some(it.store_ms));
+    chart("Node CPU", "% of one core", None, |it| it.cpu_percent);
+    chart("Scheduling lag", "ms", None, |it| Some(it.lag_ms));
+    chart("Resident memory", "MiB", None, |it| Some((it.memory_bytes >> 20) as f64));
+    chart("Fullest queue", "% of its limit", Some(USED_PERCENT_MAX), |it| Some(it.queue_percent));
     out.close("div");
 }
 

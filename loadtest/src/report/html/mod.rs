@@ -9,21 +9,35 @@ mod sections;
 
 use markup::Markup;
 
+use super::diagnosis::Diagnosis;
 use super::screen::grouped;
 use super::{RunReport, Verdict, judge, summary};
 
 pub use comparison::page as comparison;
 
 pub fn page(report: &RunReport) -> String {
+    page_with(report, &Diagnosis::default())
+}
+
+pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut out = Markup::default();
     let colour = if report.verdict == Verdict::Green { "GREEN" } else { "RED" };
     write_head(&mut out, &format!("{colour}: {} · Hubbub load run", report.scenario.name));
-    banner(report, &mut out);
+    if report.has_only_figures() {
+        let meta = format!("{} · {} · exit code {}", format_utc(report.started_ms), report.machine.model, report.exit_code);
+        out.raw("<header><div>").element("h1", "", &report.mode).element("p", "meta", meta).raw("</div></header><main>");
+        sections::tiles(report, &mut out);
+        out.raw("</main></body></html>\n");
+        return out.into_string();
+    }
+    banner(report, diagnosis, &mut out);
     out.raw("<main>");
     sections::violations(report, &mut out);
     sections::notes(report, &mut out);
     sections::tiles(report, &mut out);
     sections::thresholds(report, &mut out);
+    sections::diagnosis(diagnosis, &mut out);
+    charts::diagnosis(report, diagnosis, &mut out);
     sections::latencies(report, &mut out);
     charts::latencies(report, &mut out);
     charts::throughput(report, &mut out);
@@ -45,7 +59,7 @@ fn write_head(out: &mut Markup, title: &str) {
     out.element("title", "", title).raw("\n<style>").raw(include_str!("style.css")).raw("</style></head><body>\n");
 }
 
-fn banner(report: &RunReport, out: &mut Markup) {
+fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
     let integrity = &report.integrity;
     let missed = report.thresholds.iter().filter(|threshold| threshold.met == Some(false)).count();
     out.raw(if report.verdict == Verdict::Red { "<header class=\"red\"><div>" } else { "<header><div>" });
@@ -74,7 +88,7 @@ fn banner(report: &RunReport, out: &mut Markup) {
         ),
     };
     out.element("p", "", message);
-    if let (Verdict::Green, Some(throughput)) = (report.verdict, summary::throughput_summary(report)) {
+    if let (Verdict::Green, Some(throughput)) = (report.verdict, summary::throughput_with(report, diagnosis)) {
         out.element("p", "", format!("The node handled {throughput}."));
     }
     let version = report.server.version.as_deref().unwrap_or("version unknown");

@@ -1,6 +1,7 @@
 //! Pure. The text and tables of the HTML report.
 
 use super::markup::{Cell, Markup};
+use crate::report::diagnosis::Diagnosis;
 use crate::report::screen::{grouped, ms};
 use crate::report::{Figure, Latency, Offending, RunReport, Threshold, Verdict};
 
@@ -100,14 +101,10 @@ pub fn tiles(report: &RunReport, out: &mut Markup) {
     }
     let integrity = &report.integrity;
     let lost = integrity.due.saturating_sub(integrity.delivered);
-    tile(
-        out,
-        if lost > 0 { "tile missed" } else { "tile" },
-        "Missing deliveries",
-        &grouped(lost),
-        "",
-        &format!("of {} in the whole run", grouped(integrity.due)),
-    );
+    if !report.has_only_figures() {
+        let detail = format!("of {} in the whole run", grouped(integrity.due));
+        tile(out, if lost > 0 { "tile missed" } else { "tile" }, "Missing deliveries", &grouped(lost), "", &detail);
+    }
     if let Some((node, per_delivery)) = report.server.nodes.iter().find_map(|node| Some((node, node.cpu_us_per_delivery?))) {
         let detail = format!("peak memory {} MiB", node.memory_bytes_max >> 20);
         tile(out, "tile", "Node CPU per delivery", &number(per_delivery), "µs", &detail);
@@ -129,6 +126,21 @@ pub fn number(value: f64) -> String {
         v if v >= 100.0 => format!("{value:.0}"),
         v if v >= 10.0 => format!("{value:.1}"),
         _ => format!("{value:.2}"),
+    }
+}
+
+pub fn diagnosis(diagnosis: &Diagnosis, out: &mut Markup) {
+    let (findings, rows) = (diagnosis.findings(), diagnosis.rows());
+    if !findings.is_empty() {
+        out.element("h2", "", "What limits the run");
+    }
+    for finding in findings {
+        out.element("p", "", finding);
+    }
+    if !rows.is_empty() {
+        let cells =
+            rows.iter().map(|[node, rest @ ..]| [Cell::Text(node)].into_iter().chain(rest.iter().map(|it| Cell::Number(it))).collect());
+        out.table(&Diagnosis::COLUMNS, cells);
     }
 }
 

@@ -90,6 +90,7 @@ impl Fleet {
         }
         if let Some(RemoteWorkers { count, .. }) = options.guests {
             let WorkerListener { address, key, .. } = &listener;
+            let key = if preset_key().is_some() { format!("\"${KEY_ENV}\"") } else { key.clone() };
             on_instruction(format!(
                 "waiting for {count} workers: start each with `hubbub-bench worker --coordinator {address} --key {key}`"
             ));
@@ -175,6 +176,11 @@ impl Fleet {
 
 type Sender = mpsc::Sender<(u32, Option<WorkerMessage>)>;
 
+/// A key from the environment lets workers start before the coordinator.
+fn preset_key() -> Option<String> {
+    std::env::var(KEY_ENV).ok().filter(|key| !key.is_empty())
+}
+
 struct WorkerListener {
     listener: TcpListener,
     address: SocketAddr,
@@ -186,7 +192,7 @@ impl WorkerListener {
         let listen = listen.unwrap_or_else(|| ([127, 0, 0, 1], 0).into());
         let listener = TcpListener::bind(listen).await.with_context(|| format!("cannot listen for workers on {listen}"))?;
         let address = listener.local_addr()?;
-        Ok(Self { listener, address, key: format!("{:032x}", rand::random::<u128>()) })
+        Ok(Self { listener, address, key: preset_key().unwrap_or_else(|| format!("{:032x}", rand::random::<u128>())) })
     }
 
     fn start_process(&self) -> Result<Child> {

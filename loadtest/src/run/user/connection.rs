@@ -47,8 +47,8 @@ pub struct Shared {
 
 pub struct User {
     core: RefCell<Core>,
-    pub(super) target: Cell<Target>,
-    pub(super) account: u32,
+    pub target: Cell<Target>,
+    pub account: u32,
     pub(super) connection: RefCell<Connection>,
     /// Wakes the connection task when output is pending or the connection must be cut.
     pub(super) wakeup: Notify,

@@ -1,0 +1,25 @@
+//! `hubbub-bench cleanup`: removes the accounts and rooms of a run that could not do so itself.
+
+use anyhow::Result;
+
+use super::node::Connection;
+use crate::deployment::{Deployment, RunId};
+use crate::report::judge;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct Options {
+    /// The ID that the run printed when it started
+    run: RunId,
+    #[command(flatten)]
+    connection: Connection,
+    /// The nodes form one cluster
+    #[arg(long)]
+    cluster: bool,
+}
+
+pub async fn cleanup(Options { run, connection, cluster }: &Options) -> Result<u8> {
+    let api_key = connection.api_key()?;
+    let is_cluster = *cluster || api_key.is_some();
+    Deployment::of_earlier_run(*run, api_key, is_cluster)?.clean_up(&connection.targets().await?).await?;
+    Ok(judge::GREEN)
+}

@@ -1,0 +1,218 @@
+//! Pure. Finds the resource that saturated first, from the nodes' metrics and the generator's own load.
+
+use std::fmt;
+use std::net::SocketAddr;
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+
+use super::{RunReport, judge};
+
+pub const STORE_MS_MAX: f64 = 50.0;
+pub const USED_PERCENT_MAX: f64 = 80.0;
+const LAG_MS_MAX: f64 = 20.0;
+/// A node that is short of CPU also sees its appends complete late, by a few times its scheduling lag.
+const STORE_LAG_FACTOR: f64 = 4.0;
+/// A resource is saturated if it is over its limit in `SUSTAINED` of `WINDOW` consecutive samples.
+const SUSTAINED: usize = 3;
+const WINDOW: usize = 5;
+
+/// What limited a run.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Diagnosis {
+    /// Server settings that may have distorted the run.
+    pub warnings: Vec<String>,
+    /// The resources that saturated, earliest first.
+    pub saturated: Vec<Saturation>,
+    pub nodes: Vec<NodeMetrics>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct NodeMetrics {
+    /// The admin port.
+    pub address: SocketAddr,
+    pub samples: Vec<NodeSample>,
+}
+
+/// A node's metrics over the second that ends at `at_s`.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct NodeSample {
+    pub at_s: f64,
+    /// Percentage of one core, over the last 5 to 10 s.
+    pub cpu_percent: Option<f64>,
+    /// One per core by default.
+    pub io_workers: u32,
+    /// Mean timer delay or I/O loop duration, whichever is longer.
+    pub lag_ms: f64,
+    pub memory_bytes: u64,
+    /// The fullest queue; `memory` and `open_files` count as queues.
+    pub queue: String,
+    pub queue_percent: f64,
+    /// Mean latency of a journal append.
+    pub store_ms: f64,
+    /// A setting that made the node reject work.
+    pub limited_by: Option<String>,
+}
+
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+pub struct Saturation {
+    pub resource: Resource,
+    pub at_s: f64,
+    pub evidence: String,
+}
+
+/// Causes come before their effects, which decides between resources that saturate in the same second.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "snake_case")]
+pub enum Resource {
+    Memory,
+    Store,
+    Cpu,
+    Queue,
+    Setting,
+    Generator,
+}
+
+impl fmt::Display for Saturation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let name = match self.resource {
+            Resource::Memory => "node memory",
+            Resource::Store => "the store",
+            Resource::Cpu => "node CPU",
+            Resource::Queue => "a queue",
+            Resource::Setting => "a configured limit",
+            Resource::Generator => "the load generator",
+        };
+        write!(f, "{name}, at {:.0} s ({})", self.at_s, self.evidence)
+    }
+}
+
+impl NodeSample {
+    /// Describes how `resource` is over its limit, if it is.
+    fn evidence(&self, resource: Resource) -> Option<String> {
+        let Self { store_ms, lag_ms, queue, queue_percent, .. } = self;
+        let behind_queue = match queue.as_str() {
+            "memory" => Resource::Memory,
+            "store_calls" => Resource::Store,
+            _ => Resource::Queue,
+        };
+        let is_busy = |percent: &f64| self.io_workers > 0 && *percent >= USED_PERCENT_MAX * f64::from(self.io_workers);
+        match resource {
+            Resource::Store if *store_ms >= STORE_MS_MAX.max(STORE_LAG_FACTOR * lag_ms) => Some(format!("appends took {store_ms:.0} ms")),
+            Resource::Cpu if *lag_ms >= LAG_MS_MAX => Some(format!("work waited {lag_ms:.0} ms for a thread")),
+            Resource::Cpu => {
+                self.cpu_percent.filter(is_busy).map(|percent| format!("{:.1} of {} cores were busy", percent / 100.0, self.io_workers))
+            }
+            Resource::Setting => self.limited_by.as_ref().map(|setting| format!("`{setting}` rejected work")),
+            _ => {
+                (resource == behind_queue && *queue_percent >= USED_PERCENT_MAX).then(|| format!("`{queue}` was {queue_percent:.0} % full"))
+            }
+        }
+    }
+}
+
+/// `samples` has a time and, where the resource was over its limit, the evidence.
+fn onset(resource: Resource, samples: impl Iterator<Item = (f64, Option<String>)>) -> Option<Saturation> {
+    let samples: Vec<_> = samples.collect();
+    let is_sustained = |from: &usize| samples[*from..].iter().take(WINDOW).filter(|it| it.1.is_some()).count() >= SUSTAINED;
+    (0..samples.len())
+        .filter(is_sustained)
+        .find_map(|i| Some(Saturation { resource, at_s: samples[i].0.round(), evidence: samples[i].1.clone()? }))
+}
+
+impl Diagnosis {
+    pub const COLUMNS: [&str; 6] = ["node (mean / peak)", "CPU %", "memory MiB", "lag ms", "store ms", "fullest queue"];
+
+    pub fn new(report: &RunReport, mut nodes: Vec<NodeMetrics>, warnings: Vec<String>) -> Self {
+        // The audit that follows the phases is not part of the load.
+        nodes.iter_mut().for_each(|node| node.samples.retain(|sample| sample.at_s.round() <= report.duration_s()));
+        let on_nodes = [Resource::Memory, Resource::Store, Resource::Cpu, Resource::Queue, Resource::Setting].map(|resource| {
+            let onsets = nodes.iter().filter_map(|node| {
+                let found = onset(resource, node.samples.iter().map(|sample| (sample.at_s, sample.evidence(resource))))?;
+                Some(Saturation { evidence: format!("{} on {}", found.evidence, node.address), ..found })
+            });
+            onsets.min_by(|a, b| a.at_s.total_cmp(&b.at_s))
+        });
+        let busy = |percent: f64| (percent > judge::CPU_PERCENT_MAX).then(|| format!("a worker used {percent:.0} % of a core"));
+        let generator = onset(Resource::Generator, report.timeline.iter().map(|it| (it.at_s, busy(it.generator_cpu_percent))));
+        let mut saturated: Vec<_> = on_nodes.into_iter().flatten().chain(generator).collect();
+        saturated.sort_by_key(|it| (it.at_s as u64, it.resource));
+        Self { warnings, saturated, nodes }
+    }
+
+    /// The conclusion and the warnings, one sentence each.
+    pub fn findings(&self) -> Vec<String> {
+        let labels = std::iter::once("First to saturate").chain(std::iter::repeat("Then"));
+        let mut lines: Vec<_> = labels.zip(&self.saturated).map(|(label, it)| format!("{label}: {it}.")).collect();
+        if lines.is_empty() && !self.nodes.is_empty() {
+            let is_conclusive = self.nodes.iter().all(|node| node.samples.len() >= SUSTAINED);
+            lines.push(
+                if is_conclusive { "No monitored resource saturated." } else { "Too few metrics samples to name a limit." }.to_owned(),
+            );
+        }
+        lines.extend(self.warnings.iter().map(|warning| format!("Warning: {warning}.")));
+        lines
+    }
+
+    /// One row of `COLUMNS` for each node.
+    pub fn rows(&self) -> Vec<[String; 6]> {
+        let row = |node: &NodeMetrics| {
+            let cell = |decimals: usize, value: fn(&NodeSample) -> Option<f64>| {
+                let values = || node.samples.iter().filter_map(value);
+                let mean = values().sum::<f64>() / values().count() as f64;
+                values().reduce(f64::max).map_or_else(|| "-".to_owned(), |peak| format!("{mean:.decimals$} / {peak:.decimals$}"))
+            };
+            let fullest = node.samples.iter().max_by(|a, b| a.queue_percent.total_cmp(&b.queue_percent));
+            let queue = fullest.map_or_else(|| "-".to_owned(), |it| format!("{} {:.0} %", it.queue, it.queue_percent));
+            let (cpu, memory) = (cell(0, |it| it.cpu_percent), cell(0, |it| Some((it.memory_bytes >> 20) as f64)));
+            [node.address.to_string(), cpu, memory, cell(1, |it| Some(it.lag_ms)), cell(1, |it| Some(it.store_ms)), queue]
+        };
+        self.nodes.iter().map(row).collect()
+    }
+}
+
+impl fmt::Display for Diagnosis {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let header = (!self.nodes.is_empty()).then(|| Self::COLUMNS.map(str::to_owned));
+        for [node, cpu, memory, lag, store, queue] in header.into_iter().chain(self.rows()) {
+            writeln!(f, "{node:21} {cpu:>11} {memory:>13} {lag:>13} {store:>15}  {queue}")?;
+        }
+        let findings = self.findings();
+        if findings.is_empty() { Ok(()) } else { writeln!(f, "{}\n", findings.join("\n")) }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Resource::*;
+    use super::*;
+    use crate::report::Phase;
+
+    /// Diagnoses a run of 20 s. `change` receives each second and its sample, which is otherwise that of an idle node.
+    fn saturated(change: impl Fn(u32, &mut NodeSample)) -> Vec<(Resource, f64)> {
+        let mut samples: Vec<_> = (1..30).map(|n| NodeSample { at_s: f64::from(n), io_workers: 2, ..NodeSample::default() }).collect();
+        samples.iter_mut().for_each(|sample| change(sample.at_s as u32, sample));
+        let report = RunReport { phases: vec![Phase { to_s: 20.0, ..Phase::default() }], ..RunReport::default() };
+        let diagnosis = Diagnosis::new(&report, vec![NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples }], Vec::new());
+        diagnosis.saturated.iter().map(|it| (it.resource, it.at_s)).collect()
+    }
+
+    #[test]
+    fn resources_are_listed_in_the_order_in_which_they_saturated() {
+        let found = saturated(|n, it| {
+            (it.store_ms, it.cpu_percent) = (f64::from(n * 10), Some(f64::from(n * 10)));
+            (it.queue, it.queue_percent) = ("memory".to_owned(), f64::from(n * 10));
+        });
+        assert_eq!(found, [(Store, 5.0), (Memory, 8.0), (Cpu, 16.0)]);
+    }
+
+    #[test]
+    fn spikes_and_the_audit_are_not_saturation() {
+        assert_eq!(saturated(|n, it| it.store_ms = if n % 6 < 2 || n > 20 { 900.0 } else { 1.0 }), []);
+    }
+
+    #[test]
+    fn slow_appends_on_a_starved_node_are_attributed_to_its_cpu() {
+        assert_eq!(saturated(|_, it| (it.store_ms, it.lag_ms) = (120.0, 60.0)), [(Cpu, 1.0)]);
+    }
+}

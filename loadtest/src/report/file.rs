@@ -1,0 +1,94 @@
+//! The JSON file that every benchmark writes, and that `report` and `compare` read.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+
+use super::diagnosis::Diagnosis;
+use super::{FORMAT, Figure, Machine, RunReport, ScenarioEcho, Verdict};
+
+#[derive(Debug, Serialize, Deserialize, JsonSchema)]
+#[schemars(rename = "RunReport")]
+pub struct ReportFile {
+    #[serde(flatten)]
+    pub run: RunReport,
+    #[serde(default)]
+    pub diagnosis: Diagnosis,
+}
+
+impl ReportFile {
+    pub fn parse(json: &[u8]) -> serde_json::Result<Self> {
+        let mut value: Value = serde_json::from_slice(json)?;
+        // `components` and `peers` were released with a sentence in this field.
+        if let Some(model) = value["machine"].as_str().map(str::to_owned) {
+            value["machine"] = json!(Machine { model, ..Machine::default() });
+        }
+        serde_json::from_value(value)
+    }
+}
+
+/// The results of a benchmark that is not a single run of a scenario.
+pub trait Benchmark: Serialize {
+    /// The results to compare. Their names must be unique.
+    fn figures(&self) -> Vec<Figure>;
+
+    /// Returns a report with these figures and no phases, extended by the benchmark's own fields.
+    fn to_report(&self, mode: &str, started_us: u64, exit_code: u8) -> Value {
+        let mut report = json!(RunReport {
+            format: FORMAT,
+            id: format!("{started_us:x}"),
+            mode: mode.to_owned(),
+            started_ms: started_us / 1000,
+            elapsed_s: crate::run::unix_us().saturating_sub(started_us) as f64 / 1e6,
+            // A benchmark that finds a violation has no results.
+            verdict: Verdict::Green,
+            exit_code,
+            scenario: ScenarioEcho { name: mode.to_owned(), ..ScenarioEcho::default() },
+            machine: crate::run::machine(),
+            ..RunReport::default()
+        });
+        json!(self).as_object().into_iter().flatten().for_each(|(key, value)| report[key] = value.clone());
+        report["figures"] = self.figures().iter().filter(|figure| figure.value.is_finite()).map(|figure| json!(figure)).collect();
+        report
+    }
+}
+
+impl Figure {
+    /// A result of which less is better.
+    pub(crate) fn cost(name: impl Into<String>, value: f64, unit: &str) -> Self {
+        Self { name: name.into(), value, unit: unit.to_owned(), less_is_better: true, detail: String::new() }
+    }
+}
+
+impl RunReport {
+    /// Whether a `Benchmark` wrote this report.
+    pub(crate) fn has_only_figures(&self) -> bool {
+        self.verdict == Verdict::Green && self.phases.is_empty() && self.actions.is_empty() && !self.figures.is_empty()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::{Measurement, Report};
+    use crate::report::compare::{Change, compare};
+    use crate::report::{html, screen};
+
+    #[test]
+    fn benchmark_reports_keep_their_released_fields_and_can_be_rendered_and_compared() {
+        let runs = |value: f64| {
+            let figures =
+                [("posts", "acked posts/s"), ("delivery", "CPU µs")].map(|(name, unit)| Measurement::new(name, value, unit, String::new()));
+            let json =
+                Report { machine: "2 cores".into(), changed: vec!["a.b=1".into()], figures: figures.into() }.to_report("components", 0, 0);
+            assert_eq!((&json["machine"], &json["changed"]), (&json!("2 cores"), &json!(["a.b=1"])));
+            vec![ReportFile::parse(json.to_string().as_bytes()).unwrap().run; 4]
+        };
+        let comparison = compare(&runs(1.0), &runs(2.0));
+        assert_eq!(comparison.rows.iter().map(|row| row.change).collect::<Vec<_>>(), [Change::Better, Change::Worse]);
+        assert!(comparison.caveats.is_empty(), "{comparison}");
+        for text in [screen::screen(&runs(7.0)[0]), html::page(&runs(7.0)[0])] {
+            assert!(text.contains("7.00") && !text.contains("expected"), "{text}");
+        }
+    }
+}

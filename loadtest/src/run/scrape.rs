@@ -1,0 +1,130 @@
+//! Samples the metrics of the nodes' admin ports during a run.
+
+use std::collections::VecDeque;
+use std::convert::Infallible;
+use std::net::SocketAddr;
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, ensure};
+use futures_util::future::join_all;
+use hyper::Method;
+use tokio::time::{MissedTickBehavior, interval, timeout};
+
+use crate::client::{Api, Target};
+use crate::report::diagnosis::{NodeMetrics, NodeSample};
+
+const SCRAPE_TIMEOUT: Duration = Duration::from_secs(5);
+/// A node reports CPU time in whole seconds, so its CPU use is the mean over up to this many samples, and over at least half as many.
+const CPU_WINDOW: usize = 10;
+
+/// The counters of rejected work, and the setting behind each.
+const REJECTIONS: [(&str, &str); 8] = [
+    ("hubbub_edge_rate_limited_total", "limits.user_events_per_minute"),
+    ("hubbub_edge_refused_total{why=\"address\"}", "limits.connections_per_address_max"),
+    ("hubbub_edge_refused_total{why=\"unauthenticated\"}", "limits.unauthenticated_per_address_max"),
+    ("hubbub_edge_refused_total{why=\"anonymous\"}", "limits.anonymous_per_address_max"),
+    ("hubbub_edge_refused_total{why=\"rate\"}", "limits.accepts_per_second_max"),
+    ("hubbub_edge_refused_total{why=\"tls_rate\"}", "limits.tls_accepts_per_core_per_second_max"),
+    ("hubbub_edge_refused_total{why=\"http\"}", "limits.http_connections_max"),
+    ("hubbub_actors_requests_busy_total{full=\"room\"}", "rooms.requests_waiting_max"),
+];
+
+/// A response in the Prometheus text format.
+struct Scrape(String);
+
+impl Scrape {
+    async fn fetch(admin: SocketAddr) -> Result<Self> {
+        let body = timeout(SCRAPE_TIMEOUT, Api::anonymous(Target::new(admin)).send(Method::GET, "/metrics", None, None)).await??;
+        let scrape = Self(String::from_utf8_lossy(&body).into_owned());
+        ensure!(scrape.0.contains("hubbub_"), "the response has no Hubbub metrics");
+        Ok(scrape)
+    }
+
+    fn sum(&self, name: &str) -> f64 {
+        crate::process::parse_metric(&self.0, name).fold(0.0, |sum, (_, value)| sum + value)
+    }
+
+    fn since(&self, before: &Self, elapsed_s: f64) -> NodeSample {
+        let increase = |name: &str| (self.sum(name) - before.sum(name)).max(0.0);
+        let mean_ms = |name: &str| increase(&format!("{name}_sum")) * 1000.0 / increase(&format!("{name}_count")).max(1.0);
+        // A stalled store completes no append, so the histogram does not show it.
+        let is_waiting = |scrape: &Self| scrape.sum("hubbub_actors_waiting_bytes") > 0.0;
+        let is_stalled = is_waiting(before) && is_waiting(self) && increase("hubbub_actors_append_seconds_count") == 0.0;
+        let queues = crate::process::parse_metric(&self.0, "hubbub_queue_used_ratio");
+        let open_files = ("open_files", self.sum("process_open_fds") / self.sum("process_max_fds").max(1.0));
+        let queues = queues.map(|(labels, used)| (labels.split('"').nth(1).unwrap_or_default(), used));
+        let (queue, used) = queues.fold(open_files, |fullest, queue| if queue.1 > fullest.1 { queue } else { fullest });
+        let store_ms = mean_ms("hubbub_actors_append_seconds").max(mean_ms("hubbub_store_fsync_seconds"));
+        NodeSample {
+            io_workers: crate::process::parse_metric(&self.0, "hubbub_edge_connections").count() as u32,
+            lag_ms: mean_ms("hubbub_runtime_lag_seconds").max(mean_ms("hubbub_edge_turn_seconds")),
+            memory_bytes: self.sum("process_resident_memory_bytes") as u64,
+            queue: queue.to_owned(),
+            queue_percent: used * 100.0,
+            store_ms: if is_stalled { elapsed_s * 1000.0 } else { store_ms },
+            limited_by: REJECTIONS.iter().find(|(counter, _)| increase(counter) > 0.0).map(|(_, setting)| (*setting).to_owned()),
+            ..NodeSample::default()
+        }
+    }
+}
+
+/// Fails if a node's metrics are unavailable. Returns a warning for each node that cannot open its share of the connections.
+pub async fn check(admins: &[SocketAddr], users: u32) -> Result<Vec<String>> {
+    let mut warnings = Vec::new();
+    for admin in admins {
+        let scrape =
+            Scrape::fetch(*admin).await.with_context(|| format!("cannot read metrics from {admin}; --admin takes `listen.admin`"))?;
+        let (free, needed) = (scrape.sum("process_max_fds") - scrape.sum("process_open_fds"), users.div_ceil(admins.len() as u32));
+        if free > 0.0 && free < f64::from(needed) {
+            warnings.push(format!("node {admin} can open {free} more files, but will get {needed} connections; raise its `ulimit -n`"));
+        }
+    }
+    Ok(warnings)
+}
+
+/// Adds a sample to each node every second, until it is cancelled. It must be called at `RunEvent::Begun`.
+pub async fn sample(nodes: &mut [NodeMetrics]) -> Infallible {
+    tokio::time::sleep(Duration::from_micros(super::START_DELAY_US)).await;
+    join_all(nodes.iter_mut().map(sample_node)).await;
+    std::future::pending().await
+}
+
+async fn sample_node(node: &mut NodeMetrics) {
+    let (started, mut timer) = (Instant::now(), interval(Duration::from_secs(1)));
+    timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let (mut previous, mut cpu) = (None::<(f64, Scrape)>, VecDeque::new());
+    loop {
+        timer.tick().await;
+        // A node that is down leaves a gap.
+        let Ok(scrape) = Scrape::fetch(node.address).await else { continue };
+        let (at_s, cpu_s) = (started.elapsed().as_secs_f64(), scrape.sum("process_cpu_seconds_total"));
+        if let Some((before_s, before)) = &previous {
+            let oldest = cpu.back().filter(|(_, from_cpu_s)| cpu.len() >= CPU_WINDOW / 2 && *from_cpu_s <= cpu_s);
+            let cpu_percent = oldest.map(|(from_s, from_cpu_s)| (cpu_s - from_cpu_s) * 100.0 / (at_s - from_s));
+            node.samples.push(NodeSample { at_s, cpu_percent, ..scrape.since(before, at_s - before_s) });
+        }
+        cpu.push_front((at_s, cpu_s));
+        cpu.truncate(CPU_WINDOW);
+        previous = Some((at_s, scrape));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn samples_cover_only_their_interval_and_show_a_stalled_store() {
+        let scrape = |seconds: u32, appends: u32| {
+            Scrape(format!(
+                "hubbub_actors_append_seconds_sum {seconds}\nhubbub_actors_append_seconds_count {appends}\nhubbub_actors_waiting_bytes 9\n\
+                 hubbub_queue_used_ratio{{queue=\"http\"}} 0.5\nhubbub_edge_refused_total{{why=\"rate\"}} {appends}\n"
+            ))
+        };
+        let slow = scrape(3, 1_010).since(&scrape(1, 1_000), 1.0);
+        assert_eq!((slow.store_ms, slow.queue.as_str(), slow.queue_percent), (200.0, "http", 50.0));
+        assert_eq!(slow.limited_by.as_deref(), Some("limits.accepts_per_second_max"));
+        let stalled = scrape(1, 1_000).since(&scrape(1, 1_000), 1.0);
+        assert_eq!((stalled.store_ms, stalled.limited_by), (1_000.0, None));
+    }
+}
