@@ -1,4 +1,4 @@
-# An image of the server with its embedded web client. From the repository root:
+# An image of the server with its embedded web client, and the load harness. From the repository root:
 #   docker build -f deploy/Dockerfile -t hubbub .
 # Dockerfile.dockerignore selects the build context.
 
@@ -16,16 +16,17 @@ RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY web/ ./
 RUN npm run build --workspace=app && node app/build/compress.mjs
 
-# To skip compilation, replace this stage with a directory that holds the binary `hubbub` and an empty `data`:
+# To skip compilation, replace this stage with a directory that holds `hubbub`, `hubbub-bench` and an empty `data`:
 #   docker build -f deploy/Dockerfile --build-context server=DIRECTORY -t hubbub .
 FROM rust:1.95-bookworm AS server
 WORKDIR /build
 COPY . .
 COPY --from=web /build/web/app/dist /web
 ENV HUBBUB_EMBED_WEB=/web
-# The target directory is a cache mount, so the binary is copied out. The final stage has no shell to create /data.
+# The target directory is a cache mount, so the binaries are copied out. The final stage has no shell to create /data.
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/build/target \
-    cargo build --profile dist --locked --bin hubbub && cp target/dist/hubbub /hubbub && mkdir /data
+    cargo build --profile dist --locked --bin hubbub && cargo build --profile dist --locked -p hubbub-loadtest \
+    && cp target/dist/hubbub target/dist/hubbub-bench / && mkdir /data
 
 # Provides libc, libgcc, CA certificates and user 65532, from the Debian release that the binary was linked on.
 FROM gcr.io/distroless/cc-debian12:nonroot AS runtime-distroless
@@ -37,7 +38,7 @@ RUN apt-get update && apt-get install --yes --no-install-recommends ca-certifica
 
 # The default is here because Buildah 1.28 ignores that of ARG when it selects the stages to build.
 FROM runtime-${VARIANT:-distroless}
-COPY --from=server /hubbub /usr/local/bin/hubbub
+COPY --from=server /hubbub* /usr/local/bin/
 COPY deploy/web-dir.txt /usr/share/hubbub/web/README
 COPY --from=server --chown=65532:65532 /data /data
 # The admin port stays on loopback. Set HUBBUB_LISTEN_ADMIN to expose it to probes and Prometheus.

@@ -58,8 +58,9 @@ package() {
     built=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/dist")
     [ -x "$built/hubbub" ] || fail "$built/hubbub is missing; run: cargo build --locked --profile dist --bin hubbub"
     [ "$("$built/hubbub" --version)" = "hubbub $version" ] || fail "$built/hubbub is not version $version; rebuild it"
+    [ -x "$built/hubbub-bench" ] || fail "$built/hubbub-bench is missing; run: cargo build --locked --profile dist -p hubbub-loadtest"
     mkdir -p "$out"
-    tar --create --gzip --owner=0 --group=0 --file "$out/$(archive_name "$arch")" -C "$built" hubbub -C "$root" LICENSE
+    tar --create --gzip --owner=0 --group=0 --file "$out/$(archive_name "$arch")" -C "$built" hubbub hubbub-bench -C "$root" LICENSE
     # The profile decides what is stripped, so that the archive and the package hold the same binary.
     cargo deb --locked --profile dist --no-build --no-strip --output "$out/$(deb_name "$arch")"
 }

@@ -107,6 +107,8 @@ jobs:
           key: ${{ matrix.arch }}
       - run: cargo install --locked cargo-deb@3.8.0
       - run: cargo build --locked --profile dist --bin hubbub
+      # A separate build keeps the features of its dependencies out of the server.
+      - run: cargo build --locked --profile dist -p hubbub-loadtest
       - run: .github/scripts/release.sh package target/packages
       - name: Install the package and Chromium
         env:
@@ -145,12 +147,13 @@ jobs:
       - name: Build the image from the packaged binary
         run: |
           mkdir -p target/server/data
-          tar --extract --file target/packages/*.tar.gz --directory target/server hubbub
+          tar --extract --file target/packages/*.tar.gz --directory target/server hubbub hubbub-bench
           docker build --file deploy/Dockerfile --build-context server=target/server --provenance=false --tag "$IMAGE" \
             --build-arg VARIANT=${{ matrix.variant }} \
             --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
             --label "org.opencontainers.image.revision=$GITHUB_SHA" .
       - run: .github/scripts/check-image.sh "$IMAGE"
+      - run: docker run --rm --entrypoint hubbub-bench "$IMAGE" --version
       - if: matrix.variant == 'ffmpeg'
         run: docker run --rm --entrypoint ffmpeg "$IMAGE" -f lavfi -i testsrc=duration=1 -c:v libx264 -f null -
       - if: github.ref_type == 'tag'

@@ -2,7 +2,8 @@
 # Builds deploy/Dockerfile with buildah and no registry: build-image.sh WORK_DIRECTORY HUBBUB_BINARY. Run it as root.
 #
 # The three base images are made from this machine's files. Every instruction runs, except that `cargo build` is replaced: the
-# stand-in checks that Cargo can load the workspace from the build context, and then supplies the given binary.
+# stand-in checks that Cargo can load the workspace from the build context, and then supplies the given binary and the
+# hubbub-bench beside it.
 set -euo pipefail
 work=$1 binary=$(realpath "$2")
 cd "$(dirname "$0")/../.."
@@ -20,12 +21,14 @@ test -f "$HUBBUB_EMBED_WEB/index.html"
 /toolchain/bin/cargo metadata --offline --no-deps --format-version 1 >/dev/null
 mkdir -p target/dist
 cp /prebuilt target/dist/hubbub
+cp /prebuilt-bench target/dist/hubbub-bench
 SCRIPT
 chmod +x "$root/stand-in/cargo"
 # `npm ci` installs from the cache that this machine's own installation filled.
 buildah config --env PATH=/stand-in:/node/bin:/toolchain/bin:/usr/bin --env npm_config_offline=true --env npm_config_cache=/npm \
     --env "npm_config_registry=$(npm config get registry)" "$builder"
 mounts=(-v "$toolchain:/toolchain:ro" -v "$node:/node:ro" -v "$binary:/prebuilt:ro" -v "$(npm config get cache):/npm")
+mounts+=(-v "$(dirname "$binary")/hubbub-bench:/prebuilt-bench:ro")
 for directory in /usr/{bin,lib,lib64,share}; do [ ! -d "$directory" ] || mounts+=(-v "$directory:$directory:ro"); done
 
 # Like distroless, the runtime image has the C libraries and CA certificates, and no shell.

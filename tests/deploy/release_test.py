@@ -125,9 +125,11 @@ class Scripts(unittest.TestCase):
         self.write("target/dist/hubbub", "#!/bin/sh\necho hubbub 1.2.1").chmod(0o755)
         self.fails("is not version 1.2.3", "release.sh", "package", "out")
         self.write("target/dist/hubbub", "#!/bin/sh\necho hubbub 1.2.3")
+        self.fails("hubbub-bench is missing", "release.sh", "package", "out")
+        self.write("target/dist/hubbub-bench", "#!/bin/sh").chmod(0o755)
         self.passes("release.sh", "package", "out")
         with tarfile.open(self.root / "out/hubbub-1.2.3-linux-arm64.tar.gz") as archive:
-            self.assertEqual(archive.getnames(), ["hubbub", "LICENSE"])
+            self.assertEqual(archive.getnames(), ["hubbub", "hubbub-bench", "LICENSE"])
             self.assertEqual(archive.getmember("hubbub").mode, 0o755)
         self.assertIn("/out/hubbub_1.2.3_arm64.deb", self.calls())
 

@@ -113,6 +113,25 @@ prometheusRule:
   enabled: false
   labels: {}
 
+# While enabled, every upgrade runs a load test against this release. See docs/operate/load-testing.md.
+loadTest:
+  enabled: false
+  # A Secret with the keys `api-key` and `worker-key`. The coordinator mounts it at /run/hubbub-bench.
+  secret: ""
+  workers: 2
+  # A built-in scenario, unless scenarioToml has the text of your own.
+  scenario: product
+  scenarioToml: ""
+  # Defaults to the release's service. With TLS, use the name on the certificate.
+  url: ""
+  # Further arguments of `hubbub-bench run`, such as [--users=5000, --json=/reports/run.json].
+  args: []
+  # A PersistentVolumeClaim to mount at /reports.
+  reportClaim: ""
+  # Per pod. A worker uses at most one core.
+  resources:
+    requests: {cpu: "1", memory: 512Mi}
+
 nodeSelector: {}
 tolerations: []
 affinity: {}

@@ -39,4 +39,5 @@ test('the image serves a conversation as its unprivileged user', { timeout: 1_20
   await api.post(ben, room, 'hello back');
   expect(await api.texts(ann, room)).toEqual(['hello', 'hello back']);
   await buildah(...inside, ...Healthcheck.Test.slice(1));
+  expect(await buildah(...inside, 'hubbub-bench', '--version')).toMatch(/^hubbub-bench /);
 });

@@ -9,6 +9,11 @@ app.kubernetes.io/name: hubbub
 app.kubernetes.io/instance: {{ .Release.Name }}
 {{- end }}
 
+{{- define "hubbub.loadSelector" -}}
+app.kubernetes.io/name: hubbub-load
+app.kubernetes.io/instance: {{ .Release.Name }}
+{{- end }}
+
 {{- define "hubbub.labels" -}}
 {{ include "hubbub.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}

@@ -1,5 +1,5 @@
 {{- if .Values.networkPolicy.enabled }}
-# The client port is public, the cluster port is open to peers, and the unauthenticated admin port only to `metricsFrom`.
+# The client port is public, the cluster port is open to peers, and the unauthenticated admin port only to `metricsFrom` and a load test.
 # Kubelet probes are always allowed.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
@@ -16,6 +16,14 @@ spec:
       from:
         - podSelector:
             matchLabels: {{- include "hubbub.selector" . | nindent 14 }}
+    {{- if (.Values.loadTest).enabled }}
+    - ports: [{port: admin}]
+      from:
+        - podSelector:
+            matchLabels:
+              {{- include "hubbub.loadSelector" . | nindent 14 }}
+              app.kubernetes.io/component: coordinator
+    {{- end }}
     {{- with .Values.networkPolicy.metricsFrom }}
     - ports: [{port: admin}]
       from: {{- toYaml . | nindent 8 }}
