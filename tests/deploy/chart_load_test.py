@@ -4,7 +4,6 @@ import unittest
 
 import helm_python
 import kubernetes_validate
-
 from chart_test import KUBERNETES, one, rendered
 
 ENABLED = {"enabled": True, "secret": "load", "workers": 3}

@@ -68,6 +68,11 @@ pub struct Options {
     /// Address to listen on for remote workers
     #[arg(long, value_name = "ADDRESS", value_parser = parse_address)]
     pub listen: Option<SocketAddr>,
+    /// Whether started nodes get an API key, and shared file storage.
+    #[arg(skip)]
+    pub needs_api_key: bool,
+    #[arg(skip)]
+    pub needs_files: bool,
 }
 
 impl Connection {
@@ -130,6 +135,8 @@ impl Default for Options {
             workers: 1,
             join: 0,
             listen: None,
+            needs_api_key: false,
+            needs_files: false,
         }
     }
 }
@@ -213,19 +220,22 @@ impl TargetNodes {
         Ok(Self { nodes, options: run, running, admins, api_key, folder: None })
     }
 
-    /// With `needs_api_key`, started nodes get a key.
-    pub async fn prepare(options: &Options, mode: &str, needs_api_key: bool) -> Result<Self> {
+    pub async fn prepare(options: &Options, mode: &str) -> Result<Self> {
         if !options.start {
             return Self::connect(options, mode).await;
         }
-        let worker_options = options.worker_options()?;
+        let (worker_options, needs_api_key) = (options.worker_options()?, options.needs_api_key);
         ensure!(options.connection.api_key_file.is_none(), "--api-key-file is for a running server, but this run starts its own");
         ensure!(
             !needs_api_key || options.group || options.nodes == 1,
             "the actions `server_post` and `view` require one node or --cluster"
         );
-        let keys = process::with_overrides(process::quiet_keys(), &options.set);
-        let folder = tempfile::tempdir()?;
+        let (folder, mut keys) = (tempfile::tempdir()?, process::quiet_keys());
+        let has_bucket = options.set.iter().any(|(_, key, _)| key == "s3_bucket");
+        if options.group && !has_bucket && options.needs_files {
+            keys.push(("files", "dir", serde_json::to_string(&folder.path().join("files"))?));
+        }
+        let keys = process::with_overrides(keys, &options.set);
         ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");
         let start_error = || format!("cannot start a node with {} (use --server to choose the binary)", options.server.display());

@@ -113,8 +113,8 @@ impl Options {
     }
 
     /// Prints the report, writes the requested files and returns the exit code.
-    pub fn finish(&self, report: &ReportFile) -> Result<u8> {
-        let ReportFile { run, diagnosis } = report;
+    pub fn finish(&self, report: impl Into<ReportFile>) -> Result<u8> {
+        let report @ ReportFile { run, diagnosis } = &report.into();
         print(&if self.is_brief { summary::summary_with(run, diagnosis) } else { screen::screen_with(run, diagnosis) });
         if let Some(file) = &self.json {
             write(file, &serde_json::to_vec_pretty(report)?)?;

@@ -145,7 +145,9 @@ pub async fn execute(
     let stop = StopSignal::default();
     process::shield_from_interrupts();
     let view = View::plain(&stop, output.metrics).await?;
-    let mut targets = stop.cancel_on_request(TargetNodes::prepare(node, mode, scenario.has_action(ActionKind::needs_api_key))).await?;
+    let needs_files = scenario.has_action(|kind| kind == ActionKind::Upload);
+    let node = &node::Options { needs_api_key: scenario.has_action(ActionKind::needs_api_key), needs_files, ..node.clone() };
+    let mut targets = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
     targets.options.history.clone_from(&output.history);
     configure(&mut targets.options);
     targets.options.stop = stop.clone();
@@ -160,7 +162,7 @@ pub async fn execute(
     let code = match report {
         Ok((mut run, nodes)) => {
             run.figures = results(&run);
-            output.finish(&ReportFile { diagnosis: Diagnosis::new(&run, nodes, warnings), run })
+            output.finish(ReportFile { diagnosis: Diagnosis::new(&run, nodes, warnings), run })
         }
         Err(error) => Err(targets.with_log_tail(error).await),
     };

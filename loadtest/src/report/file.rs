@@ -16,6 +16,12 @@ pub struct ReportFile {
     pub diagnosis: Diagnosis,
 }
 
+impl From<&RunReport> for ReportFile {
+    fn from(run: &RunReport) -> Self {
+        Self { run: run.clone(), diagnosis: Diagnosis::default() }
+    }
+}
+
 impl ReportFile {
     pub fn parse(json: &[u8]) -> serde_json::Result<Self> {
         let mut value: Value = serde_json::from_slice(json)?;
