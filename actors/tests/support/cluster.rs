@@ -22,6 +22,7 @@ pub struct TestCluster {
     pub store: SimStore,
     pub nodes: Vec<ClusterNode>,
     pub table: Mutex<Table>,
+    slots: u16,
 }
 
 impl TestCluster {
@@ -38,9 +39,12 @@ impl TestCluster {
         Self::with_config(count, Config { offline_after: Duration::ZERO, ..Config::default() }).await
     }
     async fn with_config(count: u64, config: Config) -> Self {
-        let config = Config { slots: SLOTS, ..config };
+        Self::with_slots(count, Config { slots: SLOTS, ..config }).await
+    }
+    /// Uses the number of slots in `config`.
+    pub async fn with_slots(count: u64, config: Config) -> Self {
         let (net, store) = (SimNet::default(), SimStore::default());
-        let slots = (0..SLOTS).map(|slot| Placement::new(NodeId(u64::from(slot) % count + 1), 1)).collect();
+        let slots = (0..config.slots).map(|slot| Placement::new(NodeId(u64::from(slot) % count + 1), 1)).collect();
         let table = Table { version: 1, slots };
         let addresses: BTreeMap<NodeId, String> = (1..=count).map(|n| (NodeId(n), n.to_string())).collect();
         let mut nodes = Vec::new();
@@ -52,7 +56,7 @@ impl TestCluster {
                 status.wait_for(|status| *status != Status::Away).await.unwrap();
             }
         }
-        Self { net, store, nodes, table: Mutex::new(table) }
+        Self { net, store, nodes, table: Mutex::new(table), slots: config.slots }
     }
 
     pub fn node(&self, n: u64) -> &ClusterNode {
@@ -64,19 +68,19 @@ impl TestCluster {
         self.id_owned_by(n, Kind::Room, RoomId, |id| *id.as_bytes())
     }
     pub fn user_owned_by(&self, n: u64) -> UserId {
-        let owned = |id: &UserId| self.owner(slot_of(Kind::User, id.as_bytes(), SLOTS)) == NodeId(n);
+        let owned = |id: &UserId| self.owner(slot_of(Kind::User, id.as_bytes(), self.slots)) == NodeId(n);
         (1..=u8::MAX).map(user).find(owned).expect("enough test users")
     }
     fn id_owned_by<T>(&self, n: u64, kind: Kind, make: impl Fn(Uuid) -> T, bytes: impl Fn(&T) -> [u8; 16]) -> T {
         loop {
             let id = make(Uuid::now_v7());
-            if self.owner(slot_of(kind, &bytes(&id), SLOTS)) == NodeId(n) {
+            if self.owner(slot_of(kind, &bytes(&id), self.slots)) == NodeId(n) {
                 return id;
             }
         }
     }
     pub fn session_slot(&self, user: UserId) -> SlotId {
-        slot_of(Kind::User, user.as_bytes(), SLOTS)
+        slot_of(Kind::User, user.as_bytes(), self.slots)
     }
     pub fn owner(&self, slot: SlotId) -> NodeId {
         self.table.lock().slots[usize::from(slot.0)].owner
