@@ -21,7 +21,8 @@ pub(super) struct Attempt(pub Option<Arc<dyn Records>>);
 impl Attempt {
     pub async fn finish(mut self, is_complete: bool) {
         if let Some(records) = self.0.take() {
-            record(&*records, is_complete).await;
+            // A task, because the command may be interrupted at this moment too.
+            let _ = features::task::spawn(async move { record(&*records, is_complete).await }).await;
         }
     }
 }
