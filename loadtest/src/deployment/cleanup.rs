@@ -14,7 +14,7 @@ use schema::rest::Tokens;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::{CONCURRENT_REQUESTS, Deployment, RunId};
+use super::{CONCURRENT_REQUESTS, Deployment, FIRST_RESPONSE_TIMEOUT, RunId};
 use crate::client::{Api, Error, Target};
 use crate::run::RunEvent;
 use crate::view::LineLogger;
@@ -39,13 +39,14 @@ impl Deployment {
             Ok(password) => (password, None),
             Err(_) => (String::new(), Some(api_key.with_context(missing)?)),
         };
+        let is_cluster = is_cluster || api_key.is_some();
         Ok(Self { id, api_key, is_cluster, password, requested_accounts: AtomicU32::new(id.accounts) })
     }
 
     /// Deletes the rooms and starts the erasure of the accounts, which the server finishes in the background.
     pub async fn clean_up(&self, targets: &[Target]) -> Result<()> {
         let (accounts, mut removed) = (self.requested_accounts.load(Ordering::Relaxed), 0);
-        for target in if self.is_cluster { &targets[..1] } else { targets } {
+        for target in if self.is_cluster { std::slice::from_ref(first_responsive(targets).await) } else { targets } {
             let Some(api) = self.server_api(*target) else {
                 removed += remove_each("removing accounts", accounts, |n| self.remove_signed_up_account(*target, n)).await?;
                 continue;
@@ -75,6 +76,18 @@ impl Deployment {
         }
         api.call_with_retries(Method::DELETE, "/v1/me", Some(json!({ "password": self.password }))).await
     }
+}
+
+/// A node may have failed under the load. If none responds, the cleanup retries the first.
+async fn first_responsive(targets: &[Target]) -> &Target {
+    for target in targets {
+        let api = Api::anonymous(*target);
+        let response = tokio::time::timeout(FIRST_RESPONSE_TIMEOUT, api.call::<Value>(Method::GET, "/v1/server", None)).await;
+        if matches!(response, Ok(Ok(_))) {
+            return target;
+        }
+    }
+    &targets[0]
 }
 
 fn existed(removal: Result<Value, Error>) -> Result<bool, Error> {

@@ -18,8 +18,8 @@ pub struct Options {
 }
 
 pub async fn cleanup(Options { run, connection, cluster }: &Options) -> Result<u8> {
-    let api_key = connection.api_key()?;
-    let is_cluster = *cluster || api_key.is_some();
-    Deployment::of_earlier_run(*run, api_key, is_cluster)?.clean_up(&connection.targets().await?).await?;
+    let deployment = Deployment::of_earlier_run(*run, connection.api_key()?, *cluster)?;
+    let targets = if deployment.is_cluster { connection.reachable_targets().await? } else { connection.targets().await? };
+    deployment.clean_up(&targets).await?;
     Ok(judge::GREEN)
 }

@@ -96,6 +96,16 @@ impl Connection {
         Ok(self.node.iter().map(|address| Target { tls, ..Target::new(address.socket) }).collect())
     }
 
+    /// Fails only if no node accepts connections.
+    pub async fn reachable_targets(&self) -> Result<Vec<Target>> {
+        let mut reachable = Vec::new();
+        for address in &self.node {
+            let single = Self { node: vec![address.clone()], ..self.clone() };
+            reachable.extend(single.targets().await.unwrap_or_default());
+        }
+        if reachable.is_empty() { self.targets().await } else { Ok(reachable) }
+    }
+
     /// Returns the TLS trust settings, or `None` for plain HTTP. Fails if the nodes differ in scheme or TLS host name.
     fn trust(&self) -> Result<Option<Trust>> {
         let name = &self.node[0].tls;

@@ -16,6 +16,8 @@ const STORE_LAG_FACTOR: f64 = 4.0;
 /// A resource is saturated if it is over its limit in `SUSTAINED` of `WINDOW` consecutive samples.
 const SUSTAINED: usize = 3;
 const WINDOW: usize = 5;
+/// A node without a sample for longer was down or too busy to respond.
+const SAMPLE_GAP_S_MAX: f64 = 5.0;
 
 /// What limited a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -87,6 +89,15 @@ impl fmt::Display for Saturation {
     }
 }
 
+impl NodeMetrics {
+    fn first_gap(&self, duration_s: f64) -> Option<String> {
+        let times = || self.samples.iter().map(|sample| sample.at_s);
+        let mut intervals = std::iter::once(0.0_f64).chain(times()).zip(times().chain([duration_s]));
+        let (from_s, to_s) = intervals.find(|&(from_s, to_s)| to_s - from_s > SAMPLE_GAP_S_MAX)?;
+        Some(format!("{} served no metrics from {from_s:.0} to {to_s:.0} s; it was down, unreachable or overloaded", self.address))
+    }
+}
+
 impl NodeSample {
     /// Describes how `resource` is over its limit, if it is.
     fn evidence(&self, resource: Resource) -> Option<String> {
@@ -123,9 +134,10 @@ fn onset(resource: Resource, samples: impl Iterator<Item = (f64, Option<String>)
 impl Diagnosis {
     pub const COLUMNS: [&str; 6] = ["node (mean / peak)", "CPU %", "memory MiB", "lag ms", "store ms", "fullest queue"];
 
-    pub fn new(report: &RunReport, mut nodes: Vec<NodeMetrics>, warnings: Vec<String>) -> Self {
+    pub fn new(report: &RunReport, mut nodes: Vec<NodeMetrics>, mut warnings: Vec<String>) -> Self {
         // The audit that follows the phases is not part of the load.
         nodes.iter_mut().for_each(|node| node.samples.retain(|sample| sample.at_s.round() <= report.duration_s()));
+        warnings.extend(nodes.iter().filter_map(|node| node.first_gap(report.duration_s())));
         let on_nodes = [Resource::Memory, Resource::Store, Resource::Cpu, Resource::Queue, Resource::Setting].map(|resource| {
             let onsets = nodes.iter().filter_map(|node| {
                 let found = onset(resource, node.samples.iter().map(|sample| (sample.at_s, sample.evidence(resource))))?;
@@ -204,6 +216,17 @@ mod tests {
             (it.queue, it.queue_percent) = ("memory".to_owned(), f64::from(n * 10));
         });
         assert_eq!(found, [(Store, 5.0), (Memory, 8.0), (Cpu, 16.0)]);
+    }
+
+    #[test]
+    fn a_node_that_stops_responding_is_named() {
+        let warnings = |last_s: u32| {
+            let samples = (1..=last_s).map(|n| NodeSample { at_s: f64::from(n), ..NodeSample::default() }).collect();
+            let report = RunReport { phases: vec![Phase { to_s: 20.0, ..Phase::default() }], ..RunReport::default() };
+            Diagnosis::new(&report, vec![NodeMetrics { address: ([127, 0, 0, 1], 9090).into(), samples }], Vec::new()).warnings
+        };
+        assert!(warnings(19).is_empty());
+        assert!(warnings(7)[0].starts_with("127.0.0.1:9090 served no metrics from 7 to 20 s"));
     }
 
     #[test]

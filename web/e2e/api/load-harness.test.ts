@@ -100,6 +100,16 @@ test('a run that could leave an administrator or its data behind is refused', as
   expect(await contents(node, key)).toEqual([]);
 });
 
+test('a cleanup skips a node of the cluster that is down', async () => {
+  const node = await start();
+  const key = keyFile(node);
+  const killed = await bench(node, ['run', scenario(node, ['post', 'read'], '1h'), '--node', node.url, '--api-key-file', key], 'SIGKILL');
+  const id = /cleanup ([\w-]+)/.exec(killed.output)?.[1] ?? '';
+  const nodes = `127.0.0.1:${await freePort()},${node.url}`;
+  expect((await bench(node, ['cleanup', id, '--node', nodes, '--api-key-file', key])).output).toContain('removed 3 accounts');
+  await expect.poll(() => contents(node, key), EVENTUALLY).toEqual([]);
+});
+
 test('a feature that does not work fails the run', async () => {
   const node = await start({ HUBBUB_FILES_FILE_BYTES_MAX: '2048' });
   const { code, output } = await bench(node, ['run', scenario(node, ['upload']), '--node', node.url, '--api-key-file', keyFile(node)]);

@@ -39,7 +39,7 @@ impl Observability {
             std::fs::write(folder.join(file), text.replace("_interval: 15s", "_interval: 1s"))?;
         }
         std::fs::write(folder.join("targets.yml"), targets(supervisor, load_port))?;
-        let load = start_load(program, supervisor, load_port, &home.join("load.log"))?;
+        let load = start_load(program, supervisor, load_port, home)?;
         let mut prometheus = Command::new("prometheus");
         prometheus.arg(format!("--config.file={}", folder.join("prometheus.yml").display()));
         prometheus.arg(format!("--storage.tsdb.path={}", folder.join("data").display()));
@@ -77,11 +77,13 @@ fn targets(supervisor: &Supervisor, load: u16) -> String {
     nodes.chain(store).chain([load]).map(target).collect()
 }
 
-fn start_load(program: &Path, supervisor: &Supervisor, port: u16, log: &Path) -> Result<Child> {
+fn start_load(program: &Path, supervisor: &Supervisor, port: u16, home: &Path) -> Result<Child> {
     let node = supervisor.nodes.first().context("no node is running")?.address();
     let mut load = Command::new(program.with_file_name("hubbub-bench"));
     load.args(["run", LOAD_SCENARIO, "--node", &node, "--metrics", &format!("127.0.0.1:{port}")]);
-    Child::start("the load generator", load, log)
+    // The generator is killed, so it leaves its password file. `--fresh` deletes that with the accounts.
+    load.env("TMPDIR", home);
+    Child::start("the load generator", load, &home.join("load.log"))
 }
 
 /// Returns `None` if Grafana is not installed.
