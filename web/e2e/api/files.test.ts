@@ -16,7 +16,8 @@ let node: HubbubNode, api: Api, room: string, annUser: Person, benUser: Person;
 let admin: FileClient, ann: FileClient, ben: FileClient, outsider: FileClient, anonymous: FileClient;
 
 const directory = (id: string) => join(node.dataDir, 'files', id);
-const parts = (id: string) => readdirSync(directory(id)).map((name) => readFileSync(join(directory(id), name)));
+const TRAILER_BYTES = 12;
+const parts = (id: string) => readdirSync(directory(id)).map((name) => readFileSync(join(directory(id), name)).subarray(0, -TRAILER_BYTES));
 const listed = async (of: string, query = '') =>
   (await ann.json<SharedFiles>('GET', `/v1/rooms/${of}/files${query}`)).files.map(({ seq }) => seq);
 const used = async (user: FileClient) => (await user.json<StorageUsage>('GET', '/v1/me/storage')).used_bytes;
