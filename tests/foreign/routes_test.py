@@ -208,6 +208,7 @@ class Routes(unittest.TestCase):
         settings = ann.does("updateServerSettings", {"require_recent_sign_in": True})
         self.assertEqual(settings, {"message_requests": False, "require_recent_sign_in": True})
         self.assertEqual(ann.does("serverSettings"), settings)
+        self.assertEqual([node["state"] for node in ann.does("clusterStatus")["nodes"]], ["active"])
         ann.called |= cat.called
 
     def signing(self, ann, bob):

@@ -66,7 +66,7 @@ test('every route checks its caller and its scope', async () => {
       ['POST webhooks/*/secret'],
       ['GET webhooks/*/deliveries'],
       ['POST webhooks/*/replay', { room: id, from: 1 }],
-      ['PUT webhooks/*/dead-letters/policy'],
+      ['PUT webhooks/*/dead-letters/policy', {}],
       ['GET webhooks/*/dead-letters'],
       ['POST webhooks/*/dead-letters/replay'],
       ['DELETE webhooks/*/dead-letters'],
