@@ -1,7 +1,7 @@
 //! Pure. Finds the resource that saturated first, from the nodes' metrics and the generator's own load.
 
+use core::net::SocketAddr;
 use std::fmt;
-use std::net::SocketAddr;
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
