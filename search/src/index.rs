@@ -12,6 +12,7 @@ use crate::condition::Condition;
 use crate::document::{Change, Lookup, Position};
 use crate::embedded::Embedded;
 use crate::opensearch::OpenSearch;
+use crate::priority::at_low_priority;
 
 /// Writers wait for a commit at this size.
 const BUFFER_BYTES_MAX: usize = 8 << 20;
@@ -127,7 +128,8 @@ impl Index {
         let (count, bytes) = (batches.len(), changes_in(&batches).into_iter().map(weight).sum::<usize>());
         match &self.backend {
             _ if bytes == 0 => {}
-            Backend::Embedded(index) => blocking(index, move |index| index.apply(&changes_in(&batches))).await?,
+            // At normal priority, this burst of CPU time would delay deliveries on a busy core.
+            Backend::Embedded(index) => blocking(index, move |index| at_low_priority(|| index.apply(&changes_in(&batches)))?).await?,
             Backend::OpenSearch(index) => index.apply(&changes_in(&batches)).await?,
         }
         let mut buffer = self.buffer.lock();

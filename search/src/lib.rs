@@ -16,6 +16,7 @@ mod language;
 mod matching;
 mod opensearch;
 mod pattern;
+mod priority;
 mod query;
 mod stem_cache;
 mod term;
