@@ -49,7 +49,7 @@ test("the guide's quick start runs in plain Node", async () => {
 
 test('@hubbub/server installs nothing else, has types, and runs its README', async () => {
   const cwd = await scratch(tmpdir());
-  await npmInstall(cwd, [join(packages, 'hubbub-server-0.3.0.tgz')]);
+  await npmInstall(cwd, [join(packages, 'hubbub-server-0.4.0.tgz')]);
   expect((await readdir(join(cwd, 'node_modules'), { recursive: true })).filter((path) => path.endsWith('package.json'))).toEqual([
     '@hubbub/server/package.json',
   ]);
