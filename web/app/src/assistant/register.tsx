@@ -1,9 +1,8 @@
 // Registers the assistant's live and posted answers.
 
 import { ASSISTANT_USER } from '@hubbub/sdk';
-import { lazy } from 'react';
 import type { Feature } from '../room/extensions';
-import { optional } from '../shell/registry';
+import { lazy, optional } from '../shell/lazy';
 
 const Dock = optional(() => import('./Dock'));
 

@@ -1,7 +1,7 @@
 // Registers the buttons and streamed text of bot messages.
 
-import { lazy } from 'react';
 import type { Feature } from '../room/extensions';
+import { lazy } from '../shell/lazy';
 
 export const bots: Feature = {
   messagePart: {

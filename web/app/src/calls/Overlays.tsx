@@ -4,11 +4,14 @@ import type { CallState } from '@hubbub/sdk';
 import type { CallSession, CallView } from '@hubbub/sdk/calls';
 import { useEffect, useState, type ReactNode } from 'react';
 import { Link } from 'wouter';
+import { DialogBoundary } from '../components/boundaries';
 import { Dialog } from '../components/Dialog';
 import { Icon } from '../components/Icon';
+import { Boundary } from '../shell/Boundary';
 import { t } from '../words/features/calls';
 import { HangUp, RoundButton, SourceButtons } from './Controls';
 import { DeviceCheck } from './DeviceCheck';
+import { failedCall } from './FailedCall';
 import { Incoming } from './Incoming';
 import { Problems, useRoomName } from './notices';
 import { useCalls } from './store';
@@ -29,9 +32,21 @@ export default function Overlays({ ringing }: { ringing?: CallState }): ReactNod
       {active?.view.members.map(
         ({ peer, user, tracks }) => user !== own && tracks.microphone && <Sound key={peer} track={tracks.microphone} />,
       )}
-      {active && !docked && <MiniPlayer {...active} />}
-      {ringing?.call && <Incoming key={ringing.call.id} room={ringing.room} call={ringing.call} />}
-      {checking && <DeviceCheck key={checking} room={checking} />}
+      {active && !docked && (
+        <Boundary frame={failedCall}>
+          <MiniPlayer {...active} />
+        </Boundary>
+      )}
+      {ringing?.call && (
+        <Boundary key={ringing.call.id} frame={failedCall}>
+          <Incoming room={ringing.room} call={ringing.call} />
+        </Boundary>
+      )}
+      {checking && (
+        <DialogBoundary key={checking} onClose={() => useCalls.setState({ checking: undefined })}>
+          <DeviceCheck room={checking} />
+        </DialogBoundary>
+      )}
       {failure && (
         <Dialog title={t('failed')} onClose={() => useCalls.setState({ failure: undefined })}>
           <p role="alert">{failure}</p>
@@ -58,6 +73,7 @@ function MiniPlayer({ session, view }: { session: CallSession; view: CallView })
         <RoundButton label={t('collapse')} aria-expanded={!collapsed} onClick={() => setCollapsed(!collapsed)}>
           <Icon name="chevron" />
         </RoundButton>
+        {collapsed && <HangUp session={session} />}
       </div>
       {!collapsed && (
         <>

@@ -1,13 +1,11 @@
 // The call components that first-load code refers to. The page stays usable if they cannot load.
 
-import { lazy, type ComponentType } from 'react';
-import type * as Slots from './slots';
+import { chunk } from '../shell/lazy';
 
-const slot = <Props>(pick: (slots: typeof Slots) => ComponentType<Props>): ComponentType<Props> =>
-  lazy(async () => ({ default: await import('./slots').then(pick, (): ComponentType<Props> => () => null) })) as ComponentType<Props>;
+const { optional } = chunk(() => import('./slots'));
 
-export const CallLayer = slot<object>((slots) => slots.CallLayer);
-export const CallButton = slot((slots) => slots.CallButton);
-export const CallBadge = slot((slots) => slots.CallBadge);
-export const RoomCall = slot((slots) => slots.RoomCall);
-export const CallHistory = slot((slots) => slots.CallHistory);
+export const CallLayer = optional<object>((slots) => slots.CallLayer);
+export const CallButton = optional((slots) => slots.CallButton);
+export const CallBadge = optional((slots) => slots.CallBadge);
+export const RoomCall = optional((slots) => slots.RoomCall);
+export const CallHistory = optional((slots) => slots.CallHistory);

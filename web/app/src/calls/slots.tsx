@@ -2,14 +2,17 @@
 
 import type { Event, RoomId, RoomState } from '@hubbub/sdk';
 import { callRecordOf, type CallRecord } from '@hubbub/sdk/calls';
-import { lazy, Suspense, useEffect, type ReactNode } from 'react';
+import { useEffect, type ReactNode } from 'react';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { getApp, useApp } from '../model/state';
 import { clockOf, exactOf } from '../model/times';
 import { useEngine } from '../model/use';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { t } from '../words/features/calls';
 import { translateNodes } from '../words/translateNodes';
 import { CallIcon } from './CallIcon';
+import { failedCall } from './FailedCall';
 import { durationOf } from './format';
 import { followCalls, loadCall, loadRunningCalls, useCalls, useRoomCall } from './store';
 import './calls.css';
@@ -33,7 +36,13 @@ export function CallLayer(): ReactNode {
     if (getApp().greeted) loadRunningCalls(client);
     return client.on('ready', () => loadRunningCalls(client));
   }, [client]);
-  return <Suspense>{(ringing || inUse) && <Overlays ringing={ringing} />}</Suspense>;
+  return (
+    (ringing || inUse) && (
+      <Boundary frame={failedCall}>
+        <Overlays ringing={ringing} />
+      </Boundary>
+    )
+  );
 }
 
 export function CallButton({ room }: { room: RoomState }): ReactNode {
@@ -79,7 +88,7 @@ export function RoomCall({ room }: { room: RoomId }): ReactNode {
       if ('event' in said && said.event.room === room && callRecordOf(said.event)) loadCall(client, room);
     });
   }, [client, room, connected]);
-  return <Suspense>{active ? <Stage {...active} /> : call && <JoinBar room={room} call={call} />}</Suspense>;
+  return active ? <Stage {...active} /> : call && <JoinBar room={room} call={call} />;
 }
 
 export function CallHistory({ event }: { event: Event }): ReactNode {

@@ -2,6 +2,7 @@
 
 import { useEffect, useState, type ReactNode } from 'react';
 import { useApp } from '../model/state';
+import { applyUpdate } from '../model/update';
 import { say } from '../words';
 
 const PATIENCE_MS = 3_000;
@@ -34,7 +35,7 @@ export function Banner() {
       <Over>
         <p role="status" className={PILL}>
           {say('banner.update')}
-          <button type="button" className="pointer-events-auto -my-1 min-h-8 rounded font-semibold text-accent-text hover:underline pointer-coarse:min-h-11" onClick={() => void renew()}>{say('banner.renew')}</button>
+          <button type="button" className="pointer-events-auto -my-1 min-h-8 rounded font-semibold text-accent-text hover:underline pointer-coarse:min-h-11" onClick={() => void applyUpdate()}>{say('banner.renew')}</button>
         </p>
       </Over>
     );
@@ -47,10 +48,4 @@ const PILL = 'flex max-w-xl items-center gap-2 rounded-full border border-line b
 /** Below the headers, above everything else; the mouse goes through it. */
 function Over({ children }: { children: ReactNode }) {
   return <div className="pointer-events-none fixed inset-x-0 top-16 z-40 flex justify-center px-4">{children}</div>;
-}
-
-async function renew(): Promise<void> {
-  const registration = await navigator.serviceWorker.getRegistration();
-  navigator.serviceWorker.addEventListener('controllerchange', () => location.reload(), { once: true });
-  registration?.waiting?.postMessage('update');
 }

@@ -1,6 +1,7 @@
 // A modal dialog: the browser's own, which keeps the focus in, gives it back and closes at Esc.
 
 import { useId, useLayoutEffect, useRef, type ReactNode } from 'react';
+import { Boundary } from '../shell/Boundary';
 import { Icon } from './Icon';
 import { say } from '../words';
 
@@ -26,7 +27,7 @@ export function Dialog({ title, onClose, children, wide = false, top = false, hi
           </div>
           <button type="button" className="icon-btn -me-2 -mt-1 pointer-coarse:-mt-2" aria-label={say('close')} onClick={() => ref.current?.close()}><Icon name="close" /></button>
         </header>
-        <div className="min-h-0 flex-1 overflow-y-auto px-5 pt-2 pb-5">{children}</div>
+        <div className="min-h-0 flex-1 overflow-y-auto px-5 pt-2 pb-5"><Boundary>{children}</Boundary></div>
       </div>
     </dialog>
   );

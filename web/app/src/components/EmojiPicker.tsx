@@ -1,7 +1,7 @@
 // Emoji to pick, found by word, the last used first. Its data is loaded when it first opens.
 
 import { emojiKey } from '@hubbub/sdk';
-import { deferred } from '../shell/deferred';
+import { menuChunk } from '../shell/lazy';
 import { spoken } from '../words';
 
 export type Emoji = readonly [text: string, label: string, words: string, group: number];
@@ -20,4 +20,4 @@ export function noteEmoji(emoji: string): void {
 /** By their names in the language of the page; Arabic names are not to be had, so there they are English. */
 export const loadEmoji = async (): Promise<Emoji[]> => (await (spoken().language === 'de' ? import('virtual:emoji-de') : import('virtual:emoji-en'))).default;
 
-export const EmojiPicker = deferred(async () => (await import('./EmojiBrowser')).EmojiBrowser);
+export const EmojiPicker = menuChunk(() => import('./EmojiBrowser')).lazy((module) => module.EmojiBrowser);

@@ -1,6 +1,7 @@
 // A light panel beside the thing that opened it: in the browser's top layer, closed by Esc or a click elsewhere, kept inside of the window.
 
 import { useLayoutEffect, useRef, type ReactNode } from 'react';
+import { Boundary } from '../shell/Boundary';
 
 export function Popover({ anchor, onClose, children, label, className = '' }: { anchor: DOMRect; onClose: () => void; children: ReactNode; label: string; className?: string }) {
   const ref = useRef<HTMLDivElement>(null);
@@ -35,7 +36,7 @@ export function Popover({ anchor, onClose, children, label, className = '' }: { 
   }, [anchor]);
   return (
     <div ref={ref} popover="auto" role="dialog" aria-label={label} onToggle={(event) => { if (event.newState === 'closed') onClose(); }} onClick={({ target, currentTarget }) => { if (target === currentTarget) currentTarget.hidePopover(); }} className={`sheet fixed inset-auto ${className}`}>
-      <div className="card max-h-[80dvh] overflow-x-hidden overflow-y-auto p-1.5">{children}</div>
+      <div className="card max-h-[80dvh] overflow-x-hidden overflow-y-auto p-1.5"><Boundary>{children}</Boundary></div>
     </div>
   );
 }

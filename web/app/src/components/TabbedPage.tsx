@@ -1,7 +1,8 @@
 // A full page with one linked tab per section, used by workspace settings and administration.
 
-import { Fragment, Suspense, type ReactNode } from 'react';
+import { Fragment, type ReactNode } from 'react';
 import { Link, Redirect } from 'wouter';
+import { Boundary } from '../shell/Boundary';
 import { say } from '../words';
 import { t } from '../words/features/navigation';
 import { Icon } from './Icon';
@@ -68,7 +69,7 @@ export function TabbedPage({
         <div key={`${base}/${active.path}`} className="min-h-0 min-w-0 flex-1 overflow-y-auto p-4 md:px-8 md:py-6">
           <div className="max-w-3xl space-y-4">
             {active.hint && <p className="text-sm text-ink-2">{active.hint}</p>}
-            <Suspense>{active.content}</Suspense>
+            <Boundary resetKey={active.path}>{active.content}</Boundary>
           </div>
         </div>
       </div>

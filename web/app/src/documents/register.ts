@@ -1,8 +1,7 @@
 // Registers the documents panel and the timeline's entry for a new document.
 
-import { lazy } from 'react';
 import type { Feature } from '../room/extensions';
-import { optional } from '../shell/registry';
+import { lazy, optional } from '../shell/lazy';
 import { say } from '../words';
 import { isAnnouncement } from './announcement';
 

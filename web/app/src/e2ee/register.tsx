@@ -1,7 +1,7 @@
 // Registers the encryption bar, and closes the composer where encryption cannot run.
 
-import { lazy } from 'react';
 import type { Feature } from '../room/extensions';
+import { lazy } from '../shell/lazy';
 
 const EncryptionBar = lazy(() => import('./EncryptionBar'));
 

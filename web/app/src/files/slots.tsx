@@ -1,19 +1,13 @@
-// Stand-ins for the components of `parts.ts`, which load after the first paint. Until then, or if loading fails, they show their children.
+// Stand-ins for the file components, which load after the first paint. Until then, or if loading fails, they show their children.
 
-import { useEffect, type ComponentProps, type ComponentType, type PropsWithChildren, type ReactNode } from 'react';
-import { create } from 'zustand';
+import type { ComponentProps, ComponentType, FC, PropsWithChildren } from 'react';
+import { chunk } from '../shell/lazy';
 import type * as Parts from './parts';
 
-const useParts = create<Partial<typeof Parts>>(() => ({}));
+const parts = chunk(() => import('./parts'));
 
-function slot<Name extends keyof typeof Parts>(name: Name): ComponentType<PropsWithChildren<ComponentProps<(typeof Parts)[Name]>>> {
-  return function Slot(props: PropsWithChildren): ReactNode {
-    const Part = useParts((parts) => parts[name]) as ComponentType<PropsWithChildren> | undefined;
-    useEffect(() => {
-      if (!Part) import('./parts').then(useParts.setState, () => undefined);
-    }, [Part]);
-    return Part ? <Part {...props} /> : props.children;
-  };
+function slot<Name extends keyof typeof Parts>(name: Name): FC<PropsWithChildren<ComponentProps<(typeof Parts)[Name]>>> {
+  return parts.optional((module) => module[name] as ComponentType<object>);
 }
 
 export const AttachMenu = slot('AttachMenu');

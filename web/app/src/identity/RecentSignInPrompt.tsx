@@ -1,7 +1,9 @@
 // Asks the user to confirm their identity whenever the server refuses a sensitive request, which the SDK then repeats.
 
-import { lazy, Suspense, useEffect, useState, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
+import { DialogBoundary } from '../components/boundaries';
 import { useEngine } from '../model/use';
+import { lazy } from '../shell/lazy';
 
 const RecentSignInDialog = lazy(() => import('./RecentSignInDialog'));
 
@@ -21,5 +23,11 @@ export function RecentSignInPrompt(): ReactNode {
       finish?.(false);
     };
   }, [recentSignIn]);
-  return <Suspense>{prompt && <RecentSignInDialog onFinish={prompt.finish} />}</Suspense>;
+  return (
+    prompt && (
+      <DialogBoundary onClose={() => prompt.finish(false)}>
+        <RecentSignInDialog onFinish={prompt.finish} />
+      </DialogBoundary>
+    )
+  );
 }

@@ -1,14 +1,14 @@
 // Registers scheduled send and reminders.
 
 import type { Feature } from '../room/extensions';
-import { optional } from '../shell/registry';
+import { chunk } from '../shell/lazy';
 
-const parts = (): Promise<typeof import('./parts')> => import('./parts');
+const parts = chunk(() => import('./parts'));
 
 export const later: Feature = {
   slots: {
-    sendOption: optional(async () => ({ default: (await parts()).ScheduleButton })),
-    composerTray: optional(async () => ({ default: (await parts()).ScheduledNotice })),
-    'menu.organise': optional(async () => ({ default: (await parts()).RemindMenuItem })),
+    sendOption: parts.optional((module) => module.ScheduleButton),
+    composerTray: parts.optional((module) => module.ScheduledNotice),
+    'menu.organise': parts.optional((module) => module.RemindMenuItem),
   },
 };

@@ -1,27 +1,18 @@
 // A code block with its language and a copy button. The code is plain until the highlighter has loaded.
 
-import { useEffect, useMemo, useState, type ReactNode } from 'react';
+import { useMemo, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { copyText } from '../model/clipboard';
 import { toast } from '../model/state';
+import { chunk } from '../shell/lazy';
 import { say } from '../words';
 
 const COPIED_MS = 1_500;
-let loaded: typeof import('./highlight') | null = null;
+const { useModule: useHighlighter } = chunk(() => import('./highlight'));
 
 export function CodeBlock({ code, lang }: { code: string; lang: string }): ReactNode {
   const [copied, setCopied] = useState(false);
-  const [highlighter, setHighlighter] = useState(loaded);
-  useEffect(() => {
-    if (lang && !highlighter)
-      import('./highlight').then(
-        (module) => {
-          loaded = module;
-          setHighlighter(module);
-        },
-        () => undefined,
-      );
-  }, [lang, highlighter]);
+  const highlighter = useHighlighter(lang !== '');
   const shown = useMemo(() => (lang && highlighter ? highlighter.highlight(code, lang.toLowerCase()) : code), [code, lang, highlighter]);
   const copy = (): void => {
     copyText(code).then(

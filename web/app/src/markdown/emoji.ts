@@ -1,23 +1,14 @@
 // Emoji shortcodes, whose table is loaded when a message first needs it, and the test for emoji-only messages.
 
-import { useEffect } from 'react';
-import { create } from 'zustand';
+import { chunk } from '../shell/lazy';
 
 export type ShortcodeTable = ReadonlyMap<string, string>;
 
-const useTable = create<{ table: ShortcodeTable | null }>(() => ({ table: null }));
+const { useModule: useTable } = chunk<ShortcodeTable>(async () => new Map((await import('virtual:shortcodes')).default));
 
 /** Null until loaded; shortcodes are shown as typed until then. */
 export function useShortcodes(needed: boolean): ShortcodeTable | null {
-  const table = useTable((state) => (needed ? state.table : null));
-  useEffect(() => {
-    if (needed && !table)
-      import('virtual:shortcodes').then(
-        (loaded) => useTable.setState((was) => ({ table: was.table ?? new Map(loaded.default) })),
-        () => undefined,
-      );
-  }, [needed, table]);
-  return table;
+  return useTable(needed) ?? null;
 }
 
 export const mayHaveShortcode = (text: string): boolean => /(?<![a-z\d]):[\w+-]+:/i.test(text);

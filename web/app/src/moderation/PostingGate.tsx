@@ -1,8 +1,10 @@
 // Explains a room's posting limits, and replaces the composer where the user cannot post.
 
 import type { PostingStatus, RoomState } from '@hubbub/sdk';
-import { lazy, Suspense, useEffect, useState, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { useClosedRoom, useIsBlocked, useLive } from '../model/moderation';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 
 const PostingNotice = lazy(() => import('./PostingNotice'));
 
@@ -16,13 +18,13 @@ export function PostingGate({ room, children }: { room: RoomState; children: Rea
   return (
     <>
       {Boolean(closed || limits?.slow_mode_seconds) && (
-        <Suspense>
+        <Boundary>
           <PostingNotice
             status={status}
             blocked={blocked ? room.peer : undefined}
             onExpired={() => setStatus(status && { ...status, sanction: undefined })}
           />
-        </Suspense>
+        </Boundary>
       )}
       {!closed && children}
     </>

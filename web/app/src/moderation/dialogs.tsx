@@ -1,13 +1,15 @@
 // The dialogs for reporting, blocking, sanctioning and bulk deletion.
 
 import { ModerationApi, type ModerationScope, type ReportCategory, type RoomId, type RoomState, type UserId } from '@hubbub/sdk';
-import { lazy, Suspense, useState, type ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { ErrorText, Field, Notice, SelectField, submitted } from '../components/Form';
 import { useApi } from '../model/api';
 import { toast } from '../model/state';
 import { usePerson } from '../model/use';
 import { useBusy } from '../rooms/useBusy';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { say } from '../words';
 import { t } from '../words/features/moderation';
 import { useSetBlocked } from './Blocked';
@@ -89,7 +91,7 @@ export function ReportDialog({ room, seq, text, onClose }: { room: RoomState; se
         {room.kind === 'channel' && <option value="workspace">{t('report.moderators')}</option>}
         <option value="server">{t('report.admins')}</option>
       </SelectField>
-      <Suspense>{encrypted && <RevealField text={text} />}</Suspense>
+      <Boundary>{encrypted && <RevealField text={text} />}</Boundary>
     </FormDialog>
   );
 }

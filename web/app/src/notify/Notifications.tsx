@@ -1,25 +1,23 @@
 // Runs notifications while the chat is open, and offers to turn them on once a mention or direct message is waiting.
 
 import { NotificationsApi } from '@hubbub/sdk';
-import { lazy, Suspense, useEffect, useState, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { useApi } from '../model/api';
 import { useEngine, useMarks } from '../model/use';
+import { optional } from '../shell/lazy';
 import { reportAttention } from './attention';
 import { isUndecided, usePush } from './browserPush';
 import { startSync } from './sync';
 import { useAlerts } from './useAlerts';
 
-const Offer = lazy(() => import('./Offer').catch(() => ({ default: (): ReactNode => null })));
+const Offer = optional(() => import('./Offer'));
 
-export default function Notifications(): ReactNode {
+export function Notifications(): ReactNode {
   const { client } = useEngine();
   const api = useApi(NotificationsApi);
   const [, go] = useLocation();
   const hasDevices = usePush(({ devices }) => devices > 0);
-  const { mentions } = useMarks();
-  const [offered, setOffered] = useState(false);
-  if (!offered && mentions > 0 && isUndecided()) setOffered(true);
 
   useAlerts();
   useEffect(() => startSync(client, api), [client, api]);
@@ -31,5 +29,12 @@ export default function Notifications(): ReactNode {
     navigator.serviceWorker?.addEventListener('message', open);
     return () => navigator.serviceWorker?.removeEventListener('message', open);
   }, [go]);
-  return <Suspense>{offered && <Offer />}</Suspense>;
+  return null;
+}
+
+export function NotificationOffer(): ReactNode {
+  const { mentions } = useMarks();
+  const [offered, setOffered] = useState(false);
+  if (!offered && mentions > 0 && isUndecided()) setOffered(true);
+  return offered && <Offer />;
 }

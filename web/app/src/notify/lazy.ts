@@ -1,8 +1,10 @@
 // The notification components that first-load code refers to.
 
-import { lazy } from 'react';
-import { optional } from '../shell/registry';
+import { chunk, lazy } from '../shell/lazy';
 
-export const Notifications = optional<object>(() => import('./Notifications'));
+const alerts = chunk(() => import('./Notifications'));
+
+export const Notifications = alerts.optional<object>((module) => module.Notifications);
+export const NotificationOffer = alerts.optional<object>((module) => module.NotificationOffer);
 export const RoomNotifications = lazy(() => import('./RoomNotifications'));
 export const Activity = lazy(() => import('./Activity'));

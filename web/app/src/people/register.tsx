@@ -1,10 +1,10 @@
 // Registers statuses, the mark on outsiders, and the offer to add mentioned users.
 
 import type { UserId } from '@hubbub/sdk';
-import { Suspense, useState, type ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { getApp, useApp } from '../model/state';
 import type { Feature, SlotProps } from '../room/extensions';
-import { optional } from '../shell/registry';
+import { optional } from '../shell/lazy';
 
 const OutsiderBadge = optional(() => import('./OutsiderBadge'));
 const StatusBadge = optional(() => import('./StatusBadge'));
@@ -23,7 +23,7 @@ function Badges({ user, mayBeOutsider, compact }: { user: UserId; mayBeOutsider:
 function AfterMention({ view }: SlotProps['aboveComposer']): ReactNode {
   const { kind, head } = view.room.state;
   const [since] = useState(head);
-  return <Suspense>{kind === 'channel' && view.room.log.head > since && <AddMentioned view={view} since={since} />}</Suspense>;
+  return kind === 'channel' && view.room.log.head > since && <AddMentioned view={view} since={since} />;
 }
 
 export const people: Feature = {

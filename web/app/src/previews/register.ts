@@ -1,12 +1,12 @@
 // Registers link previews.
 
 import { ASSISTANT_USER } from '@hubbub/sdk';
-import { lazy } from 'react';
 import type { Feature } from '../room/extensions';
+import { optional } from '../shell/lazy';
 
 export const previews: Feature = {
   messagePart: {
     when: (message, text, author) => author !== ASSISTANT_USER && !message.origin && /https?:\/\//i.test(text),
-    Component: lazy(() => import('./LinkPreviews')),
+    Component: optional(() => import('./LinkPreviews')),
   },
 };

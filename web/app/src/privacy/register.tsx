@@ -1,7 +1,7 @@
 // Registers the notice about disappearing messages.
 
 import type { Feature } from '../room/extensions';
-import { optional } from '../shell/registry';
+import { optional } from '../shell/lazy';
 
 const RetentionNotice = optional(() => import('./RetentionNotice'));
 

@@ -1,7 +1,7 @@
 // Where one writes. Text is safe at every key: kept here at once, on other devices a moment later.
 
 import { eventAt, type Thread } from '@hubbub/sdk';
-import { Suspense, useCallback, useEffect, useRef, useState } from 'react';
+import { useCallback, useEffect, useRef, useState } from 'react';
 import { EmojiPicker } from '../components/EmojiPicker';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
@@ -15,7 +15,8 @@ import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overl
 import { getApp, toast, useApp } from '../model/state';
 import { enterSends } from '../model/theme';
 import { useEngine } from '../model/use';
-import { composerHooks, optional, slot } from '../shell/registry';
+import { optional } from '../shell/lazy';
+import { composerHooks, slot } from '../shell/registry';
 import { Completion, useCompletion } from './Completion';
 import { DraftMarks } from './DraftMarks';
 import { useCommands } from './useCommands';
@@ -166,7 +167,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
             />
           </div>
           {!editing && slot('sendOption', buttonProps)}
-          <Suspense><FormatBar field={field} hasText={text !== ''} /></Suspense>
+          <FormatBar field={field} hasText={text !== ''} />
           <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim() && !hasFiles} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>
         </div>
       </div>

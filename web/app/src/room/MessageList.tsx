@@ -10,6 +10,8 @@ import type { Row } from '../model/rows';
 import { useApp } from '../model/state';
 import { timelineUnread } from '../model/threads';
 import { useEngine } from '../model/use';
+import { Boundary } from '../shell/Boundary';
+import { preloadMenus } from '../shell/lazy';
 import { FloatingDate } from './FloatingDate';
 import { MessageRow } from './MessageRow';
 import { DayLine, NewLine, StartOfRoom, SystemLine } from './lines';
@@ -131,7 +133,7 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
   const waiting = timelineUnread(view.room);
   const style = useMemo(() => ({ height: size }), [size]);
   return (
-    <div className="relative min-h-0 flex-1">
+    <div className="relative min-h-0 flex-1" onPointerOver={preloadMenus} onFocus={preloadMenus}>
       {loading === 'before' && <p role="status" className="pulse pointer-events-none absolute inset-x-0 top-2 z-10 text-center text-xs text-ink-3">{say('list.loading')}</p>}
       {unreadElsewhere && waiting > 0 ? <UnreadBar room={view.room} onJump={navigation.firstUnread} /> : opened && (!end || !atHead) && loading !== 'before' && <FloatingDate row={rows[virtualizer.range?.startIndex ?? 0]} />}
       <div ref={scroller} role="log" aria-label={say('list.messages')} aria-live="off" tabIndex={items.some((item) => item.key === active) ? -1 : 0} onScroll={onScroll} onWheel={navigation.takeOver} onPointerDown={navigation.takeOver} onKeyUp={navigation.takeOver} {...handlers} className="flex h-full flex-col overflow-x-hidden overflow-y-auto [overflow-anchor:none]">
@@ -142,7 +144,7 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
             if (!row) return null;
             return (
               <div key={item.key} data-index={item.index} ref={virtualizer.measureElement} className="absolute inset-x-0 top-0" style={{ transform: `translateY(${item.start}px)` }}>
-                <One row={row} view={view} me={me} active={row.key === active} tools={row.key === tools} flash={row.kind === 'message' && row.event.seq === flash} />
+                <Boundary><One row={row} view={view} me={me} active={row.key === active} tools={row.key === tools} flash={row.kind === 'message' && row.event.seq === flash} /></Boundary>
               </div>
             );
           })}

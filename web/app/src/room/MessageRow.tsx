@@ -1,7 +1,7 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
 import { isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, withCustom, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
-import { lazy, memo, Suspense, useState } from 'react';
+import { memo, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { ProfileTrigger } from '../components/ProfileTrigger';
@@ -15,6 +15,8 @@ import { bareClockOf, clockOf, exactOf } from '../model/times';
 import { usePerson } from '../model/use';
 import { Text } from '../markdown/Text';
 import { usePlain } from '../markdown/usePlain';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { registered, slot } from '../shell/registry';
 import { useActions } from './actions';
 import { Quote } from './Quote';
@@ -64,7 +66,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
   }
   const system = event.user === SYSTEM_USER && posted && registered('systemMessage').find(({ when }) => when(posted));
   if (system) {
-    return <article data-key={rowKey(event, me)} data-seq={event.seq} tabIndex={active ? 0 : -1} className="min-h-8 px-5 py-1.5 text-sm focus-visible:-outline-offset-2 md:px-7"><Suspense><system.Component event={event} /></Suspense></article>;
+    return <article data-key={rowKey(event, me)} data-seq={event.seq} tabIndex={active ? 0 : -1} className="min-h-8 px-5 py-1.5 text-sm focus-visible:-outline-offset-2 md:px-7"><Boundary><system.Component event={event} /></Boundary></article>;
   }
   return (
     <article
@@ -92,11 +94,11 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
             {edit && <button type="button" className="ms-1.5 text-xs text-ink-3 hover:underline" title={say('message.showEdits')} onClick={(click) => actions.show('edits', event, click.currentTarget.getBoundingClientRect())}>{say('message.edited')}</button>}
           </div>
         )}
-        {message && parts.map(({ when, Component }, index) => when(message, text, event.user) && <Suspense key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Suspense>)}
+        {message && parts.map(({ when, Component }, index) => when(message, text, event.user) && <Boundary key={index}><Component event={event} message={message} text={text} pending={pending !== null} /></Boundary>)}
         {warning && <p className="flex items-center gap-1 text-xs text-danger"><Icon name="alert" size={12} />{warning}</p>}
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
         {slot('messageFooter', { event, deleted })}
-        {refused && <Suspense><RefusedEdit event={event} entry={refused} editable={!deleted} /></Suspense>}
+        {refused && <Boundary><RefusedEdit event={event} entry={refused} editable={!deleted} /></Boundary>}
         {failed && <Failed entry={pending} />}
       </div>
       {note && <span role="img" aria-label={note} title={note} className="self-end pb-1 text-ink-3"><Icon name="info" size={14} /></span>}

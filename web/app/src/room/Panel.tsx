@@ -10,6 +10,7 @@ import { useApp } from '../model/state';
 import { briefOf } from '../model/times';
 import { useToday } from '../model/today';
 import type { Open } from '../rooms/dialogs';
+import { Boundary } from '../shell/Boundary';
 import { registered } from '../shell/registry';
 import { useActions } from './actions';
 import type { PanelName } from './Header';
@@ -32,7 +33,7 @@ export default function Panel({ view, panel, onClose, onOpen }: { view: View; pa
         <button type="button" className="icon-btn" aria-label={say('panel.close')} onClick={onClose}><Icon name="close" /></button>
       </header>
       {panel === 'members' && view.room.state.kind !== 'direct' && <MemberFilter online={online} onChange={setOnline} />}
-      <div className="min-h-0 flex-1 overflow-y-auto p-2">{added ? <added.Component view={view} /> : panel === 'members' ? <People view={view} /> : <Pins view={view} />}</div>
+      <div className="min-h-0 flex-1 overflow-y-auto p-2"><Boundary resetKey={panel}>{added ? <added.Component view={view} /> : panel === 'members' ? <People view={view} /> : <Pins view={view} />}</Boundary></div>
     </aside>
   );
 }

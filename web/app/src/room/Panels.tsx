@@ -1,7 +1,8 @@
 // What opens beside one message: emoji, the menu, who has read it, how it was before.
 
-import { EMPTY_LOG, marksOf, NO_MARKS, type Event, type Room } from '@hubbub/sdk';
-import { lazy, Suspense, useEffect } from 'react';
+import { EMPTY_LOG, marksOf, NO_MARKS, type Event } from '@hubbub/sdk';
+import { useEffect } from 'react';
+import { DialogBoundary } from '../components/boundaries';
 import { EmojiPicker } from '../components/EmojiPicker';
 import { Popover } from '../components/Popover';
 import { Text } from '../markdown/Text';
@@ -11,13 +12,14 @@ import { timeOf } from '../model/rows';
 import { useApp } from '../model/state';
 import { exactOf } from '../model/times';
 import { useEngine } from '../model/use';
+import { lazy } from '../shell/lazy';
 import { useActions } from './actions';
 import type { RenderDialog } from './extensions';
 import { MessageActions } from './MessageActions';
 import type { View } from './useRoom';
 import { say } from '../words';
 
-const Readers = lazy(() => import('./Readers').catch(() => ({ default: (_: { room: Room; event: Event }) => <p className="p-2 text-sm text-ink-2">{say('error.offline')}</p> })));
+const Readers = lazy(() => import('./Readers'));
 
 export interface Shown { what: 'emoji' | 'menu' | 'receipts' | 'edits' | 'dialog'; event: Event; anchor: DOMRect; render?: RenderDialog }
 
@@ -26,9 +28,9 @@ export function Panels({ view, shown, onShow, onClose }: { view: View; shown: Sh
   const { event, anchor } = shown;
   switch (shown.what) {
     case 'emoji': return <Popover anchor={anchor} onClose={onClose} label={say('react')}><EmojiPicker onPick={(emoji) => { actions.react(event, emoji, true); onShow(null); }} /></Popover>;
-    case 'dialog': return <Suspense>{shown.render?.(onClose)}</Suspense>;
+    case 'dialog': return <DialogBoundary onClose={onClose}>{shown.render?.(onClose)}</DialogBoundary>;
     case 'menu': return <Popover anchor={anchor} onClose={onClose} label={say('message.title')} className="w-60"><MessageActions view={view} shown={shown} onShow={onShow} /></Popover>;
-    case 'receipts': return <Popover anchor={anchor} onClose={onClose} label={say('receipts.title')} className="w-64"><Suspense><Readers room={view.room} event={event} /></Suspense></Popover>;
+    case 'receipts': return <Popover anchor={anchor} onClose={onClose} label={say('receipts.title')} className="w-64"><Readers room={view.room} event={event} /></Popover>;
     case 'edits': return <Popover anchor={anchor} onClose={onClose} label={say('edits.title')} className="w-80"><Edits view={view} event={event} /></Popover>;
   }
 }

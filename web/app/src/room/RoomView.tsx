@@ -1,8 +1,9 @@
 // One room: its header, its messages, the composer, and a panel beside them.
 
 import { messageOf, type Event, type Room } from '@hubbub/sdk';
-import { lazy, Suspense, useCallback, useEffect, useMemo, useRef, useState } from 'react';
+import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
+import { DialogBoundary, PaneBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
 import { decodeBasic } from '../markdown/entities';
 import { appUrl } from '../model/base';
@@ -15,7 +16,8 @@ import { getApp, toast, useApp } from '../model/state';
 import { threadOnlyRoot } from '../model/threads';
 import { useEngine } from '../model/use';
 import type { Open } from '../rooms/dialogs';
-import { deferred } from '../shell/deferred';
+import { Boundary } from '../shell/Boundary';
+import { lazy, menuChunk } from '../shell/lazy';
 import { slot, wrapped } from '../shell/registry';
 import { ActionsContext, type Actions } from './actions';
 import { Composer } from './Composer';
@@ -34,7 +36,7 @@ import { say } from '../words';
 import { sentence } from '../words/errors';
 
 const Panel = lazy(() => import('./Panel'));
-const Panels = deferred(async () => (await import('./Panels')).Panels);
+const Panels = menuChunk(() => import('./Panels')).lazy((module) => module.Panels);
 
 export function RoomView({ room: id, seq, onOpen }: { room: string; seq: number | null; onOpen: (open: Open) => void }) {
   const room = useApp((state) => state.rooms[id]);
@@ -100,7 +102,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
         <section className="relative flex min-w-0 flex-1 flex-col" aria-label={say('room.title')}>
           <Header view={view} panel={panel} onPanel={setPanel} onBack={() => go('/')} onDate={(at) => void toDate(at).catch(() => toast(say('date.failed')))} onOpen={onOpen} />
           {slot('aboveMessages', { view, onOpen })}
-          <MessageList ref={list} view={view} place={place} navigation={navigation} />
+          <PaneBoundary><MessageList ref={list} view={view} place={place} navigation={navigation} /></PaneBoundary>
           {back !== null && (
             <button type="button" className="btn btn-quiet absolute bottom-32 left-1/2 z-10 -translate-x-1/2 rounded-full shadow-float" onClick={() => { jump(back); setBack(null); }}>
               <Icon name="reply" size={16} />{say('room.goBack')}
@@ -109,13 +111,13 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
           {slot('aboveComposer', { view })}
           <TypingLine room={id} />
           {wrapped('composer', { room: room.state, children: (
-            <Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} />
+            <Boundary><Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} /></Boundary>
           ) })}
         </section>
         {slot('besideRoom', { view, place, root, onClose: () => setPanel(null) })}
-        {panel && panel !== 'thread' && <Suspense fallback={null}><Panel view={view} panel={panel} onClose={() => setPanel(null)} onOpen={onOpen} /></Suspense>}
+        {panel && panel !== 'thread' && <DialogBoundary onClose={() => setPanel(null)}><Panel view={view} panel={panel} onClose={() => setPanel(null)} onOpen={onOpen} /></DialogBoundary>}
       </div>
-      {shown && <Panels key={`${shown.what}${shown.event.seq}`} view={view} shown={shown} onShow={setShown} onClose={() => setShown((now) => (now === shown ? null : now))} />}
+      {shown && <DialogBoundary key={`${shown.what}${shown.event.seq}`} onClose={() => setShown(null)}><Panels view={view} shown={shown} onShow={setShown} onClose={() => setShown((now) => (now === shown ? null : now))} /></DialogBoundary>}
       {slot('overRoom', {})}
     </ActionsContext>
   );

@@ -88,9 +88,9 @@ export interface ComposerHooks {
 }
 
 export interface Feature {
-  /** These components may be lazy. */
+  /** Each is drawn inside its own `Boundary`. */
   slots?: { [Name in keyof SlotProps]?: ComponentType<SlotProps[Name]> };
-  /** These must not suspend. */
+  /** These have no `Boundary` of their own, so they must be `optional` if they load later. */
   wrappers?: { [Name in keyof WrapperProps]?: ComponentType<WrapperProps[Name]> };
   /** Drawn below the text of a message that is not deleted. */
   messagePart?: MessagePart;

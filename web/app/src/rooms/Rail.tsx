@@ -3,16 +3,17 @@
 import { useMemo, useState } from 'react';
 import { useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
+import { DialogBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
 import { roomName, workspaceMarks, workspaces } from '../model/names';
 import { useRoomPreferences } from '../model/roomPreferences';
 import { useApp } from '../model/state';
 import { selectWorkspace } from '../model/workspace';
+import { chunk } from '../shell/lazy';
 import type { Open } from './dialogs';
-import { deferred } from '../shell/deferred';
 import { countOf, say } from '../words';
 
-const MeMenu = deferred(async () => (await import('./MeMenu')).MeMenu);
+const MeMenu = chunk(() => import('./MeMenu')).lazy((module) => module.MeMenu);
 
 export function Rail({ onOpen }: { onOpen: (open: Open) => void }) {
   const rooms = useApp((state) => state.rooms);
@@ -47,7 +48,7 @@ export function Rail({ onOpen }: { onOpen: (open: Open) => void }) {
       <button type="button" aria-label={say('me.label')} aria-haspopup="dialog" className="flex size-11 items-center justify-center rounded-xl hover:bg-white/10" onClick={(event) => setMenu(event.currentTarget.getBoundingClientRect())}>
         <Avatar id={me} size={36} dot ring="ring-rail" />
       </button>
-      {menu && <MeMenu anchor={menu} onClose={() => setMenu(null)} onOpen={onOpen} />}
+      {menu && <DialogBoundary onClose={() => setMenu(null)}><MeMenu anchor={menu} onClose={() => setMenu(null)} onOpen={onOpen} /></DialogBoundary>}
     </nav>
   );
 }

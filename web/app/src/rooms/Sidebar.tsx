@@ -1,7 +1,7 @@
 // The room list: channels of the workspace, then conversations; what is unread stands out, drafts are marked.
 
 import type { Room, SidebarSection } from '@hubbub/sdk';
-import { memo, Suspense, useMemo, useState, type MouseEvent, type ReactNode } from 'react';
+import { memo, useMemo, useState, type MouseEvent, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { Dialog } from '../components/Dialog';
@@ -12,8 +12,9 @@ import { useRoomPreferences } from '../model/roomPreferences';
 import { placesOf, useSections } from '../model/sections';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
-import { Notifications, RoomNotifications } from '../notify/lazy';
-import { optional, slot } from '../shell/registry';
+import { NotificationOffer, RoomNotifications } from '../notify/lazy';
+import { optional } from '../shell/lazy';
+import { slot } from '../shell/registry';
 import type { Open } from './dialogs';
 import { MarkAllRead } from './MarkAllRead';
 import { toastError } from './useBusy';
@@ -68,14 +69,14 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
       <button type="button" onClick={() => onOpen({ what: 'switch' })} className="mx-3 mb-2 flex min-h-9 items-center gap-2 rounded-lg border border-line bg-bg px-3 text-sm text-ink-3 hover:border-ink-3 pointer-coarse:min-h-11">
         <Icon name="search" size={16} />{say('rooms.jump')}<kbd dir="ltr" className="ms-auto hidden font-sans text-xs md:block">{/Mac/.test(navigator.platform) ? '⌘' : say('key.ctrl')} K</kbd>
       </button>
-      <div className="mx-3 flex h-14 shrink-0 gap-1"><Suspense><Shortcuts /></Suspense></div>
+      <div className="mx-3 flex h-14 shrink-0 gap-1"><Shortcuts /></div>
       {current?.settings.archived && <p className="mx-3 rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('join.archived')}</p>}
       <div ref={setScroller} onContextMenu={edit} className="relative min-h-0 flex-1 overflow-y-auto px-2 pb-4">
-        <Suspense><Alerts /></Suspense>
+        <Alerts />
         {empty && !greeted ? <Skeleton /> : (
           <div>
             {favourites.length > 0 && <Section title={say('notify.favourites')} rooms={favourites} here={here} scroller={scroller} />}
-            {sections.map((own, index) => <Section key={own.id} own={own} title={own.name} rooms={roomsIn(index)} here={here} scroller={scroller} actions={<Suspense><SectionMenu section={own} /></Suspense>} />)}
+            {sections.map((own, index) => <Section key={own.id} own={own} title={own.name} rooms={roomsIn(index)} here={here} scroller={scroller} actions={<SectionMenu section={own} />} />)}
             {(workspace || channels.length > 0) && (
               <Section title={say('channels')} rooms={channels.filter(isOrdinary)} here={here} scroller={scroller} actions={workspace && canBrowse(current) && (
                 <>
@@ -89,12 +90,12 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
             <Section title={say('rooms.messages')} rooms={talks.filter(isOrdinary)} here={here} scroller={scroller} actions={<button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.newDirect')} title={say('rooms.newDirect')} onClick={() => onOpen({ what: 'people' })}><Icon name="plus" size={18} /></button>}>
               {talks.length === 0 && <Hint onClick={() => onOpen({ what: 'people' })}>{say('rooms.write')}</Hint>}
             </Section>
-            <Suspense><SectionTools list={scroller} /></Suspense>
+            <SectionTools list={scroller} />
           </div>
         )}
       </div>
-      <Suspense>{greeted && <Notifications />}</Suspense>
-      {editing && <Dialog title={roomName(editing, people)} onClose={() => setEditing(undefined)}><Suspense><RoomNotifications view={{ room: editing }} /></Suspense></Dialog>}
+      {greeted && <NotificationOffer />}
+      {editing && <Dialog title={roomName(editing, people)} onClose={() => setEditing(undefined)}><RoomNotifications view={{ room: editing }} /></Dialog>}
       {workspace && canAddMembers(current) && <button type="button" className="btn btn-quiet m-3" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
     </nav>
   );

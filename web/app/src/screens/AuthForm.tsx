@@ -1,11 +1,13 @@
 // The sign-in and sign-up form. Rules are shown up front, and each error beside its field.
 
 import { LIMITS, type SingleSignOn } from '@hubbub/sdk';
-import { lazy, Suspense, useState, type FormEvent, type ReactNode } from 'react';
+import { useState, type FormEvent, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { ErrorText, Field, submitted } from '../components/Form';
 import { checked, fieldOf, USERNAME_BYTES_MIN, type SignField } from '../model/signup';
 import { useEngine } from '../model/use';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { say } from '../words';
 import { codeOf, sentence } from '../words/errors';
 
@@ -27,9 +29,9 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
   const [enrolling, setEnrolling] = useState<{ name: string; password: string } | null>(null);
   if (enrolling)
     return (
-      <Suspense>
+      <Boundary>
         <RequiredTotp {...enrolling} onSignedIn={onSignedIn} />
-      </Suspense>
+      </Boundary>
     );
   const submit = async (event: FormEvent<HTMLFormElement>): Promise<void> => {
     const form = event.currentTarget;
@@ -91,7 +93,7 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
         type="password"
         autoComplete={signup ? 'new-password' : 'current-password'}
       />
-      <Suspense>{needsCode && <CodeField {...field('code')} autoFocus />}</Suspense>
+      <Boundary>{needsCode && <CodeField {...field('code')} autoFocus />}</Boundary>
       {children}
       <button type="submit" className="btn btn-accent w-full" disabled={busy}>
         {say(busy ? 'sign.busy' : signup ? 'sign.up' : 'sign.in')}
@@ -124,7 +126,7 @@ export function ModeSwitch({ signup, onChange }: { signup: boolean; onChange: (s
 export function SignInMethods({ sso, children }: { sso: SingleSignOn | undefined; children: ReactNode }): ReactNode {
   return (
     <>
-      <Suspense>{sso && <SsoButtons first={sso} />}</Suspense>
+      <Boundary>{sso && <SsoButtons first={sso} />}</Boundary>
       {sso && !sso.only && <hr className="border-line" />}
       {!sso?.only && children}
     </>

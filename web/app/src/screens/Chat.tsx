@@ -1,9 +1,10 @@
 // The signed-in page: rail, room list, room, panel. On a phone one of list and room is shown at a time.
 
-import { lazy, Suspense, useEffect } from 'react';
+import { useEffect } from 'react';
 import { Route, Switch, useLocation } from 'wouter';
 import { Banner } from '../components/Banner';
-import { EmptyState } from '../components/EmptyState';
+import { DialogBoundary, PaneBoundary } from '../components/boundaries';
+import { BackLink, EmptyState } from '../components/EmptyState';
 import { Icon } from '../components/Icon';
 import { FilesLayer } from '../files/slots';
 import { listed, workspaces } from '../model/names';
@@ -20,10 +21,9 @@ import { Switcher } from '../rooms/Switcher';
 import { Rail } from '../rooms/Rail';
 import { Sidebar } from '../rooms/Sidebar';
 import type { Open } from '../rooms/dialogs';
-import { loadDeferred } from '../shell/deferred';
-import { optional } from '../shell/registry';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { say } from '../words';
-import { ListPage } from '../threads/lazy';
 
 const Dialogs = lazy(() => import('../rooms/dialogs'));
 const Settings = lazy(() => import('../settings/Settings'));
@@ -31,7 +31,8 @@ const WorkspaceSettings = lazy(() => import('../workspace/WorkspaceSettings'));
 const DocumentPage = lazy(() => import('../documents/DocumentPage'));
 const JoinChannel = lazy(() => import('../rooms/JoinChannel'));
 const RequestsPage = lazy(() => import('../requests/RequestsPage'));
-const ProfileCard = optional(() => import('../people/ProfileCard'));
+const ListPage = lazy(() => import('../threads/ListPage'));
+const ProfileCard = lazy(() => import('../people/ProfileCard'));
 const Admin = lazy(() => import('../admin/Admin'));
 
 export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (open: Open | null) => void }) {
@@ -42,42 +43,49 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
   const close = (): void => setOpen(null);
   const { card } = useProfileCard();
   useEffect(() => closeProfile, [location]);
-  useEffect(loadDeferred, []);
-  useTitle();
   useBlockSync();
   useKeys(setOpen);
   useWorkspaceSelection(id);
   return (
     <div className="flex h-full flex-col">
+      <Title />
       <Banner />
-      <FilesLayer />
+      <Boundary><FilesLayer /></Boundary>
       <div className="flex min-h-0 flex-1">
         <div className={`${pageOpen ? 'hidden md:flex' : 'flex'} min-w-0 flex-1 md:flex-none`}>
-          <Rail onOpen={setOpen} />
-          <Sidebar onOpen={setOpen} />
+          <Boundary><Rail onOpen={setOpen} /></Boundary>
+          <PaneBoundary><Sidebar onOpen={setOpen} /></PaneBoundary>
         </div>
         <main className={`${pageOpen ? 'flex' : 'hidden md:flex'} min-w-0 flex-1 flex-col bg-bg`}>
-          <Switch>
-            <Route path="/r/:room/documents/:id">{(route) => <Suspense><DocumentPage key={route.id} room={route.room} id={route.id} /></Suspense>}</Route>
-            <Route path="/r/:room/:seq?">{({ room, seq }) => outsider ? <Suspense><JoinChannel key={room} room={room} /></Suspense> : <RoomView key={room} room={room!} seq={seq ? Number(seq) : null} onOpen={setOpen} />}</Route>
-            <Route path="/workspace/:room/:page?">{({ room, page }) => <Suspense><WorkspaceSettings id={room} page={page} onOpen={setOpen} /></Suspense>}</Route>
-            <Route path="/activity/:page?">{({ page }) => <Suspense><Activity page={page} /></Suspense>}</Route>
-            <Route path="/requests/:room?">{({ room }) => <Suspense><RequestsPage room={room} /></Suspense>}</Route>
-            <Route path="/admin/:page?">{({ page }) => <Suspense><Admin page={page} /></Suspense>}</Route>
-            <Route path={/^\/(?:search|threads|saved)$/}><Suspense><ListPage name={section} /></Suspense></Route>
-            <Route><Landing onOpen={setOpen} /></Route>
-          </Switch>
+          <PaneBoundary resetKey={location} exit={<span className="md:hidden"><BackLink /></span>}>
+            <Switch>
+              <Route path="/r/:room/documents/:id">{(route) => <DocumentPage key={route.id} room={route.room} id={route.id} />}</Route>
+              <Route path="/r/:room/:seq?">{({ room, seq }) => outsider ? <JoinChannel key={room} room={room} /> : <RoomView key={room} room={room!} seq={seq ? Number(seq) : null} onOpen={setOpen} />}</Route>
+              <Route path="/workspace/:room/:page?">{({ room, page }) => <WorkspaceSettings id={room} page={page} onOpen={setOpen} />}</Route>
+              <Route path="/activity/:page?">{({ page }) => <Activity page={page} />}</Route>
+              <Route path="/requests/:room?">{({ room }) => <RequestsPage room={room} />}</Route>
+              <Route path="/admin/:page?">{({ page }) => <Admin page={page} />}</Route>
+              <Route path={/^\/(?:search|threads|saved)$/}><ListPage name={section} /></Route>
+              <Route><Landing onOpen={setOpen} /></Route>
+            </Switch>
+          </PaneBoundary>
         </main>
       </div>
-      <Suspense>{card && <ProfileCard key={card.key} card={card} onOpen={setOpen} />}</Suspense>
+      {card && <DialogBoundary key={card.key} onClose={closeProfile}><ProfileCard card={card} onOpen={setOpen} /></DialogBoundary>}
       {/* The switcher is not lazy: keys typed straight after Ctrl+K must not reach the composer. */}
-      {open?.what === 'switch' ? <Switcher onClose={close} /> : open && (
-        <Suspense>
-          {open.what === 'settings' ? <Settings tab={open.tab ?? 'preferences'} onTab={(tab) => setOpen({ what: 'settings', tab })} onClose={close} /> : <Dialogs open={open} onOpen={setOpen} onClose={close} />}
-        </Suspense>
+      {open && (
+        <DialogBoundary onClose={close}>
+          {open.what === 'switch' ? <Switcher onClose={close} /> : open.what === 'settings' ? <Settings tab={open.tab ?? 'preferences'} onTab={(tab) => setOpen({ what: 'settings', tab })} onClose={close} /> : <Dialogs open={open} onOpen={setOpen} onClose={close} />}
+        </DialogBoundary>
       )}
     </div>
   );
+}
+
+/** A leaf, because the title changes with every unread message in any room. */
+function Title() {
+  useTitle();
+  return null;
 }
 
 /** On a wide page the last room opens by itself; where there is none, what to do first. */

@@ -1,11 +1,13 @@
 // The search page. The query is in the URL, so Back returns from a message to its results.
 
 import type { SearchType } from '@hubbub/sdk';
-import { Fragment, lazy, Suspense, useEffect, useEffectEvent, useState, type ReactNode } from 'react';
+import { Fragment, useEffect, useEffectEvent, useState, type ReactNode } from 'react';
 import { useSearchParams } from 'wouter';
 import { Icon } from '../components/Icon';
 import { encryptedRooms } from '../model/encryption';
 import { useApp } from '../model/state';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { say } from '../words';
 import { t } from '../words/features/search';
 import { t as filterText } from '../words/features/search-filters';
@@ -85,7 +87,7 @@ function ServerSearch(): ReactNode {
           onChange={(event) => setTyped(event.target.value)}
         />
       </form>
-      <Suspense>{hasEncrypted && <LocalSearchLink />}</Suspense>
+      <Boundary>{hasEncrypted && <LocalSearchLink />}</Boundary>
       <div className="grid grid-cols-3 gap-x-2 border-b border-line sm:flex sm:flex-wrap">
         {TYPES.map((each) => (
           <button

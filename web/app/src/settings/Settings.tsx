@@ -1,11 +1,13 @@
 // The user's settings dialog.
 
 import { Tabs } from 'radix-ui';
-import { Fragment, lazy, Suspense, type ReactNode } from 'react';
+import { Fragment, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { useEncryptionHooks } from '../model/encryption';
 import { YourData } from '../privacy/YourData';
 import { BlockedUsers } from '../moderation/Blocked';
+import { Boundary } from '../shell/Boundary';
+import { lazy } from '../shell/lazy';
 import { t as encryptionText } from '../words/features/e2ee';
 import { t as moderationText } from '../words/features/moderation';
 import { say, spoken } from '../words';
@@ -90,9 +92,9 @@ export default function Settings({
         </Tabs.List>
         {tabs.map(([name, , , Content]) => (
           <Tabs.Content key={name} value={name} tabIndex={-1} className="min-w-0 flex-1 outline-none">
-            <Suspense>
+            <Boundary>
               <Content />
-            </Suspense>
+            </Boundary>
           </Tabs.Content>
         ))}
       </Tabs.Root>

@@ -2,15 +2,15 @@
 
 import { FORWARD_TEXT, isForward } from '@hubbub/sdk';
 import type { Feature } from '../room/extensions';
-import { deferred } from '../shell/deferred';
+import { menuChunk } from '../shell/lazy';
 
-const parts = (): Promise<typeof import('./parts')> => import('./parts');
+const parts = menuChunk(() => import('./parts'));
 
 export const sharing: Feature = {
-  slots: { 'menu.respond': deferred(async () => (await parts()).ForwardMenuItem) },
+  slots: { 'menu.respond': parts.optional((module) => module.ForwardMenuItem) },
   messagePart: {
     when: (message, text) => isForward(message) || text.includes('/r/'),
     hidesText: (_, text) => text === FORWARD_TEXT,
-    Component: deferred(async () => (await parts()).SharedMessages),
+    Component: parts.optional((module) => module.SharedMessages),
   },
 };

@@ -1,7 +1,8 @@
 // Holds the installed features and draws their entries, so that views need not import them.
 
-import { createElement, lazy, Suspense, type ComponentType, type ReactNode } from 'react';
+import { createElement, type ComponentType, type ReactNode } from 'react';
 import type { ComposerHooks, Feature, SlotProps, WrapperProps } from '../room/extensions';
+import { Boundary } from './Boundary';
 
 let features: readonly Feature[] = [];
 
@@ -19,7 +20,7 @@ export const registered = <Kind extends keyof Feature>(kind: Kind): NonNullable<
 export function slot<Name extends keyof SlotProps>(name: Name, props: SlotProps[Name]): ReactNode {
   return features.flatMap(({ slots }, index) => {
     const entry: ComponentType<SlotProps[Name]> | undefined = slots?.[name];
-    return entry ? <Suspense key={index}>{createElement(entry, props)}</Suspense> : [];
+    return entry ? <Boundary key={index}>{createElement(entry, props)}</Boundary> : [];
   });
 }
 
@@ -29,10 +30,4 @@ export function wrapped<Name extends keyof WrapperProps>(name: Name, props: Wrap
     const entry: ComponentType<WrapperProps[Name]> | undefined = wrappers?.[name];
     return entry ? createElement(entry, props, children) : children;
   }, props.children);
-}
-
-/** A lazy component that draws only its children if it cannot load, for example offline. */
-export function optional<Props extends object>(load: () => Promise<{ default: ComponentType<Props> }>): ComponentType<Props> {
-  const absent = (props: Props): ReactNode => (props as { children?: ReactNode }).children;
-  return lazy(() => load().catch(() => ({ default: absent })));
 }

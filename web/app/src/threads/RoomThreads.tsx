@@ -2,6 +2,7 @@
 
 import { eventAt, lastOf, messageOf, ThreadsApi, watchThreads, type ThreadSummary } from '@hubbub/sdk';
 import { useEffect, useEffectEvent, useMemo, useRef, type ReactNode } from 'react';
+import { DialogBoundary } from '../components/boundaries';
 import { useApi } from '../model/api';
 import { useApp } from '../model/state';
 import { threadKey, threadOnlyRoot, useThreads } from '../model/threads';
@@ -9,8 +10,10 @@ import { useEngine } from '../model/use';
 import { openThread } from '../room/usePanel';
 import type { Place } from '../room/usePosition';
 import type { View } from '../room/useRoom';
-import { ThreadPanel } from './ThreadPanel';
+import { chunk } from '../shell/lazy';
 import { useRevision } from './useRevision';
+
+const ThreadPanel = chunk(() => import('./ThreadPanel')).lazy((module) => module.ThreadPanel);
 
 /** Summaries are fetched for this many seqs at a time. */
 const BLOCK = 1024;
@@ -39,7 +42,13 @@ export function RoomThreads({
   }, [jump]);
   const target = jump && eventAt(view.room.log, jump.seq);
   const focus = target && messageOf(target)?.thread?.root === root ? target.seq : null;
-  return root !== null && <ThreadPanel key={root} view={view} root={root} focus={focus} onClose={onClose} />;
+  return (
+    root !== null && (
+      <DialogBoundary key={root} onClose={onClose}>
+        <ThreadPanel view={view} root={root} focus={focus} onClose={onClose} />
+      </DialogBoundary>
+    )
+  );
 }
 
 function store(room: string, fresh: ThreadSummary[]): void {

@@ -12,6 +12,7 @@ import { useActions } from '../room/actions';
 import { DayLine, NewLine } from '../room/lines';
 import { MessageRow } from '../room/MessageRow';
 import type { View } from '../room/useRoom';
+import { Boundary } from '../shell/Boundary';
 import { t } from '../words/features/search';
 import type { MergedThread } from './merge';
 import { useThreadScroll } from './useThreadScroll';
@@ -64,20 +65,22 @@ export function ThreadMessages({ view, root, thread: { first, replies }, pages, 
     const quoted = messageOf(event)?.reply ?? root;
     const grouped = above?.user === event.user && timeOf(event) - timeOf(above) < GROUP_MS && quoted === root && event.seq !== firstNew;
     return (
-      <MessageRow
-        event={event}
-        marks={marksWith(view.room, view.marks, event.seq)}
-        pending={pending.find((each) => each.event === event)?.entry ?? null}
-        room={room}
-        kind={kind}
-        reply={quoted === root ? null : quoted}
-        first={!grouped}
-        mine={event.user === me}
-        me={me}
-        active={event === (all.at(-1) ?? first)}
-        tools={selected === rowKey(event, me)}
-        flash={event.seq === focus}
-      />
+      <Boundary>
+        <MessageRow
+          event={event}
+          marks={marksWith(view.room, view.marks, event.seq)}
+          pending={pending.find((each) => each.event === event)?.entry ?? null}
+          room={room}
+          kind={kind}
+          reply={quoted === root ? null : quoted}
+          first={!grouped}
+          mine={event.user === me}
+          me={me}
+          active={event === (all.at(-1) ?? first)}
+          tools={selected === rowKey(event, me)}
+          flash={event.seq === focus}
+        />
+      </Boundary>
     );
   };
   return (

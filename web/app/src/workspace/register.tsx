@@ -3,7 +3,7 @@
 import type { ReactNode } from 'react';
 import { useApp } from '../model/state';
 import type { Feature, SlotProps } from '../room/extensions';
-import { optional } from '../shell/registry';
+import { optional } from '../shell/lazy';
 
 const NextSteps = optional(() => import('./NextSteps'));
 /** A channel with more messages is in use, or was imported. */

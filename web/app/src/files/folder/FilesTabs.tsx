@@ -1,8 +1,10 @@
 // The Files panel's tabs: the files, media and links of messages, and the room's folder.
 
 import { Tabs } from 'radix-ui';
-import { lazy, Suspense, useState, type ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import type { View } from '../../room/useRoom';
+import { Boundary } from '../../shell/Boundary';
+import { lazy } from '../../shell/lazy';
 import { t } from '../../words/features/files';
 import { FilesPanel } from '../FilesPanel';
 
@@ -29,7 +31,7 @@ export function FilesTabs({ view }: { view: View }): ReactNode {
       {/* One element for all three, so that an encrypted room's history is downloaded once. */}
       {kind && (
         <Tabs.Content value={kind}>
-          <Suspense>
+          <Boundary>
             {encryptedSince ? (
               <LocalFiles view={view} kind={kind} />
             ) : kind === 'links' ? (
@@ -37,13 +39,13 @@ export function FilesTabs({ view }: { view: View }): ReactNode {
             ) : (
               <FilesPanel view={view} kind={kind} />
             )}
-          </Suspense>
+          </Boundary>
         </Tabs.Content>
       )}
       <Tabs.Content value="folder">
-        <Suspense>
+        <Boundary>
           <FolderView key={room} room={room} encrypted={Boolean(encryptedSince)} />
-        </Suspense>
+        </Boundary>
       </Tabs.Content>
     </Tabs.Root>
   );

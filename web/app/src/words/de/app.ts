@@ -34,7 +34,9 @@ export default {
   },
 
   'broken.reload': 'Neu laden',
-  'broken.text': 'Deine Entwürfe und ungesendeten Nachrichten sind gespeichert. Lade die Seite neu.',
+  'broken.load': 'Das konnte nicht geladen werden. Prüfe deine Verbindung.',
+  'broken.outdated': 'Dafür wird die neue Version gebraucht. Lade die Seite neu; deine Entwürfe sind gespeichert.',
+  'broken.render': 'Das konnte nicht angezeigt werden.',
   'broken.title': 'Etwas ist schiefgegangen',
 
   'browse.find': 'Kanal suchen',

@@ -31,7 +31,9 @@ export default {
   'banner.waiting': { one: '{count} message will be sent when you reconnect.', other: '{count} messages will be sent when you reconnect.' },
 
   'broken.reload': 'Reload',
-  'broken.text': 'Your drafts and unsent messages are saved. Reload the page to continue.',
+  'broken.load': 'This could not be loaded. Check your connection.',
+  'broken.outdated': 'This needs the new version. Reload to get it; your drafts are saved.',
+  'broken.render': 'This could not be shown.',
   'broken.title': 'Something went wrong',
 
   'browse.find': 'Search channels',

@@ -1,0 +1,8 @@
+// What threads add to every signed-in page. The panel and the lists load when they open.
+
+export { markThreadsRead } from './markRead';
+export { RoomThreads } from './RoomThreads';
+export { Shortcuts } from './Shortcuts';
+export { ThreadLink } from './ThreadLink';
+export { ReplyMenuItem, SaveMenuItem } from './ThreadMenuItems';
+import './threads.css';
