@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { eventually, openBrowser, pathsOf, Tab } from '../src/browser';
 import { roomMenu } from '../src/controls';
+import { delayFrames, framesPassed } from '../src/frames';
 import { HubbubNode } from '../src/node';
 
 let node: HubbubNode, browser: Browser, tab: Tab;
@@ -142,4 +143,20 @@ test('each date is found in an import whose authors joined along the way', async
   }
   await one.page.getByRole('button', { name: '999+ Jump to first unread' }).waitFor();
   await one.close();
+});
+
+test('a jump stays at its message when earlier history arrives before the next frame', async () => {
+  const slow = await Tab.open(browser, node.url, { timezoneId: 'UTC' });
+  await delayFrames(slow.page);
+  await slow.signIn({ name: 'author0', display: '', password: 'a long password', id: '', access: '' });
+  await roomMenu(slow, 'Jump to date');
+  await slow.page.getByLabel('Date', { exact: true }).fill('2016-01-11');
+  await slow.page.getByRole('button', { name: 'Go', exact: true }).click();
+  const row = slow.list.locator('article.flash', { hasText: 'entry 500.' });
+  await row.waitFor();
+  await framesPassed(slow.page, 15);
+  expect(await row.count()).toBe(1);
+  const [list, at] = await Promise.all([slow.list.boundingBox(), row.boundingBox()]);
+  expect(Math.abs(at!.y + at!.height / 2 - (list!.y + list!.height / 2))).toBeLessThan(list!.height / 3);
+  await slow.close();
 });

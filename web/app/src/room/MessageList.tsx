@@ -64,6 +64,9 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
   const latest = useRef(rows);
   latest.current = rows;
 
+  // The virtualizer pursues an index for some frames after a scroll. Once history is prepended, that index is another row.
+  useLayoutEffect(() => { if (!follow.on) virtualizer.cancelScroll(); }, [virtualizer, follow, span?.from]);
+
   const placed = useRef<Place | null>(undefined);
   useLayoutEffect(() => {
     if (!opened || rows.length === 0 || placed.current === place) return;
