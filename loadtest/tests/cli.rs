@@ -1,10 +1,13 @@
 //! Tests of the command line: exit codes and error messages. Tests that need a node are in the workspace's `tests/bench`.
 
+use std::fs::File;
 use std::path::Path;
 use std::process::{Command, Output};
 
+use flate2::read::GzDecoder;
 use loadtest::measure::{ActionKind, Latencies, Tally};
 use loadtest::report::{FORMAT, Figure, RunReport, Slice, Sliced, Verdict};
+use serde_json::Value;
 
 fn bench(arguments: &[&str]) -> Output {
     Command::new(env!("CARGO_BIN_EXE_hubbub-bench")).args(arguments).output().unwrap()
@@ -112,6 +115,31 @@ fn report_regenerates_html_from_json() {
     std::fs::write(&file, "{}").unwrap();
     let (code, stderr) = code_and_stderr(&["report", path_str(&file)]);
     assert!(code == Some(1) && stderr.contains("run.json is not a run report"), "{stderr}");
+}
+
+#[test]
+fn report_and_compare_read_the_report_of_each_release() {
+    let releases = std::fs::read_dir("../tests/release").unwrap();
+    let recordings: Vec<_> = releases.filter_map(|entry| File::open(entry.unwrap().path().join("load-report.json.gz")).ok()).collect();
+    assert!(!recordings.is_empty());
+    for recording in recordings {
+        let folder = tempfile::tempdir().unwrap();
+        let (released, current) = (folder.path().join("released.json"), folder.path().join("current.json"));
+        let text = std::io::read_to_string(GzDecoder::new(recording)).unwrap();
+        std::fs::write(&released, &text).unwrap();
+        let recorded: Value = serde_json::from_str(&text).unwrap();
+
+        let output = bench(&["report", path_str(&released)]);
+        assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+        let screen = String::from_utf8(output.stdout).unwrap();
+        let monitored_node = recorded["diagnosis"]["nodes"][0]["address"].as_str().unwrap();
+        for expected in [&format!("acknowledged {}", recorded["integrity"]["acked"]), monitored_node, "GREEN"] {
+            assert!(screen.contains(expected), "{expected} is missing from: {screen}");
+        }
+
+        write_report(&current, 10_000_000);
+        assert_eq!(bench(&["compare", path_str(&released), path_str(&current), "--max-regression", "100"]).status.code(), Some(99));
+    }
 }
 
 #[test]

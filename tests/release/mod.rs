@@ -3,5 +3,6 @@
 mod data;
 pub mod fixture;
 mod interface;
+mod layers;
 mod openapi;
 mod repair;

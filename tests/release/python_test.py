@@ -48,6 +48,17 @@ class ReleasedApiTest(unittest.TestCase):
         names = [change.split()[0] for change in breaking_changes(CURRENT, changed)]
         self.assertCountEqual(names, ["hubbub.verify_webhook", "hubbub.Client.history.parameters.limit.default", "hubbub.Client.user"])
 
+    def test_breaking_changes_of_the_realtime_client_are_detected(self) -> None:
+        changed = copy.deepcopy(CURRENT)
+        del changed["realtime.RealtimeClient.__aenter__"]
+        del changed["realtime.RealtimeError"]["attributes"]["retry_after"]
+        del changed["realtime.Notice"]["arguments"]["Typing"]
+        changed["realtime.RealtimeClient.send"]["async"] = False
+        changed["realtime.Message.__init__"]["parameters"]["seq"]["type"] = "str"
+        names = [change.split()[0].removeprefix("hubbub.realtime.") for change in breaking_changes(CURRENT, changed)]
+        removed = ["RealtimeClient.__aenter__", "RealtimeError.attributes.retry_after", "Notice.arguments.Typing"]
+        self.assertCountEqual(names, [*removed, "RealtimeClient.send.async", "Message.__init__.parameters.seq.type"])
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -4,28 +4,31 @@ import argparse
 import tempfile
 from pathlib import Path
 
-from recorder import data, interface, ledger
+from recorder import data, interface, ledger, load
 
-PARTS = ["interface", "embedded", "encrypted", "cql", "ledger"]
+PARTS = ["interface", "embedded", "encrypted", "cql", "ledger", "load"]
 
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("source", type=Path, help="a checkout of the release")
     parser.add_argument("output", type=Path, help="the directory for the fixtures")
-    parser.add_argument("--bench", type=Path, help="the load test binary (default: target/release/hubbub-bench in the checkout)")
+    parser.add_argument("--binaries", type=Path, help="the directory of hubbub and hubbub-bench (default: target/debug in the checkout)")
     parser.add_argument("--cassandra", default="127.0.0.1:9042", metavar="HOST:PORT", help="a disposable, empty Cassandra")
     parser.add_argument("--only", action="append", choices=PARTS, help="record only this part; may be repeated")
     arguments = parser.parse_args()
     source, output = arguments.source.resolve(), arguments.output.resolve()
-    binary = source / "target/release/hubbub"
+    binaries = (arguments.binaries or source / "target/debug").resolve()
+    binary, bench = binaries / "hubbub", binaries / "hubbub-bench"
     output.mkdir(parents=True, exist_ok=True)
     for part in arguments.only or PARTS:
         with tempfile.TemporaryDirectory() as work:
             if part == "interface":
-                interface.record(binary, arguments.bench or binary.with_name("hubbub-bench"), source, output)
+                interface.record(binary, bench, source, output)
             elif part == "ledger":
                 ledger.record(binary, output, Path(work))
+            elif part == "load":
+                load.record(binary, bench, output, Path(work))
             else:
                 data.record(binary, source, output, Path(work), part, arguments.cassandra)
 

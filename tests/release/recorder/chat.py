@@ -51,6 +51,8 @@ def add_thread(s: Session, room: str) -> None:
     s.call("ben", "PUT", f"{room}/threads/{root}/follow")
     s.call("ben", "PUT", f"{room}/threads/{root}/read", {"seq": first["seq"]})
     s.call("ben", "PUT", f"/v1/me/saved/{s.rooms['general']}/{root}")
+    # A reply after the follower's last change stays beside their list as an update.
+    s.post("ada", room, "unread reply", thread={"root": root})
 
 
 def add_call(s: Session, room: str) -> None:
@@ -73,17 +75,21 @@ def check(s: Session, c: Checks) -> None:
     c.get("ben", "/v1/rooms", "a draft on the server", omit=("at",))
     c.get("ben", f"{general}/threads/{s.saved['thread']}", "broadcast reply")
     c.get("ben", f"{general}/threads?from=1&to=100", s.users["ada"])
+    c.get("ben", "/v1/users?q=%C3%BCller", s.users["ada"])
     c.get("ben", "/v1/me/threads", "thread root")
+    c.get("ada", f"{general}/threads/{s.saved['thread']}/receipts", s.users["ben"])
     c.get("ben", "/v1/me/saved", "thread root")
     c.get("ben", f"{s.room('direct')}/call", s.rooms["direct"])
     c.request("olga", "GET", f"{s.room('group')}/messages", None, "not_found", status=404)
     c.request("ben", "GET", f"{s.room('deleted')}/messages", None, "not_found", status=404)
     c.get("ada", "/v1/admin/search", '"backend": "embedded"', omit=("documents", "pending", "indexed_percent"))
+    # This also finds the scheduled message, whose time is that of the start.
+    c.get("ada", "/v1/search?type=messages&q=crash", CRASH_TEXT, omit=("at", "indexed_percent"))
     for query, text in [
-        ("crash", CRASH_TEXT),
         ("%E6%9D%B1%E4%BA%AC", "مرحبا"),
         ("typo+from:ben", "a typo"),
         ("import*", "imported from lin"),
+        ("replies+-broadcast+-unread", "thread reply"),
         ("tpyo", '"messages": []'),
     ]:
         c.get("ada", f"/v1/search?type=messages&q={query}", text, omit=("indexed_percent",))

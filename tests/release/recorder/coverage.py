@@ -10,6 +10,8 @@ UNUSED_TABLES = {
     "ChannelNames": "no release writes it",
     "Grants": "only a node on a database or a store process writes it",
     "ImportCursors": "only the importer of 0.1.0 wrote it",
+    "JobCursors": "only nodes below feature level 2 write it",
+    "UserSearch": "only nodes below feature level 2 write it",
 }
 UNUSED_EVENTS = {"room_deleted": "it is stored, but no route returns the history of a deleted channel"}
 END_OF_ROWS = b"\xff" * 4

@@ -8,7 +8,7 @@ import subprocess
 from pathlib import Path
 from typing import Any
 
-from . import accounts, browser, chat, content, coverage, integrations, moderation, privacy
+from . import accounts, applications, browser, chat, content, coverage, imports, integrations, moderation, personal, privacy, tenants
 from .checks import Checks
 from .cql import KEYSPACE, dump_keyspace
 from .mocks import Mocks
@@ -21,6 +21,8 @@ ENVIRONMENT = {
     "HUBBUB_JWT_ISSUER": accounts.JWT_ISSUER,
     "HUBBUB_JWT_SECRET": accounts.JWT_SECRET,
     "HUBBUB_OUTBOUND_ALLOW_PUBLIC": "false",
+    # Otherwise a scrub would be due at the start of every test, from the day after the recording.
+    "HUBBUB_STORE_SCRUB_INTERVAL_S": "0",
 }
 ENCRYPTION = {"HUBBUB_ENCRYPTION_KEY": base64.b64encode(b"the key of the release fixtures.").decode()}
 RECORDING = {"HUBBUB_LIMITS_USER_EVENTS_BURST": "1000", "HUBBUB_STORE_BALLAST_BYTES": "0"}
@@ -32,11 +34,16 @@ def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cass
     # The assistant's routes exist only while it is configured. No test asks it a question.
     environment = ENVIRONMENT | mocks.assistant | (ENCRYPTION if kind == "encrypted" else {})
     node, s = Node(binary, work, environment | RECORDING), Session()
+    node.environment["HUBBUB_NODE_WEB_DIR"] = str(source / "web/app/dist")
     if kind == "cql":
         node.environment |= {"HUBBUB_STORE_BACKEND": "cql", "HUBBUB_CQL_CONTACT_POINTS": cassandra, "HUBBUB_CQL_KEYSPACE": KEYSPACE}
         node.environment["HUBBUB_FILES_DIR"] = "data/files"
         node.run("schema", "migrate", "--replication", "1")
     populate(node, s, mocks)
+    if kind != "cql":
+        # A scrub flushes every record to table files, and empties both logs.
+        node.run("store", "scrub")
+    crash(node, s, mocks)
     # The responses come from a restart on the crashed state, which is saved first.
     subprocess.run(["cp", "-a", "data", "crashed"], cwd=work, check=True)
     if kind == "cql":
@@ -60,7 +67,6 @@ def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cass
 
 
 def populate(node: Node, s: Session, mocks: Mocks) -> None:
-    """Leaves both projected history and, after a crash, events that may exist only in the journal."""
     # The first sign-up becomes the administrator only while no JWT issuer is configured.
     with node.serve({"HUBBUB_JWT_ISSUER": "", "HUBBUB_JWT_SECRET": ""}, crash=False) as s.url:
         chat.populate(s)
@@ -70,17 +76,27 @@ def populate(node: Node, s: Session, mocks: Mocks) -> None:
         moderation.populate(s)
         privacy.populate(s)
         integrations.populate(s, mocks)
+        applications.populate(s, mocks)
+        tenants.populate(s)
+        imports.populate(s)
         browser.populate(s, node.directory / "browser.json")
+        personal.populate(s)
+
+
+def crash(node: Node, s: Session, mocks: Mocks) -> None:
+    """Leaves unflushed records, pending jobs, and an event that exists only in the journal."""
     with node.serve(mocks.environment, crash=True) as s.url:
+        imports.leave_running(s)
         privacy.leave_pending_job(s)
+        personal.leave_pending_jobs(s)
         s.post("ada", s.room("general"), chat.CRASH_TEXT)
 
 
 def observe(s: Session) -> dict[str, Any]:
     """Returns the manifest."""
     responses, checks = chat.responses(s), Checks(s)
-    # Privacy comes first, because its pending job changes the room list.
-    for feature in [privacy, chat, accounts, content, moderation, browser, integrations]:
+    # The first two wait for their pending jobs, which change the room list.
+    for feature in [privacy, personal, chat, accounts, content, moderation, browser, applications, imports, integrations, tenants]:
         feature.check(s, checks)
     return {
         "users": s.users,
@@ -97,8 +113,12 @@ def observe(s: Session) -> dict[str, Any]:
 def pack(work: Path, archive: Path, *members: str) -> None:
     options = ["--sparse", "--numeric-owner", "--owner=0", "--group=0", "--exclude=data/admin"]
     tar = subprocess.check_output(["tar", *options, "-c", "manifest.json", *members], cwd=work)
+    require_anonymous(archive.name, tar, work)
+    archive.write_bytes(gzip.compress(tar, mtime=0))
+
+
+def require_anonymous(name: str, content: bytes, work: Path) -> None:
     for private in [str(work), f"{Path.home()}/", socket.gethostname()]:
         # A very short host name would match random bytes.
-        if len(private) > 4 and private.encode() in tar:
-            raise AssertionError(f"{archive.name} would contain {private!r}")
-    archive.write_bytes(gzip.compress(tar, mtime=0))
+        if len(private) > 4 and private.encode() in content:
+            raise AssertionError(f"{name} would contain {private!r}")

@@ -47,7 +47,7 @@ def check(s: Session, c: Checks) -> None:
     c.request("revoked-key", "GET", customer, None, "", status=401)
     c.request("api-key", "POST", "/v1/server/users", {"external_id": "customer-1"}, s.users["customer"])
     c.get("api-key", f"{order}/messages", "Where is my parcel?")
-    c.get("api-key", "/v1/webhooks", "before-send")
+    c.get("api-key", "/v1/webhooks", "before-send", omit=("lag_ms", "failing_rooms"))
     c.get("api-key", deliveries(s), "message.created")
     c.get("ada", "/v1/bots", s.users["bot"])
     c.get("ada", "/v1/admin/commands", "Show the forecast")

@@ -10,16 +10,17 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 # The recorded URLs name this address. Tests allow outbound requests to 127.0.0.1 at most, so they never call a recorded URL.
 ADDRESS = "127.0.0.2"
 ANSWER = "The assistant answers."
+REFUSING_PATH = "/refuse"
 
 
 class HttpHandler(BaseHTTPRequestHandler):
-    """Acts as a language model, and accepts webhooks."""
+    """Acts as a language model, and accepts webhooks except at `REFUSING_PATH`."""
 
     def do_POST(self) -> None:
         self.rfile.read(int(self.headers["content-length"]))
         is_model = self.path.endswith("/chat/completions")
         chunk = json.dumps({"choices": [{"delta": {"content": ANSWER}, "finish_reason": "stop"}]})
-        self.send_response_only(200)
+        self.send_response_only(400 if self.path == REFUSING_PATH else 200)
         self.send_header("content-type", "text/event-stream" if is_model else "application/json")
         self.end_headers()
         self.wfile.write(f"data: {chunk}\n\ndata: [DONE]\n\n".encode() if is_model else b"{}")

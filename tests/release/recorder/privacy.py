@@ -1,11 +1,13 @@
 """Erasure, data exports and retention."""
 
 from .checks import Checks
-from .session import Session, login, wait_for
+from .session import LEVEL, Session, login, wait_for
 
 CENTURY_S = 100 * 365 * 86_400
 # Long enough for the recorder to save the crashed state and take the backup first.
-DISAPPEAR_S = 30
+PENDING_S = 45
+# Retention raises a room's floor once that frees 64 events.
+DROPPED_MESSAGES = 70
 
 
 def add_users_to_erase(s: Session) -> None:
@@ -25,6 +27,22 @@ def populate(s: Session) -> None:
     s.call("olga", "POST", "/v1/me/export")
     wait_for("the data export", lambda: s.get("olga", "/v1/me/export")["state"] == "ready")
     s.create("ada", "group", "disappearing", ["ben"])
+    drop_history(s)
+
+
+def drop_history(s: Session) -> None:
+    room = s.create("ada", "group", "dropped", ["ben"])
+    for _ in range(DROPPED_MESSAGES):
+        s.post("ada", room, "below the floor")
+    s.call("ada", "PATCH", f"{room}/retention", {"max_age_s": 1})
+
+    def is_dropped() -> bool:
+        page = str(s.get("ben", f"{room}/messages?limit=200&level={LEVEL}"))
+        return "history_dropped" in page and "below the floor" not in page
+
+    wait_for("the floor to rise", is_dropped)
+    s.call("ada", "PATCH", f"{room}/retention", {"max_age_s": 0})
+    s.post("ada", room, "above the floor")
 
 
 def erase(s: Session, name: str) -> None:
@@ -34,7 +52,7 @@ def erase(s: Session, name: str) -> None:
 
 def leave_pending_job(s: Session) -> None:
     """Posts a message that the next start must delete."""
-    s.call("ada", "PATCH", f"{s.room('disappearing')}/retention", {"disappear_after_s": DISAPPEAR_S})
+    s.call("ada", "PATCH", f"{s.room('disappearing')}/retention", {"disappear_after_s": PENDING_S})
     s.post("ada", s.room("disappearing"), "about to disappear")
 
 
@@ -55,4 +73,6 @@ def check(s: Session, c: Checks) -> None:
     check_not_erased(s, c, "zed")
     c.get(None, f"/v1/erasures/{s.saved['eve receipt']}", "done")
     c.get("ben", f"{s.room('erasure')}/retention", str(CENTURY_S))
+    c.get("ben", f"{s.room('dropped')}/messages?level={LEVEL}", "history_dropped")
+    c.get("ben", f"{s.room('dropped')}/messages?limit=200", "above the floor", lacks="below the floor")
     c.get("ben", f"{s.room('disappearing')}/messages", "expired", lacks="about to disappear", omit=("at", "cmid"))

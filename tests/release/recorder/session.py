@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 PASSWORD = "release fixture password"
 # The protocol level of the release. Below it, history shows newer event kinds as erased.
-LEVEL = 3
+LEVEL = 4
 T = TypeVar("T")
 
 
@@ -53,7 +53,11 @@ class Session:
             with urllib.request.urlopen(urllib.request.Request(self.url + path, data, fields, method=method), timeout=60) as response:
                 return response.status, response.read()
         except urllib.error.HTTPError as error:
-            return error.code, error.read()
+            if error.code != 401 or caller not in self.users:
+                return error.code, error.read()
+        # On a slow machine, a recording outlasts an access token.
+        self.bearers[caller] = self.call(None, "POST", "/v1/auth/login", login(caller))["access"]
+        return self.send(caller, method, path, body, **headers)
 
     def call(self, caller: str | None, method: str, path: str, body: object = None, **headers: str) -> Any:
         status, response = self.send(caller, method, path, body, **headers)

@@ -6,9 +6,14 @@ import { join } from 'node:path';
 import { expect, test } from 'vitest';
 
 const RELEASES = join(import.meta.dirname, 'release');
+// Loaded before the tests, because compiling every entry point can take longer than a test may.
+const modules = await Promise.all(
+  readdirSync(RELEASES).map(
+    async (file) => [file, (await import(/* @vite-ignore */ join(RELEASES, file))) as Record<string, unknown>] as const,
+  ),
+);
 
-test.each(readdirSync(RELEASES))('the SDK keeps the exports in %s', async (file) => {
-  const exported = (await import(/* @vite-ignore */ join(RELEASES, file))) as Record<string, unknown>;
+test.each(modules)('the SDK keeps the exports in %s', (_, exported) => {
   const names = Object.keys(exported);
   expect(names).toContain('Client');
   expect(names.filter((name) => exported[name] === undefined)).toEqual([]);

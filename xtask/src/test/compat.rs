@@ -22,6 +22,7 @@ struct Release {
 const RELEASES: &[Release] = &[
     Release { commit: "f27fe53", feature_level: 0, codegen_units: 15 },
     Release { commit: "a2615025", feature_level: 1, codegen_units: 14 },
+    Release { commit: "c6a075ac", feature_level: 2, codegen_units: 13 },
 ];
 
 pub fn run() -> Result<()> {
