@@ -1,6 +1,5 @@
 // The assistant's settings, answers, context and summaries, against a scripted model.
 
-import { execFileSync } from 'node:child_process';
 import { ASSISTANT_USER, AssistantApi, mentioned, mentionsEveryone, type RoomState } from '@hubbub/sdk';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
 import { Api } from '../src/api';
@@ -11,6 +10,7 @@ import { caller, outcome, workspaceWithChannel } from '../src/moderation';
 import { HubbubNode } from '../src/node';
 import { exportData, postMany } from '../src/privacy';
 import { allHits, searchAs } from '../src/search';
+import { unzip } from '../src/unzip';
 
 let node: HubbubNode, model: ModelServer, api: Api, admin: Asker, ann: Asker, ben: Asker;
 
@@ -253,7 +253,6 @@ test('disabling its account turns it off everywhere', async () => {
 
 test('the instructions of a direct room are part of a data export', async () => {
   await admin.update(await admin.direct(), { instructions: 'Call me Captain.' });
-  const input = Buffer.from(await (await fetch(await exportData(node.url, admin.person))).arrayBuffer());
-  const unzip = 'import io, sys, zipfile; z = zipfile.ZipFile(io.BytesIO(sys.stdin.buffer.read())); print(*map(z.read, z.namelist()))';
-  expect(execFileSync('python3', ['-c', unzip], { input, encoding: 'utf8' })).toContain('Call me Captain.');
+  const archive = await unzip(await exportData(node.url, admin.person));
+  expect(Object.values(archive).join()).toContain('Call me Captain.');
 });

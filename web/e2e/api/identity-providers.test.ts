@@ -10,6 +10,7 @@ import { checkServices, logOf, readinessOf } from '../src/diagnostics';
 import { call, type Reply } from '../src/identity/http';
 import { CLIENT_SECRET, jwk, KEYS, recipe, StandIn, type Claims, type Quirks, type Visit } from '../src/identity/stand-in';
 import { HubbubNode } from '../src/node';
+import { needs } from '../src/tools';
 
 const REDIRECT = 'https://chat.example.test/oidc';
 const PERSONAL_TENANT = '9188040d-6c67-4c5b-b112-36a304b66dad';
@@ -195,6 +196,7 @@ test("Cognito's names and groups are read, and its access tokens are tied to one
 });
 
 test("Firebase's certificates verify its tokens, and anonymous users are refused", async () => {
+  needs('openssl');
   const claims = { aud: 'PROJECT_ID', sub: 'kX3v9Qm2', email: 'afire@example.org', email_verified: true };
   const via = (provider: string) => exchange(jwt.firebase, { ...claims, firebase: { identities: {}, sign_in_provider: provider } });
   expect((await via('anonymous')).code).toBe('forbidden');
@@ -260,6 +262,7 @@ test('a fault in the set-up is logged without secrets, and reported until a sign
 });
 
 test('config check --connect accepts every recipe, and says what to change', async () => {
+  needs('openssl');
   const check = (tables: string) => checkServices({ HUBBUB_CONFIG: node.file('check.toml', tables) });
   expect(Object.values(await check(config(CLIENT_SECRET)))).toEqual(standIns.map(() => 'ok'));
   const wrong = config('canary-q7x-wrong')

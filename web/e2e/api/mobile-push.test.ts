@@ -1,17 +1,18 @@
 // FCM and APNs, against a local server that enforces their published rules.
 
 import { randomBytes } from 'node:crypto';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { checkServices } from '../src/diagnostics';
 import { apnsError, fcmError, MobilePush, type Phone } from '../src/mobile-push';
 import { HubbubNode } from '../src/node';
 import { notificationsOf, until } from '../src/notified';
+import { beforeAllWith } from '../src/tools';
 
 const service = new MobilePush();
 let node: HubbubNode;
 
-beforeAll(async () => {
+beforeAllWith('openssl', async () => {
   node = await HubbubNode.start([], await service.start());
 });
 afterAll(async () => {

@@ -1,20 +1,21 @@
 // Outbound requests behind a proxy with a private CA, and `config check --connect`.
 
 import type { LinkPreviewResult } from '@hubbub/sdk';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { checkServices } from '../src/diagnostics';
 import { EgressProxy } from '../src/egress-proxy';
 import { serve } from '../src/identity/http';
 import { HubbubNode } from '../src/node';
+import { beforeAllWith } from '../src/tools';
 
 const SECRET = 'canary-q7x-secret';
 let proxy: EgressProxy;
 
-beforeAll(async () => {
+beforeAllWith('openssl', async () => {
   proxy = await EgressProxy.start();
 });
-afterAll(() => proxy.stop());
+afterAll(() => proxy?.stop());
 
 /** A service that gives these responses in turn, and then repeats the last. */
 async function service(...replies: [status: number, body: string, type?: string][]) {

@@ -1,6 +1,5 @@
 // Photos and videos as phones make them. ExifTool writes and reads the locations, and ffmpeg and libvips read the pixels.
 
-import { execFileSync } from 'node:child_process';
 import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -9,6 +8,7 @@ import { eventually } from '../src/browser';
 import { FolderClient } from '../src/folder';
 import { generate, heic, LOCATION, phonePhoto } from '../src/media';
 import { HubbubNode } from '../src/node';
+import { needs, runTool } from '../src/tools';
 
 const STILL = 'testsrc2=size=128x64 -frames:v 1';
 const CLIP = 'testsrc2=size=128x64:rate=5:duration=1 -pix_fmt yuv420p';
@@ -28,15 +28,14 @@ function saved(content: Buffer): string {
 function tagged(content: Buffer): Buffer {
   const path = saved(content);
   const tags = content.includes('mvhd') ? [...VIDEO_TAGS, '-XMP:GPSLongitude=8.5', `-LocationInformation=${LOCATION}`] : PHOTO_TAGS;
-  execFileSync('exiftool', ['-q', '-overwrite_original', '-XMP:Title=Weekend', ...tags, path]);
+  runTool('exiftool', ['-q', '-overwrite_original', '-XMP:Title=Weekend', ...tags, path]);
   return readFileSync(path);
 }
 
 const titleAndLocation = (content: Buffer) =>
-  String(execFileSync('exiftool', ['-a', '-ee', '-s3', '-XMP:Title', '-location:all', '-warning', saved(content)])).trim();
-const decode = (content: Buffer, options: string) =>
-  execFileSync('ffmpeg', ['-v', 'error', '-i', saved(content), ...options.split(' '), '-']);
-const pixels = (content: Buffer) => (content.includes('mvhd') ? decode(content, '-f md5') : execFileSync('vips', ['avg', saved(content)]));
+  String(runTool('exiftool', ['-a', '-ee', '-s3', '-XMP:Title', '-location:all', '-warning', saved(content)])).trim();
+const decode = (content: Buffer, options: string) => runTool('ffmpeg', ['-v', 'error', '-i', saved(content), ...options.split(' '), '-']);
+const pixels = (content: Buffer) => (content.includes('mvhd') ? decode(content, '-f md5') : runTool('vips', ['avg', saved(content)]));
 
 function expectRed(content: Buffer): void {
   const [red, ...others] = decode(content, '-frames:v 1 -vf scale=1:1 -pix_fmt rgb24 -f rawvideo');
@@ -108,7 +107,7 @@ test('a 108-megapixel JPEG gets a preview without any tool', async () => {
 
 test('a JPEG that declares two sizes cannot exceed the pixel limit of a web version', async () => {
   const secondSizeThenDamage = Buffer.from('ffc0000b0800012ee001011100ffe1ffff', 'hex');
-  const image = execFileSync('vips', ['black', '.jpg', '4000', '4000']);
+  const image = runTool('vips', ['black', '.jpg', '4000', '4000']);
   const file = await withTools.upload(withTools.room, 'damaged.jpg', Buffer.concat([image.subarray(0, -2), secondSizeThenDamage]));
   expect(file.web_url).toBeUndefined();
 }, 120_000);
@@ -137,9 +136,10 @@ test.each([
   ['PQ video', 'mp4', `-t 0.4 ${toHdr('smpte2084')}`],
   ['HLG video', 'mov', `-t 0.4 ${toHdr('arib-std-b67')}`],
 ])('the preview and web version of %s keep its colours', { timeout: 120_000 }, async (_, extension, options) => {
+  if (options.startsWith('-frames')) needs('vips');
   const [preview, web] = await converted(generate(extension, `${RED} ${options}`));
   [preview, web].forEach(expectRed);
-  expect(String(execFileSync('ffprobe', ['-v', 'error', '-show_streams', saved(web)]))).not.toMatch(/bt2020|smpte2084|arib/);
+  expect(String(runTool('ffprobe', ['-v', 'error', '-show_streams', saved(web)]))).not.toMatch(/bt2020|smpte2084|arib/);
 });
 
 test('a poster skips a black opening, and a black video still has one', async () => {

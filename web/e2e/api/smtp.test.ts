@@ -1,7 +1,7 @@
 // TLS, authentication and refusals, against a scripted SMTP server.
 
 import { text } from 'node:stream/consumers';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { checkServices, logOf, readinessOf } from '../src/diagnostics';
 import { EgressProxy } from '../src/egress-proxy';
@@ -9,14 +9,15 @@ import { call, serve } from '../src/identity/http';
 import { HubbubNode } from '../src/node';
 import { until } from '../src/notified';
 import { Mailbox } from './support/mailbox';
+import { beforeAllWith } from '../src/tools';
 
 const PASSWORD = { HUBBUB_MAIL_USERNAME: 'chat', HUBBUB_MAIL_PASSWORD: 'canary-q7x-smtp' };
 let proxy: EgressProxy;
 
-beforeAll(async () => {
+beforeAllWith('openssl', async () => {
   proxy = await EgressProxy.start();
 });
-afterAll(() => proxy.stop());
+afterAll(() => proxy?.stop());
 
 /** The address is not one of the spellings of `localhost`, so it counts as remote. */
 async function relay(hasTls: boolean) {

@@ -1,7 +1,6 @@
 // Browsers with fake capture devices, and what their WebRTC connections have received.
 
-import { execFileSync } from 'node:child_process';
-import { mkdtempSync, rmSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -10,6 +9,7 @@ import { expect } from 'vitest';
 import type { Person } from './api';
 import { eventually, openBrowser, Tab } from './browser';
 import { button, confirm } from './controls';
+import { siren } from './media';
 
 declare global {
   interface Window {
@@ -35,16 +35,7 @@ export const CALL_FLAGS = [
 export async function openCallBrowser(flags: string[] = []): Promise<Browser> {
   const directory = mkdtempSync(join(tmpdir(), 'hubbub-call-'));
   const sound = join(directory, 'siren.wav');
-  execFileSync('ffmpeg', [
-    '-v',
-    'error',
-    '-f',
-    'lavfi',
-    '-i',
-    'aevalsrc=0.5*sin(6*PI*t)*sin(600*PI*t+50*sin(4*PI*t)):d=1',
-    '-bitexact',
-    sound,
-  ]);
+  writeFileSync(sound, siren());
   const browser = await openBrowser([...CALL_FLAGS, `--use-file-for-fake-audio-capture=${sound}`, ...flags]);
   return browser.on('disconnected', () => rmSync(directory, { recursive: true, force: true }));
 }

@@ -1,10 +1,10 @@
 // Sample media for tests, generated with ffmpeg and libvips or built byte by byte.
 
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32, deflateSync } from 'node:zlib';
+import { runTool } from './tools';
 
 /** Appears in every metadata block of the samples. */
 export const LOCATION = 'secret-garden-47N';
@@ -12,6 +12,7 @@ export const LOCATION = 'secret-garden-47N';
 const hex = (text: string): Buffer => Buffer.from(text.replaceAll(' ', ''), 'hex');
 const bigEndian = (value: number, bytes = 4): Buffer => hex(value.toString(16).padStart(bytes * 2, '0'));
 const concat = (...pieces: (Buffer | string)[]): Buffer => Buffer.concat(pieces.map((piece) => Buffer.from(piece)));
+const riffChunk = (kind: string, body: Buffer): Buffer => concat(kind, bigEndian(body.length).reverse(), body);
 
 /** Orientation 6 (turn a quarter clockwise), and a GPS directory with the area's name. */
 const EXIF = concat(
@@ -25,7 +26,7 @@ export function generate(extension: string, options: string): Buffer {
   const directory = mkdtempSync(join(tmpdir(), 'hubbub-media-'));
   try {
     const path = join(directory, `sample.${extension}`);
-    execFileSync('ffmpeg', ['-v', 'error', '-f', 'lavfi', '-i', ...options.split(' '), path]);
+    runTool('ffmpeg', ['-v', 'error', '-f', 'lavfi', '-i', ...options.split(' '), path]);
     return readFileSync(path);
   } finally {
     rmSync(directory, { recursive: true });
@@ -46,8 +47,7 @@ export function phonePhoto(size = '1600x1200'): Buffer {
 }
 
 /** 320 × 240 pixels. */
-export const heic = (): Buffer =>
-  execFileSync('vips', ['copy', 'stdin', '.heic'], { input: generate('png', 'testsrc2=size=320x240 -frames:v 1') });
+export const heic = (): Buffer => runTool('vips', ['copy', 'stdin', '.heic'], generate('png', 'testsrc2=size=320x240 -frames:v 1'));
 
 /** Larger dimensions are only declared; the pixel data stays small. */
 export function png(width: number, height: number): Buffer {
@@ -65,12 +65,9 @@ export function png(width: number, height: number): Buffer {
 
 /** 64 × 32 pixels before the orientation is applied. */
 export function webp(): Buffer {
-  const chunk = (kind: string, body: Buffer): Buffer => concat(kind, bigEndian(body.length).reverse(), body);
   const image = generate('webp', 'testsrc2=size=64x32 -frames:v 1').subarray(12);
-  return chunk(
-    'RIFF',
-    concat('WEBP', chunk('VP8X', hex('0c000000 3f0000 1f0000')), image, chunk('EXIF', EXIF), chunk('XMP ', concat(LOCATION, ' '))),
-  );
+  const metadata = concat(riffChunk('EXIF', EXIF), riffChunk('XMP ', concat(LOCATION, ' ')));
+  return riffChunk('RIFF', concat('WEBP', riffChunk('VP8X', hex('0c000000 3f0000 1f0000')), image, metadata));
 }
 
 export const gif = (frames: number): Buffer =>
@@ -86,6 +83,17 @@ export const gif = (frames: number): Buffer =>
 /** With sound, in a codec that browsers do not play. */
 export const video = (): Buffer =>
   generate('mov', `testsrc2=size=320x180:rate=10 -f lavfi -i sine -t 1 -c:v mjpeg -q:v 2 -metadata title=${LOCATION}`);
+
+/** One second of a siren, as a 16-bit mono WAV file at 44.1 kHz. */
+export function siren(): Buffer {
+  const rate = 44_100;
+  const samples = Buffer.alloc(rate * 2);
+  for (let index = 0; index < rate; index++) {
+    const angle = (Math.PI * index) / rate;
+    samples.writeInt16LE(Math.round(16_384 * Math.sin(6 * angle) * Math.sin(600 * angle + 50 * Math.sin(4 * angle))), index * 2);
+  }
+  return riffChunk('RIFF', concat('WAVE', riffChunk('fmt ', hex('0100 0100 44ac0000 88580100 0200 1000')), riffChunk('data', samples)));
+}
 
 export const PDF = concat(
   '%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj\n2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj\n',

@@ -1,6 +1,6 @@
 // Reads a zip archive with another implementation, which also verifies its checksums.
 
-import { execFileSync } from 'node:child_process';
+import { runTool } from './tools';
 
 const SCRIPT =
   'import io,json,sys,zipfile as z; a=z.ZipFile(io.BytesIO(sys.stdin.buffer.read())); print(json.dumps({n:a.read(n).decode() for n in a.namelist()}))';
@@ -8,5 +8,5 @@ const SCRIPT =
 /** Downloads an archive and returns the text of its files, by name. */
 export async function unzip(url: string, headers: Record<string, string> = {}): Promise<Record<string, string>> {
   const input = Buffer.from(await (await fetch(url, { headers })).arrayBuffer());
-  return JSON.parse(execFileSync('python3', ['-c', SCRIPT], { input, encoding: 'utf8', maxBuffer: 1 << 24 }));
+  return JSON.parse(String(runTool('python3', ['-c', SCRIPT], input)));
 }

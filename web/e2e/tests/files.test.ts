@@ -9,6 +9,7 @@ import { roomMenu } from '../src/controls';
 import { misfits, picture, serious } from '../src/look';
 import { generate, heic, PDF, phonePhoto, png, video } from '../src/media';
 import { HubbubNode } from '../src/node';
+import { needs } from '../src/tools';
 
 let node: HubbubNode, browser: Browser, ann: Tab, ben: Tab, room: string, workspace: string, first: Person, second: Person;
 
@@ -79,6 +80,7 @@ test('a phone photo, a video and a PDF are shared and opened', async () => {
 }, 180_000);
 
 test('a voice note is recorded with its waveform, and keeps playing on another page', async () => {
+  needs('ffmpeg'); // For the first test's message.
   await attach('Voice note');
   await ann.page.getByRole('timer').filter({ hasNotText: '0:00' }).waitFor();
   await ann.page.locator('.recorder i[style*="100%"]').first().waitFor();
@@ -163,6 +165,7 @@ test('pictures, custom emoji and stickers reach the other member', async () => {
 }, 120_000);
 
 test('the Files panel lists everything, and the room fits a phone', async () => {
+  needs('ffmpeg'); // For the first test's files.
   await button(ben, 'Files').click();
   await eventually(() => ben.page.getByRole('complementary', { name: 'Files' }).getByRole('listitem').count()).toBe(7);
   await picture(ben, 'files-panel');
@@ -203,6 +206,7 @@ test('a HEIC photo and a long screenshot are readable in the list and in the vie
 }, 120_000);
 
 test('the viewer names the sender and steps to the photos of earlier messages', async () => {
+  needs('ffmpeg', 'vips'); // For the photos of earlier tests.
   const viewer = ben.page.locator('.viewer');
   await eventually(async () => {
     await ben.page.keyboard.press('ArrowLeft');
@@ -230,6 +234,7 @@ test('a category tab of the emoji picker scrolls to its emoji', async () => {
 });
 
 test('the gallery hides the photos of a blocked user', async () => {
+  needs('ffmpeg', 'vips'); // For the photos of earlier tests.
   await ben.page.goto(`${node.url}/r/${room}?panel=files`);
   await ben.page.getByRole('tab', { name: 'Media' }).click();
   const photo = ben.page.getByRole('tabpanel').getByRole('button', { name: 'Open long.jpg' });
