@@ -18,22 +18,56 @@ env:
   CARGO_INCREMENTAL: "0"
 
 jobs:
+  # Together these jobs run what `.ci/run` does without arguments. A test in xtask checks that.
   test:
+    name: ${{ matrix.job }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - job: lint
+            stages: --lints
+          - job: rust
+            stages: --only rust
+          - job: api
+            stages: --only api,web,docs,foreign,up
+          - job: browser
+            stages: --browser
+          - job: services
+            stages: --services
     env:
       CARGO_TARGET_DIR: ${{ github.workspace }}/target
     steps:
       - uses: actions/checkout@v5
         with:
-          fetch-depth: 0 # `cargo xtask compat` builds the releases from history.
+          fetch-depth: 0 # Some checks compare with a release.
       - uses: actions/setup-node@v5
         with:
           node-version: 22
       - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
       - uses: Swatinem/rust-cache@v2
-      - run: .ci/run
+        with:
+          key: ${{ matrix.job }}
+      - run: .ci/run ${{ matrix.stages }}
+
+  compat:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The releases are built from history.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - uses: Swatinem/rust-cache@v2
+      - run: .ci/install
       - run: cargo xtask compat
+        env:
+          CARGO_TARGET_DIR: ${{ github.workspace }}/target
 
   scylladb:
     runs-on: ubuntu-24.04

@@ -1,4 +1,4 @@
-//! Checks which tools are installed and says how to get the missing ones. It installs nothing.
+//! Checks the machine's memory and tools, and says how to get the missing tools. It installs nothing.
 
 use std::path::PathBuf;
 use std::process::Command;
@@ -16,6 +16,9 @@ pub struct Tool {
     min_version: &'static [u32],
     hint: &'static str,
 }
+
+/// The memory that a build needs, in gigabytes of 10^9 bytes. The README states the same figure.
+const BUILD_MEMORY_GB: f64 = 3.0;
 
 const BROWSERS: &[&str] = &["chromium", "chromium-browser", "google-chrome"];
 
@@ -38,6 +41,7 @@ pub const REQUIRED: &[Tool] = &[
     Tool { name: "make", programs: &["make", "gmake"], args: &["--version"], min_version: &[], hint: "run `apt-get install make`" },
     Tool { name: "Node", programs: &["node"], args: &["--version"], min_version: &[20, 19], hint: "install Node 20.19 or newer" },
     Tool { name: "npm", programs: &["npm"], args: &["--version"], min_version: &[], hint: "it comes with Node" },
+    Tool { name: "git", programs: &["git"], args: &["--version"], min_version: &[2], hint: "run `apt-get install git`" },
 ];
 
 /// Additional tools for `test`.
@@ -59,7 +63,6 @@ pub const FOR_TESTS: &[Tool] = &[
         min_version: &[3, 11],
         hint: "run `apt-get install python3 python3-venv` (3.11 or newer)",
     },
-    Tool { name: "git", programs: &["git"], args: &["--version"], min_version: &[2], hint: "run `apt-get install git`" },
     Tool { name: "Go", programs: &["go"], args: &["version"], min_version: &[1, 19], hint: "run `apt-get install golang-go`" },
     Tool {
         name: "javac",
@@ -157,7 +160,7 @@ pub const FOR_FUZZ: &[Tool] = &[Tool {
 /// Returns a message if the tool is missing or too old.
 pub fn problem(tool: &Tool) -> Option<String> {
     match version_output(tool) {
-        None => Some(format!("{} is missing: {}.", tool.name, tool.hint)),
+        None => Some(missing_message(tool)),
         Some(output) if !new_enough(&output, tool.min_version) => {
             let wanted = tool.min_version.iter().map(u32::to_string).collect::<Vec<_>>().join(".");
             Some(format!("{} is too old (`{output}`); {wanted} is required: {}.", tool.name, tool.hint))
@@ -177,7 +180,7 @@ pub fn require(tools: &[Tool]) -> Result<()> {
 
 const GROUPS: &[(&str, &[Tool])] = &[
     ("Required:", REQUIRED),
-    ("Optional, for individual stages of `cargo xtask test`:", FOR_TESTS),
+    ("Optional, for individual tests and stages of `cargo xtask test`:", FOR_TESTS),
     ("Optional, for `up --observe` and `test --all`:", FOR_OBSERVE),
     ("Optional, for `cassandra`, `compat` and `test --services`:", FOR_CASSANDRA),
     ("Optional, for `up --redis` and `test --services`:", FOR_REDIS),
@@ -192,6 +195,15 @@ pub fn all_tools() -> impl Iterator<Item = &'static Tool> {
 pub fn missing(names: &[&str]) -> Option<String> {
     let reasons: Vec<_> = all_tools().filter(|tool| names.contains(&tool.name)).filter_map(problem).collect();
     (!reasons.is_empty()).then(|| reasons.join(" "))
+}
+
+/// Returns a message about an executable that a test did not find.
+pub fn missing_program(program: &str) -> String {
+    all_tools().find(|tool| tool.programs.contains(&program)).map_or_else(|| format!("{program} is missing."), missing_message)
+}
+
+fn missing_message(tool: &Tool) -> String {
+    format!("{} is missing: {}.", tool.name, tool.hint)
 }
 
 /// The browser that `CHROMIUM` names, or the first one in `PATH`.
@@ -212,7 +224,28 @@ pub fn run() -> Result<()> {
             }
         }
     }
+    println!("Memory:\n{}", describe_memory(memory_bytes()));
     require(REQUIRED)
+}
+
+fn describe_memory(bytes: Option<u64>) -> String {
+    let need = format!("a build needs {BUILD_MEMORY_GB} GB");
+    match bytes.map(|bytes| bytes as f64 / 1e9) {
+        Some(gb) if gb >= BUILD_MEMORY_GB => format!("  ok       {gb:.1} GB; {need}"),
+        Some(gb) => format!("  low      {gb:.1} GB; {need}. Add memory or swap, and set CARGO_BUILD_JOBS=1."),
+        None => format!("  unknown  {need}"),
+    }
+}
+
+/// The physical memory, or a container's limit if that is lower.
+fn memory_bytes() -> Option<u64> {
+    let read = |path: &str| std::fs::read_to_string(path).ok();
+    let physical = match read("/proc/meminfo") {
+        Some(info) => info.strip_prefix("MemTotal:")?.split_whitespace().next()?.parse::<u64>().ok()? * 1024,
+        None => run::capture(Command::new("sysctl").args(["-n", "hw.memsize"])).ok()?.parse().ok()?,
+    };
+    let limits = ["/sys/fs/cgroup/memory.max", "/sys/fs/cgroup/memory/memory.limit_in_bytes"];
+    limits.into_iter().filter_map(|path| read(path)?.trim().parse().ok()).chain([physical]).min()
 }
 
 fn version_output(tool: &Tool) -> Option<String> {
@@ -246,6 +279,14 @@ mod tests {
         assert!(!new_enough("cargo 1.94.1", &[1, 95]));
         assert!(new_enough("no number at all", &[]));
         assert!(!new_enough("no number at all", &[1]));
+    }
+
+    #[test]
+    fn memory_is_compared_with_the_need_of_a_build() {
+        let needed = (BUILD_MEMORY_GB * 1e9) as u64;
+        assert!(describe_memory(Some(needed)).starts_with("  ok "));
+        assert!(describe_memory(Some(needed - 1)).starts_with("  low "));
+        assert!(memory_bytes().is_some_and(|bytes| bytes > 100_000_000));
     }
 
     #[test]

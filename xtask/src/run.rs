@@ -2,19 +2,20 @@
 
 use std::io::{BufRead, BufReader, Read, Write};
 use std::path::PathBuf;
-use std::process::{Command, Stdio};
+use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
 use crate::process_tree;
+use crate::test::cpu;
 
 /// The result of a program whose output was streamed.
 #[derive(Debug)]
 pub struct Output {
     pub success: bool,
-    /// `None` if a signal ended the program.
+    /// `None` or above 128 if a signal ended the program.
     pub code: Option<i32>,
     /// The lines of stdout and stderr, in arrival order.
     pub lines: Vec<String>,
@@ -91,12 +92,8 @@ pub fn checked(command: &mut Command) -> Result<()> {
 
 fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Result<Output> {
     let program = command.get_program().to_string_lossy().into_owned();
-    let mut child = command
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .with_context(|| format!("cannot start {program}; run `cargo xtask doctor` to list missing tools"))?;
+    let mut reaper = cpu::under_reaper(command)?;
+    let mut child = spawn(reaper.as_mut().unwrap_or(command).stdout(Stdio::piped()).stderr(Stdio::piped()))?;
     let (lines, incoming) = mpsc::sync_channel(1024);
     let readers = [
         child.stdout.take().map(|pipe| Box::new(pipe) as Box<dyn Read + Send>),
@@ -137,7 +134,7 @@ fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Resu
         }
         captured.push_back(line);
     }
-    let status = child.wait()?;
+    let status = cpu::wait(&mut child)?;
     // After a timeout, an orphaned descendant may still hold the pipe open.
     for reader in readers.into_iter().filter(|_| !is_silent) {
         let _ = reader.join();
@@ -145,20 +142,33 @@ fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Resu
     Ok(Output { success: status.success(), code: status.code(), lines: captured.into() })
 }
 
+/// Starts a program without input.
+pub fn spawn(command: &mut Command) -> Result<Child> {
+    let child = command.stdin(Stdio::null()).spawn();
+    child.with_context(|| format!("cannot start {}; run `cargo xtask doctor` to list missing tools", command.get_program().display()))
+}
+
 /// Runs a program to completion on this terminal, so that it can draw its own progress. Returns whether it succeeded.
 pub fn inherit(command: &mut Command) -> Result<bool> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    Ok(command.stdin(Stdio::null()).status().with_context(|| format!("{program} is missing"))?.success())
+    Ok(cpu::wait(&mut spawn(command)?)?.success())
 }
 
 /// Runs a program to completion and returns its stdout. On failure, the error contains its stderr.
 pub fn capture(command: &mut Command) -> Result<String> {
-    let program = command.get_program().to_string_lossy().into_owned();
-    let output = command.stdin(Stdio::null()).output().with_context(|| format!("{program} is missing"))?;
-    if !output.status.success() {
-        bail!("{program} failed: {}", String::from_utf8_lossy(&output.stderr).trim());
+    let mut child = spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()))?;
+    let stderr = child.stderr.take();
+    let stderr = std::thread::spawn(|| read_trimmed(stderr));
+    let stdout = read_trimmed(child.stdout.take());
+    if !cpu::wait(&mut child)?.success() {
+        bail!("{} failed: {}", command.get_program().display(), stderr.join().expect("reading does not panic")?);
     }
-    Ok(String::from_utf8_lossy(&output.stdout).trim().to_owned())
+    stdout
+}
+
+fn read_trimmed(pipe: Option<impl Read>) -> Result<String> {
+    let mut bytes = Vec::new();
+    pipe.context("the output is not piped")?.read_to_end(&mut bytes)?;
+    Ok(String::from_utf8_lossy(&bytes).trim().to_owned())
 }
 
 #[cfg(test)]

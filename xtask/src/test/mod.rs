@@ -1,13 +1,15 @@
 //! `cargo xtask test`: runs the selected stages, independent ones side by side, and reports every stage that did not run. A failing
-//! stage does not stop the others. A stage whose tools are missing is skipped, which is a failure in CI.
+//! stage does not stop the others. A test whose tools are missing is skipped, which is a failure in CI.
 
 mod build;
 mod cassandra;
 pub mod compat;
+pub mod cpu;
 mod install;
 mod observe;
 mod parallel;
 mod redis;
+mod report;
 mod slowest;
 mod stages;
 mod suites;
@@ -16,14 +18,15 @@ mod task;
 mod up;
 pub mod venv;
 
-use std::cmp::Reverse;
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::num::NonZeroUsize;
-use std::time::{Duration, Instant};
+use std::time::Instant;
 
 use anyhow::{Result, ensure};
+use report::Row;
 use stages::{Phase, STAGES, Stage, Tier};
-use tally::Tally;
+use tally::{Tally, WHOLE_STAGE};
 
 use crate::doctor;
 use crate::run::print_line;
@@ -34,10 +37,22 @@ const DEFAULT_SLOWEST: usize = 10;
 
 #[derive(clap::Args, Default)]
 pub struct Options {
+    /// Run the formatters, linters and repository checks instead of the default stages
+    #[arg(long, conflicts_with = "only")]
+    lints: bool,
+    /// Run the browser tests instead of the default stages
+    #[arg(long, conflicts_with = "only")]
+    browser: bool,
+    /// Run the independent clients and the tests of `cargo xtask up` instead of the default stages
+    #[arg(long, conflicts_with = "only")]
+    extra: bool,
     /// Run the stages that use real services (Cassandra, Redis, nginx, HAProxy) instead of the default ones
     #[arg(long, conflicts_with_all = ["all", "only"])]
     services: bool,
-    /// Run the default stages and those of --services, as CI does
+    /// Run the default stages and those of --lints, --browser and --extra
+    #[arg(long, conflicts_with = "only")]
+    full: bool,
+    /// Run the stages of --full and --services, as CI does
     #[arg(long, conflicts_with_all = ["services", "all", "only"])]
     with_services: bool,
     /// Run every stage, including power cuts, network faults, alerts and long kill loops
@@ -55,6 +70,9 @@ pub struct Options {
     /// List the stages and exit
     #[arg(long)]
     list: bool,
+    /// Internal: a directory and a command for `cpu::reap`
+    #[arg(long, hide = true, num_args = 2.., allow_hyphen_values = true)]
+    reap: Vec<OsString>,
 }
 
 impl Options {
@@ -62,22 +80,22 @@ impl Options {
         if !self.only.is_empty() {
             return self.only.iter().any(|name| stage.is_named(name));
         }
+        let full = self.full || self.with_services || self.all;
         match stage.tier {
-            Tier::Default => !self.services,
+            Tier::Default => full || !(self.lints || self.browser || self.extra || self.services),
+            Tier::Lints => full || self.lints,
+            Tier::Browser => full || self.browser,
+            Tier::Extra => full || self.extra,
             Tier::Services => self.services || self.with_services || self.all,
             Tier::All => self.all,
         }
     }
 }
 
-/// The result of one stage.
-struct Row {
-    name: &'static str,
-    tally: Tally,
-    took: Duration,
-}
-
 pub fn run(options: &Options) -> Result<()> {
+    if !options.reap.is_empty() {
+        return cpu::reap(&options.reap);
+    }
     if options.list {
         for stage in STAGES {
             println!("{:<14} {:<10} {}", stage.name, stage.tier.flag(), stage.about);
@@ -90,8 +108,8 @@ pub fn run(options: &Options) -> Result<()> {
     let (selected, omitted): (Vec<_>, Vec<_>) = STAGES.iter().partition(|stage| options.selects(stage));
     let started = Instant::now();
     let rows = run_stages(&selected, options.jobs.map_or(DEFAULT_JOBS, NonZeroUsize::get));
-    print_slowest(&rows, options.slowest.unwrap_or(DEFAULT_SLOWEST));
-    print_table(&rows, started.elapsed());
+    report::print_slowest(&rows, options.slowest.unwrap_or(DEFAULT_SLOWEST));
+    report::print_table(&rows, started.elapsed());
     for tier in omitted.chunk_by(|a, b| a.tier == b.tier) {
         let names: Vec<_> = tier.iter().map(|stage| stage.name).collect();
         let command = format!("cargo xtask test {}", tier[0].tier.flag());
@@ -120,45 +138,21 @@ fn run_stages(stages: &[&'static Stage], jobs: usize) -> Vec<Row> {
 fn run_stage(stage: &Stage) -> Row {
     print_line(&format!("started: {}", stage.about));
     measure(stage.name, || match doctor::missing(stage.needs) {
-        Some(reason) => Ok(Tally::skip(reason)),
+        Some(reason) => Ok(Tally::skip(format!("{WHOLE_STAGE}{reason}"))),
         None => stage.builds().iter().try_for_each(|build| build.ensure()).and_then(|()| (stage.run)()),
     })
 }
 
 fn measure(name: &'static str, run: impl FnOnce() -> Result<Tally>) -> Row {
     let started = Instant::now();
-    let tally = run().unwrap_or_else(|error| {
+    let (result, cpu) = cpu::measure(run);
+    let tally = result.unwrap_or_else(|error| {
         print_line(&format!("{error:#}"));
         Tally { failures: vec![format!("{error:#}")], ..Tally::failure() }
     });
-    let row = Row { name, tally: if in_ci() { tally.with_skips_as_failures() } else { tally }, took: started.elapsed() };
+    let row = Row { name, tally: if in_ci() { tally.with_skips_as_failures() } else { tally }, took: started.elapsed(), cpu };
     print_line(&format!("{} after {} s", if row.tally.failed > 0 { "failed" } else { "finished" }, row.took.as_secs()));
     row
-}
-
-fn print_slowest(rows: &[Row], count: usize) {
-    let mut tests: Vec<_> = rows.iter().flat_map(|row| row.tally.durations.iter().map(|(took, test)| (*took, row.name, test))).collect();
-    tests.sort_by_key(|(took, ..)| Reverse(*took));
-    tests.truncate(count);
-    if !tests.is_empty() {
-        println!("\nslowest tests");
-    }
-    for (took, stage, test) in tests {
-        println!("{:>7.1}s  {stage:<14} {test}", took.as_secs_f64());
-    }
-}
-
-fn print_table(rows: &[Row], elapsed: Duration) {
-    println!("\n{:<14} {:>7} {:>7} {:>8} {:>9}", "stage", "passed", "failed", "skipped", "time");
-    for row in rows {
-        let Tally { passed, failed, skipped, .. } = &row.tally;
-        println!("{:<14} {:>7} {:>7} {:>8} {:>8.1}s", row.name, passed, failed, skipped.len(), row.took.as_secs_f64());
-    }
-    println!("{:<39} {:>8.1}s", "elapsed", elapsed.as_secs_f64());
-    for Row { name, tally, .. } in rows {
-        tally.skipped.iter().for_each(|reason| println!("skipped in {name}: {reason} Rerun with `cargo xtask test --only {name}`."));
-        tally.failures.iter().for_each(|failure| println!("failed in {name}: {failure}"));
-    }
 }
 
 fn conclude(rows: &[Row]) -> Result<()> {
@@ -181,18 +175,43 @@ pub fn in_ci() -> bool {
 
 #[cfg(test)]
 mod tests {
+    use clap::{Args, FromArgMatches};
+
     use super::*;
+
+    fn selected(flags: &str) -> BTreeSet<&'static str> {
+        let command = Options::augment_args(clap::Command::new("test").no_binary_name(true));
+        let options = Options::from_arg_matches(&command.try_get_matches_from(flags.split_whitespace()).unwrap()).unwrap();
+        STAGES.iter().filter(|stage| options.selects(stage)).map(|stage| stage.name).collect()
+    }
+
+    fn names(list: &str) -> BTreeSet<&str> {
+        list.split(' ').collect()
+    }
 
     #[test]
     fn flags_select_tiers_and_only_selects_across_them() {
-        let selected = |options: Options| {
-            ["rust", "redis", "power"].map(|name| STAGES.iter().any(|stage| stage.name == name && options.selects(stage)))
-        };
-        assert_eq!(selected(Options::default()), [true, false, false]);
-        assert_eq!(selected(Options { services: true, ..Options::default() }), [false, true, false]);
-        assert_eq!(selected(Options { with_services: true, ..Options::default() }), [true, true, false]);
-        assert_eq!(selected(Options { all: true, ..Options::default() }), [true, true, true]);
-        assert_eq!(selected(Options { only: vec!["power".into()], ..Options::default() }), [false, false, true]);
+        assert_eq!(selected(""), names("rust api web docs"));
+        assert_eq!(selected("--browser --extra"), names("browser foreign up"));
+        assert_eq!(selected("--full"), &selected("") | &selected("--lints --browser --extra"));
+        assert_eq!(selected("--only power,guards,lints"), names("power regression lints"));
+    }
+
+    #[test]
+    fn released_flags_select_the_stages_that_they_did() {
+        let local = names("format tidy licences web-lints python-lints lints browser rust api foreign up docs web");
+        let services = names("integrations clients cassandra deploy up-cassandra redis");
+        assert!(selected("--with-services").is_superset(&(&local | &services)));
+        assert!(selected("--services").is_superset(&services) && selected("--services").is_disjoint(&local));
+        assert_eq!(selected("--all").len(), STAGES.len());
+    }
+
+    #[test]
+    fn the_workflow_runs_each_ci_stage_in_one_job() {
+        let workflow = std::fs::read_to_string(crate::repo::root().unwrap().join(".github/workflows/ci.yml")).unwrap();
+        let mut stages: Vec<_> = workflow.lines().filter_map(|line| line.trim().strip_prefix("stages: ")).flat_map(selected).collect();
+        stages.sort_unstable();
+        assert_eq!(stages, Vec::from_iter(selected("--with-services")));
     }
 
     #[test]

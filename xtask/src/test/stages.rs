@@ -3,7 +3,7 @@
 use anyhow::Result;
 
 use self::Phase::{Alone, Check, Suite};
-use self::Tier::{All, Default, Services};
+use self::Tier::{All, Browser, Default, Extra, Lints, Services};
 use super::build::Build::{Client, Server, ServiceTests, Tests};
 use super::build::{self, Build};
 use super::tally::Tally;
@@ -14,7 +14,10 @@ use crate::{check, licences, linters, tidy};
 pub enum Tier {
     /// Must pass for an ordinary user who has only Rust, a C compiler, make and Node.
     Default,
-    /// Starts real services. CI runs this tier too, so `.ci/run` must install what it needs.
+    Lints,
+    Browser,
+    Extra,
+    /// Starts real services. CI runs this tier and those above it, so `.ci/install` must install what they need.
     Services,
     /// Takes long or needs root.
     All,
@@ -31,6 +34,9 @@ impl Tier {
     pub fn flag(self) -> &'static str {
         match self {
             Self::Default => "",
+            Self::Lints => "--lints",
+            Self::Browser => "--browser",
+            Self::Extra => "--extra",
             Self::Services => "--services",
             Self::All => "--all",
         }
@@ -60,7 +66,7 @@ pub struct Stage {
     pub phase: Phase,
     pub name: &'static str,
     pub about: &'static str,
-    /// The stage is skipped if one is missing.
+    /// The stage is skipped if one is missing. For a tool that only some tests need, see web/e2e/src/tools.ts.
     pub needs: Tools,
     pub run: fn() -> Result<Tally>,
 }
@@ -79,25 +85,19 @@ impl Stage {
 }
 
 pub const STAGES: &[Stage] = &[
-    Default.stage(Check, "format", "rustfmt", &["rustfmt"], || one(check::format())),
-    Default.stage(Check, "tidy", "repository rules and generated files", &[], || one(tidy::run())),
-    Default.stage(Check, "licences", "dependency licences", &[], || one(licences::run())),
-    Default.stage(Check, "web-lints", "oxlint and oxfmt", &[], || one(linters::typescript())),
-    Default.stage(Check, "python-lints", "ruff and mypy", &["Python"], || one(linters::python())),
-    Default.stage(Check, "lints", "clippy", &["clippy"], || one(check::lints())),
-    Default.stage(Alone, "browser", "the web client in Chromium", &["Chromium", "ffmpeg", "libvips"], suites::browser),
+    Lints.stage(Check, "format", "rustfmt", &["rustfmt"], || one(check::format())),
+    Lints.stage(Check, "tidy", "repository rules and generated files", &[], || one(tidy::run())),
+    Lints.stage(Check, "licences", "dependency licences", &[], || one(licences::run())),
+    Lints.stage(Check, "web-lints", "oxlint and oxfmt", &[], || one(linters::typescript())),
+    Lints.stage(Check, "python-lints", "ruff and mypy", &["Python"], || one(linters::python())),
+    Lints.stage(Check, "lints", "clippy", &["clippy"], || one(check::lints())),
+    Browser.stage(Alone, "browser", "the web client in Chromium", &["Chromium"], suites::browser),
     Default.stage(Suite(&[Tests]), "rust", "unit, integration and simulation tests", &[], suites::rust),
-    Default.stage(
-        Suite(&[Server, Client]),
-        "api",
-        "the features through their public API",
-        &["ffmpeg", "libvips", "ExifTool"],
-        suites::api,
-    ),
-    Default.stage(Suite(&[Server]), "foreign", "independent Python and Node clients", &["Python"], suites::independent_clients),
-    Default.stage(Suite(&[Server, Client]), "up", "`cargo xtask up` with one and three nodes", &[], || up::run_stage("up", up::STEPS)),
+    Default.stage(Suite(&[Server, Client]), "api", "the features through their public API", &[], suites::api),
     Default.stage(Suite(&[Server]), "docs", "links and examples in the manual", &[], suites::docs),
     Default.stage(Suite(&[Client]), "web", "web client types, unit tests and size budget", &[], suites::web),
+    Extra.stage(Suite(&[Server]), "foreign", "independent Python and Node clients", &["Python"], suites::independent_clients),
+    Extra.stage(Suite(&[Server, Client]), "up", "`cargo xtask up` with one and three nodes", &[], || up::run_stage("up", up::STEPS)),
     Services.stage(
         Suite(&[Server, Client]),
         "integrations",

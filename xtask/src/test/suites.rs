@@ -4,14 +4,16 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use super::tally::{self, Tally};
+use super::tally::{self, Tally, WHOLE_STAGE};
 use super::{build, slowest, venv};
 use crate::{client, doctor, run};
 
 /// The exit code of a test that lacks root, loop devices or network namespaces.
 const EXIT_SKIPPED: i32 = 77;
-/// For suites whose files share no service. One file keeps only about one core busy.
-const TWO_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
+/// API files spend part of their time waiting for the server's timers, so two of them leave two cores partly idle.
+const API_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=3"];
+/// A browser file keeps about one core busy.
+const BROWSER_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
 
 pub fn rust() -> Result<Tally> {
     run_and_tally(&mut timed_tests(&[]))
@@ -46,12 +48,12 @@ pub fn docs() -> Result<Tally> {
 }
 
 pub fn api() -> Result<Tally> {
-    run_and_tally(e2e_suite("api")?.args(TWO_WORKERS).env("HUBBUB_BIN", build::server()?))
+    run_and_tally(e2e_suite("api")?.args(API_WORKERS).env("HUBBUB_BIN", build::server()?))
 }
 
 pub fn browser() -> Result<Tally> {
     build::Build::Client.ensure()?;
-    run_and_tally(browser_suite("tests")?.args(TWO_WORKERS).env("HUBBUB_BIN", build::server()?))
+    run_and_tally(browser_suite("tests")?.args(BROWSER_WORKERS).env("HUBBUB_BIN", build::server()?))
 }
 
 pub fn clients() -> Result<Tally> {
@@ -133,7 +135,7 @@ pub fn browser_suite(directory: &str) -> Result<Command> {
 pub fn run_and_tally(command: &mut Command) -> Result<Tally> {
     let output = run::stream(command)?;
     if output.code == Some(EXIT_SKIPPED) {
-        return Ok(Tally::skip("needs root on Linux, with loop devices and network namespaces; see the stage's output.".to_owned()));
+        return Ok(Tally::skip(format!("{WHOLE_STAGE}It needs root on Linux, with loop devices and network namespaces; see its output.")));
     }
     Ok(Tally { durations: slowest::read(&output.lines), ..tally::read(&output.lines, output.success) })
 }

@@ -2,6 +2,9 @@
 
 use std::time::Duration;
 
+use super::report::count_reasons;
+use crate::doctor;
+
 /// The result of a stage.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
@@ -14,6 +17,9 @@ pub struct Tally {
     /// The durations that runners reported, with the test names.
     pub durations: Vec<(Duration, String)>,
 }
+
+/// Starts the reason of a skip that stands for all tests of a stage.
+pub const WHOLE_STAGE: &str = "every test. ";
 
 /// Maximum failure lines kept per stage.
 const FAILURE_LINES_MAX: usize = 20;
@@ -31,7 +37,7 @@ impl Tally {
     }
     pub fn with_skips_as_failures(mut self) -> Self {
         self.failed += self.skipped.len();
-        self.failures.append(&mut self.skipped);
+        self.failures.extend(count_reasons(&std::mem::take(&mut self.skipped)).iter().map(|skip| format!("CI allows no skips: {skip}")));
         self
     }
     pub fn of(success: bool) -> Self {
@@ -51,6 +57,7 @@ impl Tally {
 pub fn read(lines: &[String], success: bool) -> Tally {
     let mut tally = Tally::default();
     let mut ran_by_python = 0;
+    let mut missing_programs = Vec::new();
     for line in lines {
         let line = strip_ansi(line);
         let line = line.trim();
@@ -64,9 +71,15 @@ pub fn read(lines: &[String], success: bool) -> Tally {
             ran_by_python = summary.split(' ').next().and_then(|count| count.parse().ok()).unwrap_or(0);
         } else if line == "OK" || line.starts_with("OK (") || line.starts_with("FAILED (") {
             count_python(std::mem::take(&mut ran_by_python), line, &mut tally);
+        } else if let Some((program, _)) = line.strip_prefix("SKIP (needs ").and_then(|rest| rest.split_once(')')) {
+            // From web/e2e/src/skip-reporter.ts.
+            missing_programs.push(program.to_owned());
         } else if is_plain_summary(line) {
             count_summary(line, ',', "skipped", &mut tally);
         }
+    }
+    for (reason, program) in tally.skipped.iter_mut().zip(missing_programs) {
+        *reason = doctor::missing_program(&program);
     }
     if (!success && tally.failed == 0) || tally == Tally::default() {
         tally.failed += 1;
@@ -100,7 +113,7 @@ fn count_summary(summary: &str, separator: char, skip_word: &str, tally: &mut Ta
         } else if word == "failed" {
             tally.failed += count;
         } else if word == skip_word || word == "todo" {
-            tally.skipped.extend((0..count).map(|_| format!("a test is {skip_word}")));
+            tally.skipped.extend((0..count).map(|_| format!("Marked as {word}.")));
         }
     }
 }
@@ -112,7 +125,7 @@ fn count_node(summary: &str, tally: &mut Tally) {
     match word {
         "pass" => tally.passed += count,
         "fail" | "cancelled" => tally.failed += count,
-        "skipped" | "todo" => tally.skipped.extend((0..count).map(|_| format!("a test is {word}"))),
+        "skipped" | "todo" => tally.skipped.extend((0..count).map(|_| format!("Marked as {word}."))),
         _ => {}
     }
 }
@@ -126,7 +139,7 @@ fn count_python(ran: usize, verdict: &str, tally: &mut Tally) {
     let (failed, skipped) = (count("failures") + count("errors"), count("skipped"));
     tally.passed += ran.saturating_sub(failed + skipped);
     tally.failed += failed;
-    tally.skipped.extend((0..skipped).map(|_| "a test is skipped".to_owned()));
+    tally.skipped.extend((0..skipped).map(|_| "Marked as skipped.".to_owned()));
 }
 
 /// `3 passed, 0 failed` alone on a line.
@@ -192,6 +205,22 @@ mod tests {
     fn a_vitest_failure_keeps_its_error_and_position() {
         let output = " \u{276f} a.test.ts (2 tests)\n FAIL  a.test.ts > b\nTimeoutError: late\nCall log:\n \u{276f} a.test.ts:7:3\n Tests  1 failed (1)";
         assert_eq!(read(&lines(output), false).failures, ["FAIL  a.test.ts > b", "TimeoutError: late", "\u{276f} a.test.ts:7:3"]);
+    }
+
+    #[test]
+    fn skips_are_counted_by_missing_tool_and_fail_in_ci() {
+        let output = "SKIP (needs vips) a.test.ts: b\nSKIP (needs ffmpeg) a.test.ts: c\nSKIP (needs vips) a.test.ts: d\nTests  5 passed | 4 skipped (9)";
+        let tally = read(&lines(output), true);
+        let expected = [
+            "1 test. Marked as skipped.",
+            "1 test. ffmpeg is missing: run `apt-get install ffmpeg`.",
+            "2 tests. libvips is missing: run `apt-get install libvips-tools`.",
+        ];
+        assert_eq!(counts(&tally), (5, 0, 4));
+        assert_eq!(count_reasons(&tally.skipped), expected);
+        let in_ci = tally.with_skips_as_failures();
+        assert_eq!(counts(&in_ci), (5, 4, 0));
+        assert_eq!(in_ci.failures, expected.map(|skip| format!("CI allows no skips: {skip}")));
     }
 
     #[test]

@@ -9,6 +9,8 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use anyhow::{Context, Result, bail, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 
+use super::cpu;
+
 /// The text that a task prints once everything it started is ready.
 pub const READY_LINE: &str = "Ctrl-C stops it";
 
@@ -46,7 +48,7 @@ impl TaskProcess {
             output += &line?;
         }
         self.child.stderr.take().context("the task has no stderr")?.read_to_string(&mut output)?;
-        Ok((self.child.wait()?.success(), output))
+        Ok((cpu::wait(&mut self.child)?.success(), output))
     }
 
     pub fn ctrl_c(self) -> Result<()> {
@@ -58,7 +60,7 @@ impl TaskProcess {
 }
 
 /// Returns the running executable, even if a test build has replaced its file.
-fn current_exe() -> Result<PathBuf> {
+pub fn current_exe() -> Result<PathBuf> {
     let running = Path::new("/proc/self/exe");
     if running.exists() { Ok(running.to_owned()) } else { Ok(std::env::current_exe()?) }
 }
@@ -72,7 +74,7 @@ impl Drop for TaskProcess {
     fn drop(&mut self) {
         if matches!(self.child.try_wait(), Ok(None)) {
             let _ = signal(self.child.id(), Signal::TERM);
-            let _ = self.child.wait();
+            let _ = cpu::wait(&mut self.child);
         }
     }
 }
