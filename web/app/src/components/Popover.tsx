@@ -13,8 +13,8 @@ export function Popover({ anchor, onClose, children, label, className = '' }: { 
     const place = () => {
       const { width, height } = panel.getBoundingClientRect();
       const above = anchor.top - height - 6;
-      const top = anchor.bottom + 6 + height < innerHeight - 8 ? anchor.bottom + 6 : above > 8 ? above : Math.max(8, innerHeight - height - 8);
-      panel.style.top = `${top}px`;
+      const top = anchor.bottom + 6 + height < innerHeight - 8 ? anchor.bottom + 6 : above > 8 ? above : innerHeight;
+      panel.style.top = `${Math.max(8, Math.min(top, innerHeight - height - 8))}px`;
       // Its start is where the anchor's start is.
       const start = document.documentElement.dir === 'rtl' ? anchor.right - width : anchor.left;
       panel.style.left = `${Math.max(8, Math.min(start, innerWidth - width - 8))}px`;
@@ -28,15 +28,17 @@ export function Popover({ anchor, onClose, children, label, className = '' }: { 
     const listening = { capture: true, signal: press.signal };
     addEventListener('pointerdown', () => press.abort(), listening);
     addEventListener('pointerup', () => panel.togglePopover(true), listening);
+    addEventListener('resize', place);
     return () => {
+      removeEventListener('resize', place);
       press.abort();
       watch.disconnect();
       if (panel.contains(document.activeElement) || document.activeElement === document.body) back?.focus({ preventScroll: true });
     };
   }, [anchor]);
   return (
-    <div ref={ref} popover="auto" role="dialog" aria-label={label} onToggle={(event) => { if (event.newState === 'closed') onClose(); }} onClick={({ target, currentTarget }) => { if (target === currentTarget) currentTarget.hidePopover(); }} className={`sheet fixed inset-auto ${className}`}>
-      <div className="card max-h-[80dvh] overflow-x-hidden overflow-y-auto p-1.5"><Boundary>{children}</Boundary></div>
+    <div ref={ref} popover="auto" role="dialog" aria-label={label} onToggle={(event) => { if (event.newState === 'closed') onClose(); }} onClick={({ target, currentTarget }) => { if (target === currentTarget) currentTarget.hidePopover(); }} className={`sheet fixed inset-auto max-w-[calc(100vw-1rem)] ${className}`}>
+      <div className="card max-h-[calc(100dvh-1rem)] overflow-x-hidden overflow-y-auto p-1.5"><Boundary>{children}</Boundary></div>
     </div>
   );
 }

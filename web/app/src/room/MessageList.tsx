@@ -1,7 +1,7 @@
 // The messages, virtual: only what is near the window is in the page. It stays still when history comes above, follows the end when one is there.
 
 import { lastOf, messageOf } from '@hubbub/sdk';
-import { defaultRangeExtractor, useVirtualizer } from '@tanstack/react-virtual';
+import { useVirtualizer } from '@tanstack/react-virtual';
 import { useCallback, useEffect, useImperativeHandle, useLayoutEffect, useMemo, useRef, useState, type Ref } from 'react';
 import { Icon } from '../components/Icon';
 import { END_PX, isAtEnd } from '../model/follow';
@@ -10,25 +10,28 @@ import type { Row } from '../model/rows';
 import { useApp } from '../model/state';
 import { timelineUnread } from '../model/threads';
 import { useEngine } from '../model/use';
+import { useDistinctState } from '../model/useDistinctState';
 import { Boundary } from '../shell/Boundary';
 import { preloadMenus } from '../shell/lazy';
 import { FloatingDate } from './FloatingDate';
 import { MessageRow } from './MessageRow';
 import { DayLine, NewLine, StartOfRoom, SystemLine } from './lines';
 import { openingRange } from './openingRange';
-import { useSavedPosition } from './reload';
+import { lastSeqAbove, useSavedPosition } from './readingPosition';
 import { UnreadBar } from './UnreadBar';
 import { spotOf, useFollow, useOwnScroll } from './useFollow';
 import type { Navigation, Place } from './usePosition';
-import { useReading, visibleIn } from './useReading';
+import { useReading } from './useReading';
 import { useRoving } from './useRoving';
+import { useSelectedRows } from './useSelectedRows';
 import type { View } from './useRoom';
 import { countOf, say } from '../words';
 import './messages.css';
 
 export interface ListHandle { toEnd(): void }
 
-const NEAR_ROWS = 14;
+/** The next page is requested this many rows before the window reaches the end of what is loaded. */
+const NEAR_ROWS = 24;
 /** Rows are measured as they come; by then the list stands where it was put. */
 const SETTLE_FRAMES = 5;
 const GUESS: Record<Row['kind'], number> = { start: 150, day: 40, new: 28, system: 32, message: 58 };
@@ -46,6 +49,7 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
   const [loading, setLoading] = useState<'before' | 'after' | null>(null);
 
   const { follow, placing, scrollToFn } = useOwnScroll();
+  const withSelection = useSelectedRows(rows, scroller);
   const virtualizer = useVirtualizer<HTMLDivElement, Element>({
     count: opened ? rows.length : 0,
     getScrollElement: () => scroller.current,
@@ -55,7 +59,7 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
     scrollEndThreshold: END_PX,
     scrollToFn,
     overscan: 10,
-    rangeExtractor: settled ? defaultRangeExtractor : (range) => openingRange(range, place ? rowOf(rows, place) : rows.length - 1, place?.align ?? 'end'),
+    rangeExtractor: settled ? withSelection : (range) => openingRange(range, place ? rowOf(rows, place) : rows.length - 1, place?.align ?? 'end'),
     paddingStart: 12,
     paddingEnd: 4,
     useFlushSync: false,
@@ -96,11 +100,11 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
 
   const toEnd = useCallback(() => { follow.toEnd(); requestAnimationFrame(() => virtualizer.scrollToEnd()); }, [follow, virtualizer]);
   const { read, unreadElsewhere } = useReading(view, place, scroller, placing);
-  useSavedPosition(id, useCallback(() => (follow.on || !scroller.current ? null : (visibleIn(scroller.current).findLast((row) => row.ended)?.seq ?? null)), [follow]));
+  useSavedPosition(id, () => engine.client.rooms.all.get(id)?.state.read_seq ?? 0, settled, () => (follow.on && atHead ? null : lastSeqAbove(rows, virtualizer.getVirtualItems(), (virtualizer.scrollOffset ?? 0) + (virtualizer.scrollRect?.height ?? 0))));
   useImperativeHandle(ref, () => ({ toEnd }), [toEnd]);
 
   const items = virtualizer.getVirtualItems();
-  const [firstIndex, lastIndex] = [items[0]?.index ?? 0, items.at(-1)?.index ?? 0];
+  const [firstIndex, lastIndex] = [virtualizer.range?.startIndex ?? 0, virtualizer.range?.endIndex ?? 0];
   useEffect(() => {
     if (!opened || !connected || !span || loading || (rows.length > 0 && (!settled || placing.current || items.length === 0))) return;
     const from = span.from;
@@ -110,13 +114,13 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
     void engine.page(id, query, 'before' in query ? from : lastOf(span)).catch(() => new Promise((resolve) => setTimeout(resolve, 1_500))).finally(() => setLoading(null));
   }, [engine, id, opened, connected, placing, settled, span, loading, firstIndex, lastIndex, rows.length, items.length, view.room.log.head]);
 
-  const [end, setEnd] = useState(true);
+  const [end, setEnd] = useDistinctState(true);
   const look = useFollow(follow, placing, virtualizer, scroller);
   const onScroll = useCallback(() => {
     look();
     if (scroller.current) setEnd(isAtEnd(spotOf(scroller.current)));
     read();
-  }, [look, read]);
+  }, [look, read, setEnd]);
   const size = virtualizer.getTotalSize();
   const anchoredInHistory = useRef(false);
   useLayoutEffect(() => {
@@ -134,11 +138,13 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
 
   const { active, tools, handlers } = useRoving(rows, virtualizer, scroller);
   const waiting = timelineUnread(view.room);
+  const unreadBar = unreadElsewhere && waiting > 0;
   const style = useMemo(() => ({ height: size }), [size]);
   return (
     <div className="relative min-h-0 flex-1" onPointerOver={preloadMenus} onFocus={preloadMenus}>
       {loading === 'before' && <p role="status" className="pulse pointer-events-none absolute inset-x-0 top-2 z-10 text-center text-xs text-ink-3">{say('list.loading')}</p>}
-      {unreadElsewhere && waiting > 0 ? <UnreadBar room={view.room} onJump={navigation.firstUnread} /> : opened && (!end || !atHead) && loading !== 'before' && <FloatingDate row={rows[virtualizer.range?.startIndex ?? 0]} />}
+      {unreadBar && <UnreadBar room={view.room} onJump={navigation.firstUnread} />}
+      {opened && (!end || !atHead) && loading !== 'before' && <FloatingDate row={rows[firstIndex]} lowered={unreadBar} />}
       <div ref={scroller} role="log" aria-label={say('list.messages')} aria-live="off" tabIndex={items.some((item) => item.key === active) ? -1 : 0} onScroll={onScroll} onWheel={navigation.takeOver} onPointerDown={navigation.takeOver} onKeyUp={navigation.takeOver} {...handlers} className="flex h-full flex-col overflow-x-hidden overflow-y-auto [overflow-anchor:none]">
         {(!opened || rows.length === 0) && <ListSkeleton />}
         <div className="relative mt-auto w-full shrink-0" style={style}>

@@ -20,6 +20,7 @@ import { Boundary } from '../shell/Boundary';
 import { lazy, menuChunk } from '../shell/lazy';
 import { slot, wrapped } from '../shell/registry';
 import { ActionsContext, type Actions } from './actions';
+import { Announcer } from './Announcer';
 import { Composer } from './Composer';
 import { Header, type PanelName } from './Header';
 import { MessageList, type ListHandle } from './MessageList';
@@ -110,6 +111,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
           )}
           {slot('aboveComposer', { view })}
           <TypingLine room={id} />
+          <Announcer room={id} thread={root} />
           {wrapped('composer', { room: room.state, children: (
             <Boundary><Composer view={view} mode={mode} onFinish={finish} onSent={() => { setLine(null); latest(); list.current?.toEnd(); }} onEditLast={editLast} /></Boundary>
           ) })}

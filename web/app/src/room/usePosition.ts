@@ -1,4 +1,4 @@
-// Where the list stands: at a permalink, where it was before a reload, at the first unread message, or at the end.
+// Where the list stands: at a permalink, where the user left it, at the first unread message, or at the end.
 // A goal stays pending until its messages are loaded, however long the connection takes.
 
 import { indexAt, lastOf, messageOf, newFrom, spanAt, type Room, type RoomLog } from '@hubbub/sdk';
@@ -7,7 +7,7 @@ import type { Engine } from '../model/engine';
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { say } from '../words';
-import { positionBeforeReload } from './reload';
+import { savedPosition } from './readingPosition';
 
 /** `start` is the first unread message, `center` a highlighted jump, `end` a restored position. Each new object moves the list once. */
 export interface Place {
@@ -53,7 +53,7 @@ export function usePosition(room: Room, asked: number | null): Position {
   const [start] = useState(() => ({
     room,
     online,
-    place: asked === null ? positionBeforeReload(id) : ({ seq: asked, align: 'center' } as const),
+    place: asked === null ? savedPosition(room.state) : ({ seq: asked, align: 'center' } as const),
   }));
   const [line, setLine] = useState(() => newFrom(room.state, room.log));
   const [goal, setGoal] = useState<Place | null>(start.place ?? unreadPlace(line));

@@ -4,6 +4,7 @@ import { eventAt, unreadOf } from '@hubbub/sdk';
 import { useCallback, useEffect, useRef, useState, type RefObject } from 'react';
 import { progressOf } from '../model/reading';
 import { useEngine } from '../model/use';
+import { useDistinctState } from '../model/useDistinctState';
 import type { Place } from './usePosition';
 import type { View } from './useRoom';
 
@@ -11,7 +12,7 @@ import type { View } from './useRoom';
 const SLACK_PX = 8;
 
 /** The messages in the window, from the top. `ended` is whether the last line is in it. */
-export function visibleIn(list: HTMLElement): { seq: number; ended: boolean }[] {
+function visibleIn(list: HTMLElement): { seq: number; ended: boolean }[] {
   const window = list.getBoundingClientRect();
   return [...list.querySelectorAll<HTMLElement>('article[data-seq]')].flatMap((row) => {
     const { top, bottom } = row.getBoundingClientRect();
@@ -32,7 +33,7 @@ export function useReading(view: View, place: Place | null, scroller: RefObject<
   const now = useRef(view);
   now.current = view;
   const [seen] = useState(() => new Set<number>());
-  const [unreadElsewhere, setUnreadElsewhere] = useState(false);
+  const [unreadElsewhere, setUnreadElsewhere] = useDistinctState(false);
 
   // Marked as unread by hand, here or on another device: it stays so until the room is left or the user comes back to it.
   const markOf = useCallback(() => client.rooms.all.get(id)?.state.unread_from ?? null, [client, id]);
@@ -59,7 +60,7 @@ export function useReading(view: View, place: Place | null, scroller: RefObject<
     }
     const [top, bottom] = [visible[0], eventAt(room.log, visible.at(-1)?.seq ?? 0)];
     if (top && bottom) setUnreadElsewhere(!progress || (progress.next !== null && (progress.next.seq < top.seq || progress.next.ordinal > bottom.ordinal + 1)));
-  }, [client, id, scroller, placing, markOf, seen]);
+  }, [client, id, scroller, placing, markOf, seen, setUnreadElsewhere]);
 
   useEffect(() => {
     const resume = () => { marked.current = markOf(); paused.current = false; read(); };

@@ -9,7 +9,7 @@ import { sayNodes } from '../words/nodes';
 const keys = (ctrl: string, shift: string, enter: string): [string, keyof typeof t.catalogues.en][] => [
   [`${ctrl} K / ⌘ K`, 'keys.switch'], [`${ctrl} ${shift} F`, 'keys.search'], ['Alt ↑ ↓', 'keys.rooms'], [`Alt ${shift} ↑ ↓`, 'keys.unread'],
   [enter, 'keys.send'], [`${shift} ${enter}`, 'keys.line'], ['↑', 'keys.edit'], ['@', 'keys.mention'], ['#', 'keys.channel'], [':', 'keys.emoji'],
-  ['↑ ↓', 'keys.list'], ['R · E · P', 'keys.act'], ['Esc', 'keys.close'], ['?', 'keys.this'],
+  ['↑ ↓', 'keys.list'], ['R · E · P', 'keys.act'], ['F6', 'keys.regions'], ['Esc', 'keys.close'], ['?', 'keys.this'],
   ...FORMAT_KEYS.map((each): [string, typeof each.name] => [shortcutLabel(each.key, each.shift), each.name]),
 ];
 

@@ -23,6 +23,7 @@ import { Sidebar } from '../rooms/Sidebar';
 import type { Open } from '../rooms/dialogs';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
+import { SkipLink } from '../shell/regions';
 import { say } from '../words';
 
 const Dialogs = lazy(() => import('../rooms/dialogs'));
@@ -48,6 +49,7 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
   useWorkspaceSelection(id);
   return (
     <div className="flex h-full flex-col">
+      <SkipLink />
       <Title />
       <Banner />
       <Boundary><FilesLayer /></Boundary>
