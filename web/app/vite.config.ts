@@ -8,6 +8,7 @@ import { apiViewer } from './build/api-viewer.ts';
 import { emoji } from './build/emoji.ts';
 import { hosting } from './build/hosting.ts';
 import { withoutCommonMark } from './build/markdown.ts';
+import { isSignedInModule } from './build/signed-in.ts';
 import { serviceWorker } from './build/worker.ts';
 
 const node = process.env.HUBBUB_NODE ?? 'http://127.0.0.1:8080';
@@ -27,7 +28,7 @@ export default defineConfig({
     modulePreload: false,
     rolldownOptions: { output: {
       // One file compresses better than the small ones that lazy chunks would split off the first load.
-      codeSplitting: { groups: [{ name: 'index', tags: ['$initial'] }] },
+      codeSplitting: { groups: [{ name: 'index', tags: ['$initial'], priority: 1 }, { name: 'signed-in', test: isSignedInModule }] },
       chunkFileNames: ({ facadeModuleId }) => `assets/${/\/src\/words\/\w+\.ts$/.test(facadeModuleId ?? '') ? 'words-' : ''}[name]-[hash].js`,
     } },
   },

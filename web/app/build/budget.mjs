@@ -1,5 +1,5 @@
 // Fails the build when the first load grows over its budget: 180 KB of script and 15 KB of style, gzip. The words of one language belong to it:
-// the longest catalogue counts.
+// the longest catalogue counts. An idle, signed-in page adds the chunk of `signed-in.ts` and the heartbeat worker, and may load 200 KB.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
@@ -12,10 +12,14 @@ const size = (pattern) => [...page.matchAll(pattern)].reduce((sum, match) => sum
 const words = readdirSync(`${dist}assets`).filter((name) => name.startsWith('words-')).map((name) => packed(`assets/${name}`));
 const script = size(/(?:src|href)="\.\/(assets\/[^"]+\.js)"/g) + Math.max(...words);
 const style = size(/href="\.\/(assets\/[^"]+\.css)"/g);
+const signedIn = readdirSync(`${dist}assets`).filter((name) => /^(signed-in|beat)-.*\.js$/.test(name));
+const idle = signedIn.reduce((sum, name) => sum + packed(`assets/${name}`), script);
 const kb = (bytes) => `${(bytes / 1024).toFixed(1)} KB`;
 console.log(`first load: ${kb(script)} of script (at most 180, ${words.map(kb).join(' or ')} of it words), ${kb(style)} of style (at most 15)`);
+console.log(`signed in and idle: ${kb(idle)} of script (at most 200)`);
+if (signedIn.length !== 2) throw new Error('the build has no signed-in chunk or no heartbeat worker');
 if (!(script > 0) || style === 0) throw new Error('the built page names no script, no words or no style');
-if (script > 180 * 1024 || style > 15 * 1024) {
+if (script > 180 * 1024 || idle > 200 * 1024 || style > 15 * 1024) {
   console.error('over the budget: load what is not needed at first when it is first used');
   process.exit(1);
 }

@@ -26,7 +26,6 @@ import { t as overviewText } from '../words/features/overview';
 import { ServerSettings } from './ServerSettings';
 import { t as settingsText } from '../words/features/server-settings';
 import { Users } from './Users';
-import { t as searchWords } from '../words/features/search';
 import { SearchIndex } from './SearchIndex';
 
 const pages = (): PageTab[] => [
@@ -39,7 +38,7 @@ const pages = (): PageTab[] => [
   { group: 'server', path: 'engagement', title: moderationText('engagement'), content: <Engagement /> },
   ...moderationPages('server'),
   { group: 'people', path: 'deletions', title: privacyWords('erasures'), content: <Erasures /> },
-  { group: 'server', path: 'search', title: searchWords('search'), content: <SearchIndex /> },
+  { group: 'server', path: 'search', title: say('shortcut.search'), content: <SearchIndex /> },
   { group: 'server', path: 'notifications', title: say('notify.title'), content: <AdminNotifications /> },
   { group: 'integrations', path: 'api-keys', title: integrationWords('keys'), content: <ApiKeysPage /> },
   { group: 'integrations', path: 'webhooks', title: integrationWords('hooks'), content: <WebhooksPage /> },

@@ -1,15 +1,12 @@
-// Above the composer: the streams of bots, the notice that the assistant is on, its answer in progress, and the user's private summary.
+// Above the composer: the streams of bots, and the assistant where it is on.
 
-import { AnswerWatcher, ASSISTANT_USER, AssistantApi, type AssistantAnswer, type RoomId } from '@hubbub/sdk';
-import { useEffect, useState, type ReactNode } from 'react';
+import type { RoomId } from '@hubbub/sdk';
+import type { ReactNode } from 'react';
 import { Streams } from '../bots/Streams';
-import { useApi } from '../model/api';
-import { useApp } from '../model/state';
-import { useEngine, useFreshProfile } from '../model/use';
-import { toastError } from '../rooms/useBusy';
-import { t } from '../words/features/assistant';
-import { LiveAnswer } from './LiveAnswer';
-import { useAssistant, type Settings } from './useAssistant';
+import { optional } from '../shell/lazy';
+import { useAssistant } from './useAssistant';
+
+const ActiveDock = optional(() => import('./ActiveDock'));
 
 export interface DockProps {
   room: RoomId;
@@ -24,39 +21,5 @@ export default function Dock(props: DockProps): ReactNode {
       <Streams {...props} />
       {settings?.state === 'on' && <ActiveDock key={props.room} {...props} settings={settings} />}
     </>
-  );
-}
-
-function ActiveDock({ room, thread, settings }: DockProps & { settings: Settings }): ReactNode {
-  const { client } = useEngine();
-  const api = useApi(AssistantApi);
-  const me = useApp((state) => state.me);
-  const isDirect = useApp((state) => state.rooms[room]?.state.kind === 'direct');
-  const name = useFreshProfile(ASSISTANT_USER)?.name ?? 'assistant';
-  const [answers, setAnswers] = useState<AssistantAnswer[]>([]);
-  const [dismissed, setDismissed] = useState('');
-  useEffect(() => {
-    const watcher = new AnswerWatcher(client, room, setAnswers);
-    return (): void => watcher.close();
-  }, [client, room]);
-
-  const stop = ({ id, outcome }: AssistantAnswer): void => {
-    if (outcome) setDismissed(id);
-    api.stop(room, id).catch(toastError);
-  };
-  const shown = answers.filter((answer) => answer.thread === thread && answer.id !== dismissed);
-  return (
-    <div className="shrink-0 space-y-2 px-3 pt-1 md:px-5">
-      {shown.map((answer) => (
-        <LiveAnswer key={answer.id} answer={answer} onStop={answer.asker === me || settings.can_manage ? (): void => stop(answer) : null} />
-      ))}
-      {thread === undefined && (
-        <p role="note" className="px-2 text-xs wrap-anywhere text-ink-2">
-          {isDirect
-            ? t('noticeDirect', { model: settings.model })
-            : t('notice', { mention: `\u2066@${name}\u2069`, model: settings.model })}
-        </p>
-      )}
-    </div>
   );
 }

@@ -3,6 +3,7 @@
 import type { CallSession, LocalMedia, Source } from '@hubbub/sdk/calls';
 import { useCallback, useEffect, useState, useSyncExternalStore, type ComponentProps, type ReactNode } from 'react';
 import { SelectField } from '../components/Form';
+import { say } from '../words';
 import { t } from '../words/features/calls';
 import { attempt, deviceKey, DEVICES } from './actions';
 import { CallIcon } from './CallIcon';
@@ -47,7 +48,7 @@ export function SourceButtons({ media, screen = false }: { media: LocalMedia; sc
 
 export function HangUp({ session }: { session: CallSession }): ReactNode {
   return (
-    <RoundButton label={t(session.options.watch ? 'stopWatching' : 'hangUp')} data-danger onClick={() => session.leave()}>
+    <RoundButton label={session.options.watch ? t('stopWatching') : say('call.hangUp')} data-danger onClick={() => session.leave()}>
       <CallIcon name="hangUp" />
     </RoundButton>
   );

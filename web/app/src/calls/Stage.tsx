@@ -4,6 +4,7 @@ import type { Call } from '@hubbub/sdk';
 import type { CallSession, CallView } from '@hubbub/sdk/calls';
 import { useEffect, useLayoutEffect, useState, type CSSProperties, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
+import { say } from '../words';
 import { t } from '../words/features/calls';
 import { CallIcon } from './CallIcon';
 import { CallSettings } from './CallSettings';
@@ -33,7 +34,7 @@ export default function Stage({ session, view }: { session: CallSession; view: C
     '--narrow': Math.min(3, Math.round(Math.sqrt(main.length))),
   };
   return (
-    <section className="call-surface call-stage" aria-label={t('call')} data-expanded={expanded || undefined}>
+    <section className="call-surface call-stage" aria-label={say('call.title')} data-expanded={expanded || undefined}>
       <p className="text-sm font-medium tabular-nums">{call ? <Progress call={call} /> : t('connecting')}</p>
       <EncryptionNote room={session.room} transport={call?.transport} />
       <Problems session={session} view={view} />

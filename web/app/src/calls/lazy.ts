@@ -8,4 +8,3 @@ export const CallLayer = optional<object>((slots) => slots.CallLayer);
 export const CallButton = optional((slots) => slots.CallButton);
 export const CallBadge = optional((slots) => slots.CallBadge);
 export const RoomCall = optional((slots) => slots.RoomCall);
-export const CallHistory = optional((slots) => slots.CallHistory);

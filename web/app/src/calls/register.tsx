@@ -1,9 +1,10 @@
 // Registers the call button, the stage and the call history.
 
 import type { Feature } from '../room/extensions';
-import { CallBadge, CallButton, CallHistory, RoomCall } from './lazy';
+import { optional } from '../shell/lazy';
+import { CallBadge, CallButton, RoomCall } from './lazy';
 
 export const calls: Feature = {
   slots: { headerButton: CallButton, roomBadge: CallBadge, aboveMessages: ({ view }) => <RoomCall room={view.room.state.room} /> },
-  systemMessage: { when: ({ custom }) => Boolean(custom?.call), Component: CallHistory },
+  systemMessage: { when: ({ custom }) => Boolean(custom?.call), Component: optional(() => import('./CallHistory')) },
 };

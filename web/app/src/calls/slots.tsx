@@ -1,19 +1,15 @@
 // What the page shows of calls before the user is in one. The rest loads when a call rings or starts.
 
-import type { Event, RoomId, RoomState } from '@hubbub/sdk';
-import { callRecordOf, type CallRecord } from '@hubbub/sdk/calls';
+import type { RoomId, RoomState } from '@hubbub/sdk';
+import { callRecordOf } from '@hubbub/sdk/calls';
 import { useEffect, type ReactNode } from 'react';
-import { ProfileTrigger } from '../components/ProfileTrigger';
 import { getApp, useApp } from '../model/state';
-import { clockOf, exactOf } from '../model/times';
 import { useEngine } from '../model/use';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
-import { t } from '../words/features/calls';
-import { translateNodes } from '../words/translateNodes';
+import { say } from '../words';
 import { CallIcon } from './CallIcon';
 import { failedCall } from './FailedCall';
-import { durationOf } from './format';
 import { followCalls, loadCall, loadRunningCalls, useCalls, useRoomCall } from './store';
 import './calls.css';
 
@@ -53,8 +49,8 @@ export function CallButton({ room }: { room: RoomState }): ReactNode {
     <button
       type="button"
       className="icon-btn"
-      aria-label={t('call')}
-      title={t('call')}
+      aria-label={say('call.title')}
+      title={say('call.title')}
       onClick={() => useCalls.setState({ checking: room.room })}
     >
       <CallIcon name="phone" />
@@ -69,7 +65,7 @@ export function CallBadge({ room: { room } }: { room: RoomState }): ReactNode {
   useEffect(() => (ongoing ? client.on('ready', () => loadCall(client, room)) : undefined), [client, room, ongoing]);
   return (
     ongoing && (
-      <span role="img" aria-label={t('badge')} title={t('badge')} className="flex shrink-0 text-accent-text *:size-4">
+      <span role="img" aria-label={say('call.badge')} title={say('call.badge')} className="flex shrink-0 text-accent-text *:size-4">
         <CallIcon name="phone" />
       </span>
     )
@@ -89,26 +85,4 @@ export function RoomCall({ room }: { room: RoomId }): ReactNode {
     });
   }, [client, room, connected]);
   return active ? <Stage {...active} /> : call && <JoinBar room={room} call={call} />;
-}
-
-export function CallHistory({ event }: { event: Event }): ReactNode {
-  const record = callRecordOf(event)!;
-  const name = <ProfileTrigger user={record.started_by} tabbable={false} />;
-  const isOwn = useApp((state) => state.me === record.started_by);
-  return (
-    <p className="call-history" data-missed={(record.outcome === 'missed' && !isOwn) || undefined}>
-      <CallIcon name={record.kind === 'stream' ? 'live' : record.outcome ? 'hangUp' : 'phone'} />
-      <span>{describe(record, name, isOwn)}</span>
-      <time dateTime={new Date(event.at).toISOString()} title={exactOf(event.at)} className="shrink-0 text-xs text-ink-3">
-        {clockOf(event.at)}
-      </time>
-    </p>
-  );
-}
-
-function describe({ kind, outcome, duration_ms = 0 }: CallRecord, name: ReactNode, isOwn: boolean): ReactNode {
-  if (outcome === 'missed') return isOwn ? t('unanswered') : translateNodes(t, 'missed', { name });
-  if (outcome === 'declined') return t('declined');
-  if (outcome) return t(kind === 'stream' ? 'streamEnded' : 'callEnded', { duration: durationOf(duration_ms) });
-  return translateNodes(t, kind === 'stream' ? 'streamStarted' : 'callStarted', { name });
 }

@@ -11,7 +11,7 @@ import { useEffect, useRef, type ReactNode } from 'react';
 import { yCollab, ySyncAnnotation, yUndoManagerKeymap } from 'y-codemirror.next';
 import { UndoManager } from 'yjs';
 import { toast } from '../model/state';
-import { FormatButtons } from '../room/FormatBar';
+import { FormatButtons } from '../room/FormatButtons';
 import { formatFor } from '../room/formatKeys';
 import { FORMATS, type FormatName } from '../room/formats';
 import { t } from '../words/features/documents';

@@ -2,16 +2,19 @@
 
 import type { Attachment, OutgoingMessage, RoomId } from '@hubbub/sdk';
 import { useEffect, useRef, useState, type ReactNode, type RefObject } from 'react';
+import { DialogBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
 import { Popover } from '../components/Popover';
 import { toastError } from '../rooms/useBusy';
-import { t } from '../words/features/files';
+import { say } from '../words';
 import { MediaIcon } from './MediaIcon';
-import { Recorder } from './Recorder';
 import { useFileService } from './service';
-import { StickerPicker } from './StickerPicker';
-import { stickerFile, type Sticker } from './stickers';
+import { media } from './slots';
+import type { Sticker } from './stickers';
 import { useDrop } from './useDrop';
+
+const Recorder = media.lazy((module) => module.Recorder);
+const StickerPicker = media.lazy((module) => module.StickerPicker);
 
 interface AttachMenuProps {
   composer: string;
@@ -39,7 +42,10 @@ export function AttachMenu({ composer, room, field, context, needsEmoji, onSent 
   };
   const sendSticker = (sticker: Sticker): void => {
     close();
-    stickerFile(sticker).then((file) => send(file, { sticker: true }), toastError);
+    media
+      .load()
+      .then(({ stickerFile }) => stickerFile(sticker))
+      .then((file) => send(file, { sticker: true }), toastError);
   };
   useDrop(input, stage);
   useEffect(() => {
@@ -60,14 +66,14 @@ export function AttachMenu({ composer, room, field, context, needsEmoji, onSent 
       <button
         type="button"
         className="icon-btn"
-        aria-label={t('attach')}
+        aria-label={say('upload.attach')}
         aria-haspopup="dialog"
         onClick={(event) => setOpen({ view: 'menu', anchor: event.currentTarget.getBoundingClientRect() })}
       >
         <Icon name="plus" />
       </button>
       {open?.view === 'menu' && (
-        <Popover anchor={open.anchor} label={t('attach')} onClose={close}>
+        <Popover anchor={open.anchor} label={say('upload.attach')} onClose={close}>
           <button
             type="button"
             className="menu-item"
@@ -77,25 +83,27 @@ export function AttachMenu({ composer, room, field, context, needsEmoji, onSent 
             }}
           >
             <Icon name="file" />
-            {t('chooseFiles')}
+            {say('upload.chooseFiles')}
           </button>
           <button type="button" className="menu-item" onClick={() => setOpen({ ...open, view: 'recorder' })}>
             <MediaIcon name="microphone" />
-            {t('voiceNote')}
+            {say('upload.voiceNote')}
           </button>
           <button type="button" className="menu-item" onClick={() => setOpen({ ...open, view: 'stickers' })}>
             <MediaIcon name="sticker" />
-            {t('sticker')}
+            {say('upload.sticker')}
           </button>
         </Popover>
       )}
       {open?.view === 'stickers' && (
-        <Popover anchor={open.anchor} label={t('sticker')} onClose={close}>
+        <Popover anchor={open.anchor} label={say('upload.sticker')} onClose={close}>
           <StickerPicker onPick={sendSticker} />
         </Popover>
       )}
       {open?.view === 'recorder' && (
-        <Recorder onClose={close} onRecorded={({ file, details }, now) => (now ? send(file, details) : stage([file], details))} />
+        <DialogBoundary onClose={close}>
+          <Recorder onClose={close} onRecorded={({ file, details }, now) => (now ? send(file, details) : stage([file], details))} />
+        </DialogBoundary>
       )}
     </>
   );

@@ -2,7 +2,7 @@
 
 import type { CustomEmoji } from '@hubbub/sdk';
 import { useEffect, type ReactNode } from 'react';
-import { t } from '../words/features/files';
+import { say } from '../words';
 import { useFileService, useOnline } from './service';
 import { useFiles } from './store';
 
@@ -32,8 +32,8 @@ export function CustomEmojiGrid({ query, onPick }: { query: string; onPick: (emo
   const found = useCustomEmoji().filter(({ name, pack }) => !pack && name.includes(wanted));
   if (found.length === 0) return null;
   return (
-    <section aria-label={t('customEmoji')} className="image-grid">
-      <h3>{t('customEmoji')}</h3>
+    <section aria-label={say('upload.customEmoji')} className="image-grid">
+      <h3>{say('upload.customEmoji')}</h3>
       {found.map(({ name, url }) => (
         <button key={name} type="button" title={`:${name}:`} onClick={() => onPick(`:${name}:`)}>
           <img loading="lazy" src={api.url(url)} alt={`:${name}:`} />

@@ -42,7 +42,7 @@ export function EmojiSettings({ workspace }: { workspace: RoomId }): ReactNode {
   };
   const remove = ({ name, file, pack }: CustomEmoji): void =>
     confirm({
-      title: t('remove', { name }),
+      title: say('upload.remove', { name }),
       text: pack ? t('removeStickerText') : t('removeEmojiText'),
       action: say('delete'),
       danger: true,
@@ -67,7 +67,12 @@ export function EmojiSettings({ workspace }: { workspace: RoomId }): ReactNode {
             title={emoji.pack ? emoji.name : `:${emoji.name}:`}
             detail={emoji.pack}
           >
-            <button type="button" className="icon-btn" aria-label={t('remove', { name: emoji.name })} onClick={() => remove(emoji)}>
+            <button
+              type="button"
+              className="icon-btn"
+              aria-label={say('upload.remove', { name: emoji.name })}
+              onClick={() => remove(emoji)}
+            >
               <Icon name="trash" />
             </button>
           </Row>

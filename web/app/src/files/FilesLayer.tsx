@@ -4,8 +4,11 @@ import { useEffect, type ReactNode } from 'react';
 import type { Engine } from '../model/engine';
 import { getApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { stop, usePlayback } from './playback';
+import { media } from './slots';
 import { useFiles } from './store';
-import { VoicePlayer } from './VoicePlayer';
+
+const VoicePlayer = media.optional<object>((module) => module.VoicePlayer);
 
 /** Uploads end with the page, so the captions of unsent messages return to their drafts. */
 function saveCaptions(engine: Engine): void {
@@ -23,5 +26,6 @@ export function FilesLayer(): ReactNode {
     addEventListener('pagehide', onHide);
     return () => removeEventListener('pagehide', onHide);
   }, [engine]);
-  return <VoicePlayer />;
+  useEffect(() => stop, []);
+  return usePlayback(({ note }) => Boolean(note)) && <VoicePlayer />;
 }

@@ -3,6 +3,7 @@
 import { useEffect, useEffectEvent, useRef, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { toast } from '../model/state';
+import { say } from '../words';
 import { t } from '../words/features/files';
 import { formatDuration } from './format';
 import { record, WAVEFORM_BARS, waveformOf, type VoiceRecording } from './recording';
@@ -25,7 +26,7 @@ export function Recorder({ onRecorded, onClose }: RecorderProps): ReactNode {
     onClose();
   });
   useEffect(() => {
-    const started = record(t('voiceNote'), (levels, elapsed) =>
+    const started = record(say('upload.voiceNote'), (levels, elapsed) =>
       setProgress({ bars: waveformOf(levels.slice(-WAVEFORM_BARS)), ms: elapsed }),
     );
     const stoppable = started.catch(() => fail());

@@ -3,7 +3,6 @@
 import { useCallback, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { say } from '../words';
-import { t } from '../words/features/files';
 import { formatSize, IMAGE_TYPES } from './format';
 import { useFileService } from './service';
 import { useFiles, type Upload } from './store';
@@ -18,7 +17,7 @@ export function UploadTray({ composer, onRestore }: { composer: string; onRestor
     if (upload.message?.text && uploads.filter(({ message }) => message === upload.message).length === 1) onRestore(upload.message.text);
   };
   return (
-    <ul className="upload-tray" aria-label={t('uploads')}>
+    <ul className="upload-tray" aria-label={say('upload.uploads')}>
       {uploads.map((upload) => {
         const { key, file, error, attachment, message, storedBytes } = upload;
         return (
@@ -26,7 +25,7 @@ export function UploadTray({ composer, onRestore }: { composer: string; onRestor
             <LocalThumbnail file={file} />
             <span className="file-text">
               <bdi title={file.name}>{file.name}</bdi>
-              {error ? <small role="alert">{error}</small> : <small>{message ? t('sendsWhenDone') : formatSize(file.size)}</small>}
+              {error ? <small role="alert">{error}</small> : <small>{message ? say('upload.sendsWhenDone') : formatSize(file.size)}</small>}
               {!attachment && !error && <progress aria-label={file.name} max={file.size} value={storedBytes} />}
             </span>
             {error && (
@@ -34,7 +33,12 @@ export function UploadTray({ composer, onRestore }: { composer: string; onRestor
                 <Icon name="retry" size={18} />
               </button>
             )}
-            <button type="button" className="icon-btn" aria-label={t('remove', { name: file.name })} onClick={() => cancel(upload)}>
+            <button
+              type="button"
+              className="icon-btn"
+              aria-label={say('upload.remove', { name: file.name })}
+              onClick={() => cancel(upload)}
+            >
               <Icon name="close" size={18} />
             </button>
           </li>

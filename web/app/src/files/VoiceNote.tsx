@@ -1,7 +1,7 @@
 // A voice note's controls. Its waveform shows and sets the position.
 
 import type { ReactNode } from 'react';
-import { numberOf } from '../words';
+import { numberOf, say } from '../words';
 import { t } from '../words/features/files';
 import { FileCard } from './FileCard';
 import { formatDuration } from './format';
@@ -28,7 +28,7 @@ export function VoiceNote(note: Note): ReactNode {
   const unplayable = usePlayback((state) => state.unplayable.includes(attachment.id));
   if (gone || unplayable) return <FileCard attachment={attachment} />;
   return (
-    <div className="file-card voice-note" role="group" aria-label={t('voiceNote')}>
+    <div className="file-card voice-note" role="group" aria-label={say('upload.voiceNote')}>
       <VoiceControls {...note} />
     </div>
   );

@@ -7,7 +7,6 @@ import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { useApp } from '../model/state';
 import { say } from '../words';
-import { t } from '../words/features/files';
 import { stop, usePlayback, type Note } from './playback';
 import { useAttachment } from './useAttachment';
 import { useStableSource } from './useFile';
@@ -16,14 +15,13 @@ import { VoiceControls } from './VoiceNote';
 export function VoicePlayer(): ReactNode {
   const note = usePlayback((state) => state.note);
   const [, route] = useRoute('/r/:room/:seq?');
-  useEffect(() => stop, []);
   if (!note) return null;
   const { room, user } = note.event;
   return (
     <>
       <Sound key={note.attachment.id} {...note} />
       {route?.room !== room && (
-        <section className="voice-bar" aria-label={t('voiceNote')}>
+        <section className="voice-bar" aria-label={say('upload.voiceNote')}>
           <Link href={`/r/${room}`} className="truncate py-3.5 text-sm font-medium hover:underline">
             <PersonName id={user} />
           </Link>

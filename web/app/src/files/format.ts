@@ -1,8 +1,7 @@
 // Sizes, durations and upload errors as text.
 
-import { spoken } from '../words';
+import { say, spoken } from '../words';
 import { sentence } from '../words/errors';
-import { t } from '../words/features/files';
 
 export const IMAGE_TYPES = 'image/jpeg,image/png,image/webp,image/gif';
 
@@ -22,13 +21,13 @@ export function formatSize(bytes: number): string {
 export const formatDuration = (ms: number): string => `${Math.floor(ms / 60_000)}:${String(Math.floor(ms / 1000) % 60).padStart(2, '0')}`;
 
 export function uploadError(error: unknown): string {
-  if (error instanceof DOMException) return t('unreadable');
+  if (error instanceof DOMException) return say('upload.unreadable');
   const detail = sentence({ message: error instanceof Error ? error.message : '' });
-  const interrupted = t('interrupted');
+  const interrupted = say('upload.interrupted');
   return sentence(error, {
-    too_long: `${t('tooLarge')} ${detail}`,
+    too_long: `${say('upload.tooLarge')} ${detail}`,
     forbidden: detail,
-    read_only: t('diskFull'),
+    read_only: say('upload.diskFull'),
     offline: interrupted,
     unavailable: interrupted,
   });

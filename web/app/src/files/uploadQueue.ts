@@ -3,8 +3,8 @@
 import type { Client, FilesApi } from '@hubbub/sdk';
 import { toast } from '../model/state';
 import { toastError } from '../rooms/useBusy';
+import { say } from '../words';
 import { codeOf } from '../words/errors';
-import { t } from '../words/features/files';
 import { encryptUpload } from './encrypted';
 import { uploadError } from './format';
 import { isStaged, useFiles, type Upload } from './store';
@@ -32,7 +32,7 @@ export class UploadQueue {
 
   add(files: readonly File[], target: Pick<Upload, 'composer' | 'room' | 'details' | 'message'>): void {
     const free = FILES_PER_MESSAGE - (target.message ? 0 : all().filter((upload) => isStaged(upload, target.composer)).length);
-    if (files.length > free) toast(t('tooMany', { limit: FILES_PER_MESSAGE }));
+    if (files.length > free) toast(say('upload.tooMany', { limit: FILES_PER_MESSAGE }));
     set([...all(), ...files.slice(0, free).map((file) => ({ ...target, file, key: this.nextKey++, storedBytes: 0 }))]);
   }
 

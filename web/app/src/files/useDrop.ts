@@ -1,7 +1,7 @@
 // Accepts files that are dropped or pasted anywhere in the conversation or thread around an element.
 
 import { useEffect, useEffectEvent, type RefObject } from 'react';
-import { t } from '../words/features/files';
+import { say } from '../words';
 
 export function useDrop(inside: RefObject<HTMLElement | null>, onFiles: (files: File[]) => void): void {
   const accept = useEffectEvent(onFiles);
@@ -15,7 +15,7 @@ export function useDrop(inside: RefObject<HTMLElement | null>, onFiles: (files: 
       // Also outside the area, where the browser would replace the page with the file.
       event.preventDefault();
       const isOver = event.type !== 'drop' && contains(event.type === 'dragleave' ? event.relatedTarget : event.target);
-      if (isOver) area.setAttribute('data-drop', t('drop'));
+      if (isOver) area.setAttribute('data-drop', say('upload.drop'));
       else area.removeAttribute('data-drop');
       if (event.type === 'drop' && contains(event.target)) accept([...event.dataTransfer.files]);
     };

@@ -1,20 +1,16 @@
-// The composer's button that schedules the draft. The draft and its files stay until the server has stored the message.
+// The composer's button that schedules the draft.
 
-import { LaterApi, uuidv7 } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
-import { flushSync } from 'react-dom';
+import { DialogBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
 import { isStaged, useFiles } from '../files/store';
-import { useApi } from '../model/api';
-import { fromWire } from '../model/compose';
 import { isEncrypted } from '../model/encryption';
-import { getApp, toast, useApp } from '../model/state';
-import { useEngine } from '../model/use';
+import { useApp } from '../model/state';
 import type { SlotProps } from '../room/extensions';
-import { t } from '../words/features/later';
-import { TimeDialog } from './TimeDialog';
-import { whenOf } from './times';
-import { wireText } from './wireText';
+import { lazy } from '../shell/lazy';
+import { say } from '../words';
+
+const ScheduleDialog = lazy(() => import('./ScheduleDialog'));
 
 type Props = SlotProps['sendOption'];
 
@@ -32,57 +28,19 @@ export function ScheduleButton(props: Props): ReactNode {
       <button
         type="button"
         className={`icon-btn disabled:opacity-50 ${FLOATING}`}
-        aria-label={t('schedule')}
-        title={t('schedule')}
+        aria-label={say('later.schedule')}
+        title={say('later.schedule')}
         aria-haspopup="dialog"
         disabled={!hasText && !hasFiles}
         onClick={() => setOpen(true)}
       >
         <Icon name="clock" />
       </button>
-      {open && <ScheduleDialog {...props} onClose={() => setOpen(false)} />}
+      {open && (
+        <DialogBoundary onClose={() => setOpen(false)}>
+          <ScheduleDialog {...props} onClose={() => setOpen(false)} />
+        </DialogBoundary>
+      )}
     </>
-  );
-}
-
-/** Edits like the user would, so that the composer updates its draft. */
-function clear(field: HTMLTextAreaElement | null): void {
-  field?.focus();
-  if (!field?.value || document.activeElement !== field) return;
-  field.select();
-  document.execCommand('delete');
-}
-
-function ScheduleDialog({ composer, room, field, context, onSent, onClose }: Props & { onClose: () => void }): ReactNode {
-  const engine = useEngine();
-  const api = useApi(LaterApi);
-  // A second attempt after a lost response replaces the first.
-  const [id] = useState(() => uuidv7());
-  const staged = useFiles(({ uploads }) => uploads).filter((upload) => isStaged(upload, composer));
-  const attachments = staged.flatMap(({ attachment }) => attachment ?? []);
-  const schedule = async (at: number): Promise<void> => {
-    const draft = getApp().drafts[composer];
-    const text = await wireText(engine, room, fromWire(draft ?? '', getApp().people));
-    await api.schedule({ ...context, room, at, text, attachments }, id);
-    useFiles.setState(({ uploads }) => ({ uploads: uploads.filter((upload) => !staged.some(({ key }) => key === upload.key)) }));
-    // The field is inert while the dialog is open.
-    flushSync(onClose);
-    if (getApp().drafts[composer] === draft) {
-      engine.setDraft(composer, '');
-      clear(field.current);
-    }
-    onSent();
-    toast(t('scheduledFor', { when: whenOf(at) }));
-  };
-  const blocked = attachments.length < staged.length ? t(staged.some(({ error }) => error) ? 'uploadFailed' : 'uploading') : undefined;
-  return (
-    <TimeDialog
-      title={t('schedule')}
-      action={t('scheduleAction')}
-      presets={['in1Hour', 'tomorrow', 'monday']}
-      blocked={blocked}
-      onPick={schedule}
-      onClose={onClose}
-    />
   );
 }

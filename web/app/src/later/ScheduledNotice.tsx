@@ -9,7 +9,7 @@ import { t } from '../words/features/later';
 import { hasFailed, useLater } from './store';
 import { whenOf } from './times';
 
-export function ScheduledNotice({ composer }: SlotProps['composerTray']): ReactNode {
+export default function ScheduledNotice({ composer }: SlotProps['composerTray']): ReactNode {
   const all = useLater(({ scheduled }) => scheduled) ?? [];
   const here = all.filter(({ room, thread }) => composer === (thread ? threadKey(room, thread.root) : room));
   const [next, failed] = [here[0], here.some(hasFailed)];

@@ -1,14 +1,14 @@
 // Registers scheduled send and reminders.
 
 import type { Feature } from '../room/extensions';
-import { chunk } from '../shell/lazy';
+import { chunk, menuChunk } from '../shell/lazy';
 
-const parts = chunk(() => import('./parts'));
+const composer = chunk(() => import('./composer'));
 
 export const later: Feature = {
   slots: {
-    sendOption: parts.optional((module) => module.ScheduleButton),
-    composerTray: parts.optional((module) => module.ScheduledNotice),
-    'menu.organise': parts.optional((module) => module.RemindMenuItem),
+    sendOption: composer.optional((module) => module.ScheduleButton),
+    composerTray: composer.optional((module) => module.ScheduledTray),
+    'menu.organise': menuChunk(() => import('./RemindMenuItem')).optional((module) => module.RemindMenuItem),
   },
 };

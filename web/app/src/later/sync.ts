@@ -6,7 +6,7 @@ import type { Engine } from '../model/engine';
 import { roomLabel } from '../model/names';
 import { getApp, toast } from '../model/state';
 import { announceReminder } from '../notify/alert';
-import { t } from '../words/features/later';
+import { say } from '../words';
 import { hasFailed, isDue, useLater } from './store';
 
 const keyOf = ({ room, seq, at }: Reminder): string => `${room}/${seq}/${at}`;
@@ -20,7 +20,7 @@ export function syncLater(engine: Engine): () => void {
     if (!isRunning) return;
     const known = (useLater.getState().scheduled ?? scheduled).filter(hasFailed).map(({ id, at }) => `${id}/${at}`);
     useLater.setState({ scheduled });
-    if (scheduled.filter(hasFailed).some(({ id, at }) => !known.includes(`${id}/${at}`))) toast(t('failedToast'));
+    if (scheduled.filter(hasFailed).some(({ id, at }) => !known.includes(`${id}/${at}`))) toast(say('later.failed'));
   });
   const loadReminders = coalesced(async () => {
     const reminders = await api.reminders();
@@ -29,7 +29,7 @@ export function syncLater(engine: Engine): () => void {
     useLater.setState({ reminders });
     for (const { room, at, message } of reminders.filter((each) => isDue(each) && !known.includes(keyOf(each)))) {
       if (!message) continue;
-      toast(t('dueToast', { name: roomLabel(getApp(), room) ?? '' }));
+      toast(say('later.due', { name: roomLabel(getApp(), room) ?? '' }));
       await announceReminder(engine, message, at);
     }
   });

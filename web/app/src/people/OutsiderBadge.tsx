@@ -2,14 +2,14 @@
 
 import type { UserId } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
-import { t } from '../words/features/people';
+import { say } from '../words';
 import { useAffiliation } from './useAffiliation';
 
 export default function OutsiderBadge({ user }: { user: UserId }): ReactNode {
   return (
     useAffiliation(user)?.external && (
-      <span title={t('outsider.hint')} className="shrink-0 rounded bg-loud-soft px-1 text-xs font-medium text-loud">
-        {t('outsider')}
+      <span title={say('outsider.hint')} className="shrink-0 rounded bg-loud-soft px-1 text-xs font-medium text-loud">
+        {say('outsider.label')}
       </span>
     )
   );

@@ -20,7 +20,6 @@ import { useEngine, useFreshProfile, useHere, usePerson } from '../model/use';
 import type { Open } from '../rooms/dialogs';
 import { useBusy } from '../rooms/useBusy';
 import { listOf, say } from '../words';
-import { t as callText } from '../words/features/calls';
 import { t } from '../words/features/people';
 import { untilText } from './StatusExpiry';
 import { useAffiliation } from './useAffiliation';
@@ -59,7 +58,7 @@ export default function ProfileCard({ card: { user, anchor, container }, onOpen 
           </p>
         )}
         {shared && <p className="text-sm text-ink-2">{t('shared', { names: shared })}</p>}
-        {external && <p className="rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{t('outsider.hint')}</p>}
+        {external && <p className="rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('outsider.hint')}</p>}
         {profile && <Actions user={user} callable={isPerson} onOpen={onOpen} />}
       </div>
     </Popover>,
@@ -108,7 +107,7 @@ function Actions({ user, callable, onOpen }: { user: UserId; callable: boolean; 
         {!own && callable && (
           <button type="button" className="btn btn-quiet" disabled={busy} onClick={() => void run(() => contact(true))}>
             <CallIcon name="phone" />
-            {callText('call')}
+            {say('call.title')}
           </button>
         )}
       </div>

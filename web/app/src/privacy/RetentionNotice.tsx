@@ -3,7 +3,7 @@
 import type { RoomId } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Icon } from '../components/Icon';
-import { t } from '../words/features/retention';
+import { say } from '../words';
 import { durationOf, useRetention } from './retention';
 
 export default function RetentionNotice({ room }: { room: RoomId }): ReactNode {
@@ -13,7 +13,7 @@ export default function RetentionNotice({ room }: { room: RoomId }): ReactNode {
   return (
     <p role="status" className="flex shrink-0 items-center justify-center gap-2 border-b border-line bg-panel px-3 py-1 text-xs text-ink-2">
       <Icon name="clock" size={14} />
-      {t('notice', { time: durationOf(Math.min(...limits)) })}
+      {say('retention.notice', { time: durationOf(Math.min(...limits)) })}
     </p>
   );
 }

@@ -1,7 +1,6 @@
 // The keyboard shortcuts for formatting.
 
 import { say } from '../words';
-import { t } from '../words/features/keys';
 import type { FormatName } from './formats';
 
 export const FORMAT_KEYS: readonly { name: FormatName; key: string; shift: boolean }[] = [
@@ -19,7 +18,7 @@ export const FORMAT_KEYS: readonly { name: FormatName; key: string; shift: boole
 const usesCommand = (): boolean => /Mac|iP/.test(navigator.platform);
 
 export const shortcutLabel = (key: string, shift: boolean): string =>
-  [usesCommand() ? '⌘' : say('key.ctrl'), shift && t('key.shift'), key].filter(Boolean).join(' ');
+  [usesCommand() ? '⌘' : say('key.ctrl'), shift && say('key.shift'), key].filter(Boolean).join(' ');
 
 export function formatFor(event: KeyboardEvent): FormatName | undefined {
   if (event.isComposing || event.altKey || !(usesCommand() ? event.metaKey : event.ctrlKey)) return undefined;

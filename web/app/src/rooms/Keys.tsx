@@ -17,7 +17,7 @@ export function Keys({ onClose }: { onClose: () => void }) {
   return (
     <Dialog title={say('keys.title')} onClose={onClose}>
       <dl tabIndex={0} className="divide-y divide-line text-sm">
-        {keys(say('key.ctrl'), t('key.shift'), t('key.enter')).map(([key, does]) => <div key={key} className="flex items-center justify-between gap-4 py-2"><dt className="text-ink-2">{t(does)}</dt><dd className="rounded-md border border-line bg-panel px-2 py-0.5 text-xs font-medium whitespace-nowrap">{does === 'keys.list' ? sayNodes('keys.inList', { keys: <bdi dir="ltr">{key}</bdi> }) : <bdi dir="ltr">{key}</bdi>}</dd></div>)}
+        {keys(say('key.ctrl'), say('key.shift'), t('key.enter')).map(([key, does]) => <div key={key} className="flex items-center justify-between gap-4 py-2"><dt className="text-ink-2">{t(does)}</dt><dd className="rounded-md border border-line bg-panel px-2 py-0.5 text-xs font-medium whitespace-nowrap">{does === 'keys.list' ? sayNodes('keys.inList', { keys: <bdi dir="ltr">{key}</bdi> }) : <bdi dir="ltr">{key}</bdi>}</dd></div>)}
       </dl>
     </Dialog>
   );

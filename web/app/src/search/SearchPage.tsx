@@ -64,7 +64,7 @@ function ServerSearch(): ReactNode {
     return () => clearTimeout(timer);
   }, [typed]);
   return (
-    <ResultPage title={t('search')}>
+    <ResultPage title={say('shortcut.search')}>
       <form
         role="search"
         className="relative"

@@ -16,7 +16,7 @@ function isCovered(region: Element): boolean {
 /** Focuses the region's current item, or else its first control. Hidden and disabled ones refuse the focus. */
 function enter(region: HTMLElement | null): boolean {
   if (!region || isCovered(region)) return false;
-  const current = region.matches('main') ? [] : region.querySelectorAll<HTMLElement>(CURRENT);
+  const current = region.localName === 'main' ? [] : region.querySelectorAll<HTMLElement>(CURRENT);
   return [...current, region, ...region.querySelectorAll<HTMLElement>(FOCUSABLE)].some((element) => {
     element.focus({ preventScroll: region.matches('[role="log"]') });
     return document.activeElement === element;

@@ -8,8 +8,7 @@ import { useApi } from '../model/api';
 import { useApp } from '../model/state';
 import { threadKey, useThreads } from '../model/threads';
 import { ActivityLink } from '../notify/ActivityLink';
-import { countOf } from '../words';
-import { t } from '../words/features/search';
+import { countOf, say } from '../words';
 import { useRevision } from './useRevision';
 
 const BADGE_MAX = 99;
@@ -35,10 +34,10 @@ export function Shortcuts(): ReactNode {
         className={`shortcut text-xs font-medium ${here ? 'bg-accent-soft text-accent-text' : 'text-ink-2 hover:bg-hover'}`}
       >
         <Icon name={icon} size={18} />
-        {t(name)}
+        {say(`shortcut.${name}`)}
         {count > 0 && (
           <b
-            title={t('unread', { count })}
+            title={say('shortcut.unread', { count })}
             className="min-w-5 rounded-full bg-loud px-1.5 text-center leading-5 font-semibold text-loud-ink tabular-nums"
           >
             {countOf(count, BADGE_MAX)}

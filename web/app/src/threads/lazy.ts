@@ -1,11 +1,12 @@
 // The parts of threads that appear on every page. If they cannot load, the page works without them.
 
-import { chunk } from '../shell/lazy';
+import { chunk, menuChunk } from '../shell/lazy';
 
 const { optional } = chunk(() => import('./parts'));
+const menu = menuChunk(() => import('./ThreadMenuItems'));
 
 export const Shortcuts = optional<object>((parts) => parts.Shortcuts);
 export const RoomThreads = optional((parts) => parts.RoomThreads);
-export const ThreadLink = optional((parts) => parts.ThreadLink);
-export const ReplyMenuItem = optional((parts) => parts.ReplyMenuItem);
-export const SaveMenuItem = optional((parts) => parts.SaveMenuItem);
+export const ThreadLink = chunk(() => import('./ThreadLink')).optional((module) => module.ThreadLink);
+export const ReplyMenuItem = menu.optional((module) => module.ReplyMenuItem);
+export const SaveMenuItem = menu.optional((module) => module.SaveMenuItem);

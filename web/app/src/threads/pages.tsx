@@ -10,6 +10,7 @@ import { briefOf } from '../model/times';
 import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
 import { MessageResult, ReplyLine, ResultList, ResultPage } from '../search/results';
+import { say } from '../words';
 import { t } from '../words/features/search';
 import { useRevision } from './useRevision';
 
@@ -29,7 +30,7 @@ export function FollowedPage(): ReactNode {
     pages.data?.flatMap((page) => page.threads).map((thread) => [threadKey(thread.room, thread.summary.root), thread]),
   );
   return (
-    <ResultPage title={t('threads')}>
+    <ResultPage title={say('shortcut.threads')}>
       <ResultList pages={pages} items={[...threads]} empty={t('noThreads')}>
         {([key, { room, message, summary, unread, latest = [] }]) => (
           <MessageResult
@@ -46,7 +47,7 @@ export function FollowedPage(): ReactNode {
                 <span className="mt-1 flex flex-wrap items-center gap-2 text-sm">
                   <b className="font-semibold text-accent-text">{t('replies', { count: summary.replies })}</b>
                   {summary.replies > 0 && <span className="text-xs text-ink-2">{briefOf(summary.last_at)}</span>}
-                  {unread > 0 && <Badge warning>{t('unread', { count: unread })}</Badge>}
+                  {unread > 0 && <Badge warning>{say('shortcut.unread', { count: unread })}</Badge>}
                 </span>
               </>
             }
@@ -61,7 +62,7 @@ export function SavedPage(): ReactNode {
   const api = useApi(ThreadsApi);
   const pages = usePages(useRevision('saved'), (cursor) => api.saved({ cursor }));
   return (
-    <ResultPage title={t('saved')}>
+    <ResultPage title={say('shortcut.saved')}>
       <ResultList pages={pages} items={pages.data?.flatMap((page) => page.messages) ?? []} empty={t('noSaved')}>
         {(message) => (
           <MessageResult

@@ -3,6 +3,4 @@
 export { markThreadsRead } from './markRead';
 export { RoomThreads } from './RoomThreads';
 export { Shortcuts } from './Shortcuts';
-export { ThreadLink } from './ThreadLink';
-export { ReplyMenuItem, SaveMenuItem } from './ThreadMenuItems';
 import './threads.css';

@@ -4,7 +4,6 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
-    call: 'Call',
     check: 'Check your camera and microphone.',
     leavesOther: 'You will leave your current call.',
     start: 'Start call',
@@ -34,7 +33,6 @@ export const t = defineWords(
     stopSharing: 'Stop sharing',
     screenOf: '{name} (screen)',
     encoderOf: '{name} (stream)',
-    hangUp: 'Hang up',
     stopWatching: 'Stop watching',
     expand: 'Fill the window',
     showChat: 'Show chat',
@@ -52,7 +50,6 @@ export const t = defineWords(
     callEnded: 'Call ended · {duration}',
     streamEnded: 'Live stream ended · {duration}',
     missed: 'Missed call from {name}',
-    badge: 'Ongoing call',
     unanswered: 'No answer',
     declined: 'Call declined',
     encrypted: 'This call is end-to-end encrypted, but its keys are not verified: it trusts the server to connect the right devices.',
@@ -79,7 +76,6 @@ export const t = defineWords(
   },
   {
     de: {
-      call: 'Anruf',
       check: 'Prüfe Kamera und Mikrofon.',
       leavesOther: 'Du verlässt dabei deinen laufenden Anruf.',
       start: 'Anruf starten',
@@ -109,7 +105,6 @@ export const t = defineWords(
       stopSharing: 'Teilen beenden',
       screenOf: '{name} (Bildschirm)',
       encoderOf: '{name} (Stream)',
-      hangUp: 'Auflegen',
       stopWatching: 'Nicht mehr ansehen',
       expand: 'Fenster ausfüllen',
       showChat: 'Chat anzeigen',
@@ -127,7 +122,6 @@ export const t = defineWords(
       callEnded: 'Anruf beendet · {duration}',
       streamEnded: 'Livestream beendet · {duration}',
       missed: 'Verpasster Anruf von {name}',
-      badge: 'Laufender Anruf',
       unanswered: 'Keine Antwort',
       declined: 'Anruf abgelehnt',
       encrypted:
@@ -156,7 +150,6 @@ export const t = defineWords(
       full: 'Der Anruf ist voll. Warte, bis jemand geht, oder nutze für ein größeres Publikum einen Livestream.',
     },
     ar: {
-      call: 'مكالمة',
       check: 'تحقّق من الكاميرا والميكروفون.',
       leavesOther: 'ستغادر مكالمتك الحالية.',
       start: 'بدء المكالمة',
@@ -186,7 +179,6 @@ export const t = defineWords(
       stopSharing: 'إيقاف المشاركة',
       screenOf: '{name} (الشاشة)',
       encoderOf: '{name} (البث)',
-      hangUp: 'إنهاء المكالمة',
       stopWatching: 'إيقاف المشاهدة',
       expand: 'ملء النافذة',
       showChat: 'عرض المحادثة',
@@ -204,7 +196,6 @@ export const t = defineWords(
       callEnded: 'انتهت المكالمة · {duration}',
       streamEnded: 'انتهى البث المباشر · {duration}',
       missed: 'مكالمة فائتة من {name}',
-      badge: 'مكالمة جارية',
       unanswered: 'لا يوجد رد',
       declined: 'رُفضت المكالمة',
       encrypted: 'هذه المكالمة مشفّرة بين الطرفين، لكن مفاتيحها غير موثّقة: فهي تعتمد على الخادم لربط الأجهزة الصحيحة.',

@@ -4,7 +4,6 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
-    formatting: 'Formatting',
     bold: 'Bold',
     italic: 'Italic',
     strike: 'Strikethrough',
@@ -14,7 +13,6 @@ export const t = defineWords(
     bullets: 'Bulleted list',
     quote: 'Quote',
     'key.enter': 'Enter',
-    'key.shift': 'Shift',
     'keys.act': 'Reply to, react to or pin the selected message',
     'keys.channel': 'Link to a channel',
     'keys.close': 'Close, cancel, or jump to latest',
@@ -33,7 +31,6 @@ export const t = defineWords(
   },
   {
     de: {
-      formatting: 'Formatierung',
       bold: 'Fett',
       italic: 'Kursiv',
       strike: 'Durchgestrichen',
@@ -43,7 +40,6 @@ export const t = defineWords(
       bullets: 'Aufzählung',
       quote: 'Zitat',
       'key.enter': 'Eingabe',
-      'key.shift': 'Umschalt',
       'keys.act': 'Auf die gewählte Nachricht antworten, reagieren, sie anheften',
       'keys.channel': 'Kanal verlinken',
       'keys.close': 'Schließen, abbrechen, dann zum Neuesten springen',
@@ -61,7 +57,6 @@ export const t = defineWords(
       'keys.search': 'Nachrichten suchen',
     },
     ar: {
-      formatting: 'التنسيق',
       bold: 'غامق',
       italic: 'مائل',
       strike: 'يتوسطه خط',
@@ -71,7 +66,6 @@ export const t = defineWords(
       bullets: 'قائمة نقطية',
       quote: 'اقتباس',
       'key.enter': 'Enter',
-      'key.shift': 'Shift',
       'keys.act': 'الرد على الرسالة المحددة أو التفاعل معها أو تثبيتها',
       'keys.channel': 'الإشارة إلى قناة',
       'keys.close': 'إغلاق أو إلغاء، ثم الانتقال إلى الأحدث',

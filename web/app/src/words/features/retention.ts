@@ -16,7 +16,6 @@ export const t = defineWords(
     confirmTitle: 'Delete messages older than {time}?',
     confirmText: 'This includes existing and pinned messages. It starts now and cannot be undone.',
     confirm: 'Delete older messages',
-    notice: 'New messages disappear after {time}',
   },
   {
     de: {
@@ -32,7 +31,6 @@ export const t = defineWords(
       confirmTitle: 'Nachrichten löschen, die älter als {time} sind?',
       confirmText: 'Das betrifft auch vorhandene und angeheftete Nachrichten. Es beginnt sofort und lässt sich nicht rückgängig machen.',
       confirm: 'Ältere Nachrichten löschen',
-      notice: 'Neue Nachrichten bleiben {time} sichtbar',
     },
     ar: {
       timer: 'الرسائل ذاتية الاختفاء',
@@ -47,7 +45,6 @@ export const t = defineWords(
       confirmTitle: 'هل تريد حذف الرسائل الأقدم من {time}؟',
       confirmText: 'يشمل ذلك الرسائل الحالية والمثبتة. يبدأ الحذف الآن ولا يمكن التراجع عنه.',
       confirm: 'حذف الرسائل الأقدم',
-      notice: 'تختفي الرسائل الجديدة بعد {time}',
     },
   },
 );

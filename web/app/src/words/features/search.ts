@@ -4,7 +4,6 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
-    search: 'Search',
     field: 'Search messages and more',
     all: 'All',
     messages: 'Messages',
@@ -33,9 +32,7 @@ export const t = defineWords(
     rebuild: 'Rebuild index',
     rebuildWarning: 'Search results are incomplete until the rebuild finishes. Messages are not affected.',
     thread: 'Thread',
-    threads: 'Threads',
     replies: { one: '{count} reply', other: '{count} replies' },
-    unread: '{count} unread',
     viewThread: 'View thread',
     follow: 'Follow',
     unfollow: 'Unfollow',
@@ -46,7 +43,6 @@ export const t = defineWords(
     noReplies: 'No replies yet.',
     rootDeleted: 'The original message was deleted.',
     noThreads: 'Threads that you start, reply to or follow appear here.',
-    saved: 'Saved',
     save: 'Save for later',
     unsave: 'Remove from saved',
     savedToast: 'Message saved',
@@ -55,7 +51,6 @@ export const t = defineWords(
   },
   {
     de: {
-      search: 'Suche',
       field: 'Nachrichten und mehr suchen',
       all: 'Alles',
       messages: 'Nachrichten',
@@ -85,9 +80,7 @@ export const t = defineWords(
       rebuild: 'Index neu aufbauen',
       rebuildWarning: 'Bis zum Abschluss sind Suchergebnisse unvollständig. Nachrichten bleiben unverändert.',
       thread: 'Thread',
-      threads: 'Threads',
       replies: { one: '{count} Antwort', other: '{count} Antworten' },
-      unread: '{count} ungelesen',
       viewThread: 'Thread anzeigen',
       follow: 'Folgen',
       unfollow: 'Nicht mehr folgen',
@@ -98,7 +91,6 @@ export const t = defineWords(
       noReplies: 'Noch keine Antworten.',
       rootDeleted: 'Die ursprüngliche Nachricht wurde gelöscht.',
       noThreads: 'Hier erscheinen Threads, die du beginnst, beantwortest oder denen du folgst.',
-      saved: 'Gemerkt',
       save: 'Für später merken',
       unsave: 'Nicht mehr merken',
       savedToast: 'Nachricht gemerkt',
@@ -106,7 +98,6 @@ export const t = defineWords(
       noSaved: 'Wähle „Für später merken“ im Menü einer Nachricht. Nur du siehst diese Liste.',
     },
     ar: {
-      search: 'بحث',
       field: 'ابحث في الرسائل وغيرها',
       all: 'الكل',
       messages: 'الرسائل',
@@ -135,9 +126,7 @@ export const t = defineWords(
       rebuild: 'إعادة بناء الفهرس',
       rebuildWarning: 'ستكون نتائج البحث ناقصة حتى تنتهي إعادة البناء. لن تتأثر الرسائل.',
       thread: 'سلسلة ردود',
-      threads: 'السلاسل',
       replies: { zero: 'لا ردود', one: 'رد واحد', two: 'ردّان', few: '{count} ردود', many: '{count} ردًا', other: '{count} رد' },
-      unread: 'غير المقروءة: {count}',
       viewThread: 'عرض السلسلة',
       follow: 'متابعة',
       unfollow: 'إلغاء المتابعة',
@@ -148,7 +137,6 @@ export const t = defineWords(
       noReplies: 'لا ردود بعد.',
       rootDeleted: 'حُذفت الرسالة الأصلية.',
       noThreads: 'تظهر هنا السلاسل التي تبدأها أو ترد عليها أو تتابعها.',
-      saved: 'المحفوظات',
       save: 'حفظ لوقت لاحق',
       unsave: 'إزالة من المحفوظات',
       savedToast: 'حُفظت الرسالة',

@@ -4,7 +4,6 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
-    new: 'New section',
     hint: 'Only you see your sections. Drag a conversation into one, or choose “Move to section” in its menu.',
     name: 'Section name',
     create: 'Create',
@@ -17,7 +16,6 @@ export const t = defineWords(
   },
   {
     de: {
-      new: 'Neuer Abschnitt',
       hint: 'Nur du siehst deine Abschnitte. Ziehe eine Unterhaltung hinein oder wähle in ihrem Menü „In Abschnitt verschieben“.',
       name: 'Name des Abschnitts',
       create: 'Erstellen',
@@ -29,7 +27,6 @@ export const t = defineWords(
       deleteText: 'Seine Unterhaltungen kehren an ihren üblichen Platz in der Seitenleiste zurück.',
     },
     ar: {
-      new: 'قسم جديد',
       hint: 'أقسامك لا يراها غيرك. اسحب محادثة إلى قسم، أو اختر «نقل إلى قسم» من قائمتها.',
       name: 'اسم القسم',
       create: 'إنشاء',

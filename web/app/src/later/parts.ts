@@ -1,5 +1,0 @@
-// What the room views load lazily, as one chunk.
-
-export { RemindMenuItem } from './RemindMenuItem';
-export { ScheduleButton } from './ScheduleButton';
-export { ScheduledNotice } from './ScheduledNotice';
