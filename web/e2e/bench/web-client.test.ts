@@ -174,3 +174,42 @@ test('catching up', async () => {
     return performance.now() - start;
   });
 });
+
+test('processor time with 300 channels', async () => {
+  const workspace = await api.room(ann, 'workspace', { name: 'Large' }, [ben]);
+  const channels = await pooled(300, 8, (index) => api.room(ann, 'channel', { name: `project-${index}`, workspace }, [ben]));
+  const pair = channels.slice(0, 2);
+  for (const room of pair) {
+    await pooled(60, 8, (index) => api.post(index % 3 ? ben : ann, room, `Line **${index}** ${'and a few more words '.repeat(index % 9)}`));
+    await api.ask('PUT', `/v1/rooms/${room}/read`, ann, await api.post(ann, room, room).then(({ seq, ordinal }) => ({ seq, ordinal })));
+  }
+  await tab.page.goto(`${node.url}/r/${pair[1]}`);
+  await rowPainted(pair[1]!);
+  await devtools.send('Performance.enable', { timeDomain: 'threadTicks' });
+  const used = async () =>
+    (await devtools.send('Performance.getMetrics')).metrics.find(({ name }) => name === 'TaskDuration')!.value * 1000;
+  const settled: number[] = [];
+  const change = async (index: number) => {
+    const before = await used();
+    await tab.page.evaluate(
+      ([row, room]) => {
+        document.querySelector<HTMLElement>(`[data-room="${room}"]`)!.click();
+        return painted(row!, room);
+      },
+      [ROW, pair[index % 2]],
+    );
+    const shown = await used();
+    await sleep(700);
+    settled[index] = (await used()) - before;
+    return shown - before;
+  };
+  await pooled(4, 1, change);
+  await report('main-thread time of a cached room switch, until painted', 10, change);
+  console.log(`the same, until idle: ${summary(settled)}`);
+  await report('main-thread time of a message elsewhere', 10, async (index) => {
+    const before = await used();
+    await api.post(ben, channels[index + 2]!, 'Elsewhere');
+    await sleep(300);
+    return (await used()) - before;
+  });
+});
