@@ -1,9 +1,10 @@
 // Fails the build when the first load grows over its budget: 180 KB of script and 15 KB of style, gzip. The words of one language belong to it:
-// the longest catalogue counts. An idle, signed-in page adds the chunk of `signed-in.ts` and the heartbeat worker, and may load 200 KB.
+// the longest catalogue counts. An idle, signed-in page adds the chunk of `signed-in.ts` and the heartbeat worker, and may load 200 KB,
+// as the server sends it: Brotli.
 
 import { readdirSync, readFileSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { gzipSync } from 'node:zlib';
+import { brotliCompressSync, gzipSync } from 'node:zlib';
 
 const dist = fileURLToPath(new URL('../dist/', import.meta.url));
 const page = readFileSync(`${dist}index.html`, 'utf8');
@@ -12,12 +13,13 @@ const size = (pattern) => [...page.matchAll(pattern)].reduce((sum, match) => sum
 const words = readdirSync(`${dist}assets`).filter((name) => name.startsWith('words-')).map((name) => packed(`assets/${name}`));
 const script = size(/(?:src|href)="\.\/(assets\/[^"]+\.js)"/g) + Math.max(...words);
 const style = size(/href="\.\/(assets\/[^"]+\.css)"/g);
-const signedIn = readdirSync(`${dist}assets`).filter((name) => /^(signed-in|beat)-.*\.js$/.test(name));
-const idle = signedIn.reduce((sum, name) => sum + packed(`assets/${name}`), script);
+const sent = (pattern) => readdirSync(`${dist}assets`).filter((name) => pattern.test(name)).map((name) => brotliCompressSync(readFileSync(`${dist}assets/${name}`)).length);
+const signedIn = sent(/^(index|signed-in|beat)-.*\.js$/);
+const idle = signedIn.reduce((sum, bytes) => sum + bytes, Math.max(...sent(/^words-.*\.js$/)));
 const kb = (bytes) => `${(bytes / 1024).toFixed(1)} KB`;
 console.log(`first load: ${kb(script)} of script (at most 180, ${words.map(kb).join(' or ')} of it words), ${kb(style)} of style (at most 15)`);
-console.log(`signed in and idle: ${kb(idle)} of script (at most 200)`);
-if (signedIn.length !== 2) throw new Error('the build has no signed-in chunk or no heartbeat worker');
+console.log(`signed in and idle: ${kb(idle)} of script with Brotli (at most 200)`);
+if (signedIn.length !== 3) throw new Error('expected one entry script, one signed-in chunk and one heartbeat worker');
 if (!(script > 0) || style === 0) throw new Error('the built page names no script, no words or no style');
 if (script > 180 * 1024 || idle > 200 * 1024 || style > 15 * 1024) {
   console.error('over the budget: load what is not needed at first when it is first used');
