@@ -81,7 +81,7 @@ export const optional = <Props extends object>(source: DefaultExport<Props>): FC
 
 const menus: (() => Promise<unknown>)[] = [];
 
-/** A chunk of the message menu. `preloadMenus` fetches it ahead of use, so that the menu does not grow after it has opened. */
+/** A chunk that a message's tools open. `preloadMenus` fetches it ahead of use, so that a menu does not grow after it has opened. */
 export function menuChunk<Module>(source: () => Promise<Module>): Chunk<Module> {
   const menu = chunk(source);
   menus.push(menu.load);

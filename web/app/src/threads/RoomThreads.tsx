@@ -10,10 +10,10 @@ import { useEngine } from '../model/use';
 import { openThread } from '../room/usePanel';
 import type { Place } from '../room/usePosition';
 import type { View } from '../room/useRoom';
-import { chunk } from '../shell/lazy';
+import { menuChunk } from '../shell/lazy';
 import { useRevision } from './useRevision';
 
-const ThreadPanel = chunk(() => import('./ThreadPanel')).lazy((module) => module.ThreadPanel);
+const ThreadPanel = menuChunk(() => import('./ThreadPanel')).lazy((module) => module.ThreadPanel);
 
 /** Summaries are fetched for this many seqs at a time. */
 const BLOCK = 1024;
