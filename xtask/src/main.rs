@@ -43,8 +43,11 @@ enum Task {
     Check,
     /// Regenerate files, apply lint fixes and format the code
     Fix,
-    /// Check repository rules: imports, pure cores, file lengths, generated files
+    /// Check repository rules: imports, pure cores, file lengths, generated files, the Rust interface
     Tidy,
+    /// Record the public Rust interface of a release, or compare a source tree with one
+    #[command(subcommand)]
+    RustApi(tidy::interface::Command),
     /// Generate API documents, TypeScript types, references, dashboards and alerts
     Gen(r#gen::Options),
     /// Measure the throughput, CPU time and memory of one node
@@ -65,6 +68,7 @@ fn main() -> std::process::ExitCode {
         Task::Check => check::check(),
         Task::Fix => check::fix(),
         Task::Tidy => tidy::run(),
+        Task::RustApi(command) => tidy::interface::run(&command),
         Task::Gen(options) => r#gen::run_task(&options),
         Task::Bench(options) => bench::run(&options),
         Task::Cassandra(options) => cassandra::run(&options),

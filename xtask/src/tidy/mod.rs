@@ -1,11 +1,12 @@
-//! `cargo xtask tidy`: checks the repository's rules and that generated files are up to date. Each rule is one file, with a test that
-//! injects a violation. The rules match text instead of parsing it, which is fast and catches accidental violations. Style and the accuracy
-//! of comments are left to review.
+//! `cargo xtask tidy`: checks the repository's rules and that generated files are up to date. Each rule is one module, with a test that
+//! injects a violation. All but `interface` match text instead of parsing it, which is fast and catches accidental violations. Style and
+//! the accuracy of comments are left to review.
 
 mod cycles;
 mod features;
 mod header;
 mod imports;
+pub mod interface;
 mod length;
 mod names;
 mod portability;
@@ -52,6 +53,15 @@ pub fn run() -> Result<()> {
     let mut findings: Vec<Finding> = sources.iter().flat_map(|source| RULES.iter().flat_map(|rule| rule(source))).collect();
     findings.extend(cycles::check(&sources));
     findings.extend(features::check()?);
+    findings.extend(interface::check()?);
+    report(findings)?;
+    r#gen::run(true)?;
+    println!("tidy: {} files, no violations", sources.len());
+    Ok(())
+}
+
+/// Prints the findings, and fails if there are any.
+fn report(mut findings: Vec<Finding>) -> Result<()> {
     findings.sort_by(|a, b| (&a.path, a.line).cmp(&(&b.path, b.line)));
     for finding in &findings {
         println!("{finding}");
@@ -59,8 +69,6 @@ pub fn run() -> Result<()> {
     if !findings.is_empty() {
         bail!("{} tidy violations", findings.len());
     }
-    r#gen::run(true)?;
-    println!("tidy: {} files, no violations", sources.len());
     Ok(())
 }
 
