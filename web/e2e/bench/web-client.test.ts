@@ -44,7 +44,7 @@ async function load({ page }: Tab) {
 }
 
 beforeAll(async () => {
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   api = new Api(node.url);
   [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
   [long, short] = [await api.room(ann, 'group', { name: 'Long' }, [ben]), await api.room(ann, 'group', { name: 'Short' }, [ben])];

@@ -11,7 +11,7 @@ let node: HubbubNode, browser: Browser, proxy: Proxy;
 
 beforeAll(async () => {
   process.env.HUBBUB_EDGE_TRUSTED_PROXIES = '127.0.0.1';
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY)]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY, { serviceWorkers: true })]);
   proxy = await Proxy.start('nginx', node, (config) =>
     config
       .replace('location / {', 'location /chat/ { proxy_set_header X-Forwarded-Prefix /chat;')

@@ -17,7 +17,7 @@ let node: HubbubNode, browser: Browser;
 beforeAll(async () => {
   // The node's program gets it from here.
   process.env.HUBBUB_EDGE_TRUSTED_PROXIES = '127.0.0.1';
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY)]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(TRUST_PROXY, { serviceWorkers: true })]);
 });
 afterAll(async () => { await browser?.close(); await node?.stop(); });
 

@@ -26,7 +26,7 @@ beforeAll(async () => {
       if (printed) resolve(printed[1]!);
     });
   });
-  browser = await openBrowser();
+  browser = await openBrowser([], { serviceWorkers: true });
 });
 afterAll(async () => {
   await browser?.close();

@@ -5,16 +5,25 @@ import { expect, onTestFailed } from 'vitest';
 import type { Person } from './api';
 
 const PROGRAMS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
+const WORKER_BLOCKED = 'Service Worker registration blocked by Playwright';
+const withWorkers = new WeakSet<Browser>();
 
-/** Prefers the headless shell, which draws no browser window and is much faster. Notifications need the `full` browser. */
-export async function openBrowser(args: string[] = [], { full = false }: { full?: boolean } = {}): Promise<Browser> {
+/**
+ * Prefers the headless shell, which draws no browser window and is much faster. Notifications need the `full` browser.
+ *
+ * Its tabs install the service worker only with `serviceWorkers`, which tests of outages, offline use and push need.
+ * Filling the worker's cache in every new tab takes a third of a typical test's CPU time.
+ */
+export async function openBrowser(args: string[] = [], { full = false, serviceWorkers = false }: { full?: boolean; serviceWorkers?: boolean } = {}): Promise<Browser> {
   const { existsSync } = await import('node:fs');
   const program = process.env.CHROMIUM ?? PROGRAMS.find((path) => existsSync(path));
   if (!program) throw new Error('Chromium is missing: install it, or say where it is in CHROMIUM');
   const shell = `${program}-headless-shell`;
   // Loading Playwright takes most of a second, and API tests import this file only for `eventually`.
   const { chromium } = await import('playwright-core');
-  return chromium.launch({ executablePath: !full && existsSync(shell) ? shell : program, args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu', '--disable-software-rasterizer', ...args] });
+  const browser = await chromium.launch({ executablePath: !full && existsSync(shell) ? shell : program, args: ['--no-sandbox', '--disable-dev-shm-usage', '--disable-gpu', '--disable-software-rasterizer', ...args] });
+  if (serviceWorkers) withWorkers.add(browser);
+  return browser;
 }
 
 export class Tab {
@@ -24,7 +33,7 @@ export class Tab {
 
   private constructor(readonly context: BrowserContext, readonly page: Page, readonly url: string) {
     context.setDefaultTimeout(30_000);
-    page.on('console', (message) => { if (message.type() === 'error' || message.type() === 'warning') this.complaints.push(message.text()); });
+    page.on('console', (message) => { if ((message.type() === 'error' || message.type() === 'warning') && message.text() !== WORKER_BLOCKED) this.complaints.push(message.text()); });
     page.on('pageerror', (error) => this.complaints.push(String(error)));
     if (process.env.FRAMES) {
       page.on('websocket', (socket) => {
@@ -36,7 +45,7 @@ export class Tab {
   }
 
   static async open(browser: Browser, url: string, options: BrowserContextOptions = {}): Promise<Tab> {
-    const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: 'en-GB', ...options });
+    const context = await browser.newContext({ viewport: { width: 1280, height: 800 }, locale: 'en-GB', serviceWorkers: withWorkers.has(browser) ? 'allow' : 'block', ...options });
     return new Tab(context, await context.newPage(), url);
   }
 

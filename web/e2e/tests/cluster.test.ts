@@ -21,7 +21,11 @@ const facts = (name: string) => tab.page.locator(`dt:text-is("${name}") + dd`).a
 const verdict = () => tab.page.getByRole('main').getByRole('status').allInnerTexts();
 
 beforeAll(async () => {
-  [group, browser, receiver] = await Promise.all([Group.start(3, LOOPBACK_WEBHOOKS), openBrowser(), Receiver.start()]);
+  [group, browser, receiver] = await Promise.all([
+    Group.start(3, LOOPBACK_WEBHOOKS),
+    openBrowser([], { serviceWorkers: true }),
+    Receiver.start(),
+  ]);
   api = new Api(group.urls[0]!);
   admin = await api.person('Alex Admin');
   await api.room(admin, 'workspace', { name: 'Acme' }, []);

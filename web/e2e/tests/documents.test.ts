@@ -33,7 +33,7 @@ async function inspect(tab: Tab, name: string) {
 }
 
 beforeAll(async () => {
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   const api = new Api(node.url);
   ann = await api.person('Ann Lee');
   const ben = await api.person('Ben Okafor');

@@ -6,7 +6,7 @@ import { button, confirm, field, link, row, rowAction, sees, setUp, signUp, take
 import { HubbubNode } from '../src/node';
 
 test('set up, invite two colleagues by link, talk, promote one and remove the other, who loses access', { timeout: 120_000 }, async () => {
-  const [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  const [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   onTestFinished(async () => {
     await browser.close();
     await node.stop();

@@ -306,7 +306,7 @@ test('59: from right to left: texts and names run in their own direction, the wh
 });
 
 test('60: nobody else is asked, nothing is complained of, and the page can be installed', async () => {
-  const tab = await Tab.signedIn(browser, node.url, ann);
+  const tab = await Tab.signedIn(browser, node.url, ann, { serviceWorkers: 'allow' });
   await tab.enter(room);
   await tab.message('Shall we').first().waitFor();
   await tab.page.getByRole('button', { name: 'Emoji', exact: true }).click();
@@ -328,7 +328,7 @@ test('60: nobody else is asked, nothing is complained of, and the page can be in
 });
 
 test('no string becomes markup or a script\'s address, not even by a mistake of ours; the heart of the connection beats all the same', async () => {
-  const tab = await Tab.open(browser, node.url);
+  const tab = await Tab.open(browser, node.url, { serviceWorkers: 'allow' });
   const workers: string[] = [];
   tab.page.on('worker', (worker) => workers.push(worker.url()));
   await tab.signIn(ann);
@@ -348,7 +348,7 @@ test('no string becomes markup or a script\'s address, not even by a mistake of 
 });
 
 test('1: cold, on a slow line, the list is usable soon', async () => {
-  const tab = await Tab.open(browser, node.url);
+  const tab = await Tab.open(browser, node.url, { serviceWorkers: 'allow' });
   const session = await tab.context.newCDPSession(tab.page);
   await session.send('Network.emulateNetworkConditions', { offline: false, latency: 40, downloadThroughput: 9e6 / 8, uploadThroughput: 9e6 / 8 });
   await tab.page.goto(node.url);

@@ -174,7 +174,7 @@ test('the menu of a long press stays after the finger lifts, and a swipe replies
 test('an offline sign-out is shown as pending, survives a reload and revokes the login once online', async () => {
   const eve = await api.person('Eve');
   const logins = async () => (await api.ask<{ devices: unknown[] }>('GET', '/v1/devices', eve)).devices.length;
-  tab = await Tab.signedIn(browser, node.url, eve);
+  tab = await Tab.signedIn(browser, node.url, eve, { serviceWorkers: 'allow' });
   await tab.page.waitForFunction(() => navigator.serviceWorker.controller);
   await tab.context.setOffline(true);
   await tab.page.getByRole('button', { name: 'Profile and settings' }).click();

@@ -12,7 +12,7 @@ const LINES = 12;
 let group: Group, browser: Browser, people: Person[], tabs: Tab[];
 
 beforeAll(async () => {
-  [group, browser] = await Promise.all([Group.start(NAMES.length), openBrowser()]);
+  [group, browser] = await Promise.all([Group.start(NAMES.length), openBrowser([], { serviceWorkers: true })]);
   const api = new Api(group.urls[0]!);
   people = [];
   for (const name of NAMES) people.push(await api.person(name));

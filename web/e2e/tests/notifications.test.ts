@@ -19,7 +19,7 @@ let deliver: (type: string, seq: number) => Promise<unknown>;
 
 beforeAll(async () => {
   [node, service] = [await HubbubNode.start([], LOOPBACK), await PushService.start()];
-  browser = await openBrowser(['--disable-features=NativeNotifications,SystemNotifications'], { full: true });
+  browser = await openBrowser(['--disable-features=NativeNotifications,SystemNotifications'], { full: true, serviceWorkers: true });
   api = new Api(node.url);
   [ben, ann] = [await api.person('Ben'), await api.person('Ann')];
   const workspace = await api.room(ann, 'workspace', { name: 'Acme' }, [ben]);

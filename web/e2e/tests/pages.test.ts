@@ -15,7 +15,7 @@ function count(page: Page) {
 }
 
 beforeAll(async () => {
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   api = new Api(node.url);
   [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
   room = await api.room(ann, 'group', { name: 'Shared' }, [ben]);

@@ -9,7 +9,7 @@ import { HubbubNode } from '../src/node';
 let node: HubbubNode, browser: Browser, api: Api, ann: Person, ben: Person, cat: Person, room: string, direct: string, a: Tab, b: Tab;
 
 beforeAll(async () => {
-  [node, browser] = await Promise.all([HubbubNode.start([], { HUBBUB_ROOMS_OFFLINE_AFTER_MS: '1000' }), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start([], { HUBBUB_ROOMS_OFFLINE_AFTER_MS: '1000' }), openBrowser([], { serviceWorkers: true })]);
   api = new Api(node.url);
   [ann, ben, cat] = [await api.person('Ann'), await api.person('Ben'), await api.person('Cat')];
   room = await api.room(ann, 'group', { name: 'Three' }, [ben, cat]);

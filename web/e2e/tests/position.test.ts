@@ -11,7 +11,7 @@ import { HubbubNode } from '../src/node';
 let node: HubbubNode, browser: Browser, api: Api, reader: Person, writer: Person, room: string, tab: Tab;
 
 beforeAll(async () => {
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   api = new Api(node.url);
   writer = await api.person('Writer');
 });

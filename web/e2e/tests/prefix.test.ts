@@ -7,7 +7,7 @@ import { HubbubNode } from '../src/node';
 import { startPrefixProxy } from '../src/prefix';
 
 test('under /chat/, assets, API, socket, links, manifest and the offline shell stay inside the prefix', async () => {
-  const [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  const [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   const proxy = await startPrefixProxy(node.url, '/chat');
   onTestFinished(async () => {
     await browser.close();

@@ -9,7 +9,7 @@ import { HubbubNode } from '../src/node';
 let node: HubbubNode, browser: Browser, api: Api, ann: Person, ben: Person, room: string, a: Tab, b: Tab;
 
 beforeAll(async () => {
-  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser()]);
+  [node, browser] = await Promise.all([HubbubNode.start(), openBrowser([], { serviceWorkers: true })]);
   api = new Api(node.url);
   ann = await api.person('Ann');
   ben = await api.person('Ben');

@@ -161,7 +161,7 @@ test('on a static host with single sign-on only, an invited user joins, reloads,
   node.env.HUBBUB_OIDC_ONLY = 'true';
   await node.run();
 
-  const tab = await Tab.open(browser, `${staticOrigin()}/chat`);
+  const tab = await Tab.open(browser, `${staticOrigin()}/chat`, { serviceWorkers: 'allow' });
   await tab.page.goto(`${tab.url}/join#${code}`);
   await button(tab, 'Continue with Acme ID').click();
   await button(tab, 'Deny').click();

@@ -94,7 +94,7 @@ test('an emoji is found by its German name in a German page, and by its English 
 });
 
 test('without a network the page opens in its language', async () => {
-  const tab = await Tab.signedIn(browser, node.url, ann, { locale: 'ar-EG' });
+  const tab = await Tab.signedIn(browser, node.url, ann, { locale: 'ar-EG', serviceWorkers: 'allow' });
   await tab.enter(room);
   await tab.message('Shall we').first().waitFor();
   await eventually(() => tab.page.evaluate(async () => (await navigator.serviceWorker.getRegistration())?.active?.state)).toBe('activated');
