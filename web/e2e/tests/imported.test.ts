@@ -102,13 +102,15 @@ test('of a room of many only those in sight are in the page, and who comes is sh
   const size = () => list.locator('li').first().getAttribute('aria-setsize').then(Number);
   await eventually(size).toBeGreaterThanOrEqual(300);
   expect(await list.locator('li').count()).toBeLessThan(60);
-  await eventually(async () => { await list.locator('ul').evaluate((ul) => { ul.parentElement!.scrollTop = 1e6; }); return list.getByText('p299', { exact: true }).count(); }).toBe(1);
   const before = await size();
+  await eventually(async () => { await list.locator('ul').evaluate((ul) => { ul.parentElement!.scrollTop = 1e6; }); return list.locator(`li[aria-posinset="${before}"]`).count(); }).toBe(1);
   const asked: string[] = [];
   one.page.on('request', (request) => { if (/\/members\b/.test(pathsOf(request))) asked.push(request.url()); });
   node.command(['import', node.file('late.jsonl', `${said('latecomer', 600)}\n`), '--room', 'crowd']);
   await eventually(size).toBe(before + 1);
   expect(asked).toEqual([]);
+  await list.getByRole('textbox', { name: 'Search members' }).fill('p299');
+  await eventually(() => list.locator('li bdi').allInnerTexts()).toEqual(['p299']);
   await one.close();
 });
 
@@ -118,7 +120,7 @@ test('the members are drawn also when all about them was known before, and nothi
   await one.composer.waitFor();
   const members = one.page.getByRole('button', { name: /^Members/ });
   await members.click();
-  await one.page.getByRole('complementary', { name: 'Members' }).getByText('p11', { exact: true }).waitFor();
+  await one.page.getByRole('complementary', { name: 'Members' }).getByText(/^p\d+$/).first().waitFor();
   await one.page.keyboard.press('Escape');
   await one.page.getByRole('complementary').waitFor({ state: 'detached' });
   const drawn = await one.page.evaluate(() => new Promise<number>((resolve) => {

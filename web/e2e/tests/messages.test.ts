@@ -52,11 +52,32 @@ test('typed names become mentions outside code; channels and shortcodes complete
   await stored().toBe(`<@${ben.id}> <@here> \`@${ben.name}\` :rocket:`);
   await tab.message(`@Ben Okafor @here @${ben.name} 🚀`).waitFor();
   await complete(':tada', ':tada:');
-  await complete('#annc', 'announcements');
+  await tab.composer.pressSequentially('#annc');
+  await tab.page.getByRole('option', { name: 'announcements', selected: false }).waitFor();
+  await tab.composer.press('Tab');
   await tab.composer.press('Enter');
   await stored().toBe(`🎉 <#${other}|announcements>`);
   await tab.list.getByRole('link', { name: 'announcements' }).click();
   await eventually(() => tab.page.url()).toContain(other);
+});
+
+test('Enter passes over a weak suggestion, a paste keeps its link, and a long log becomes a file', async () => {
+  await open('pasting', { permissions: ['clipboard-read', 'clipboard-write'] });
+  const paste = async (types: Record<string, string>) => {
+    await tab.page.evaluate((content) => navigator.clipboard.write([new ClipboardItem(content)]), types);
+    await tab.composer.press('Control+v');
+  };
+  await paste({ 'text/plain': 'The plan', 'text/html': '<p>The <a href="https://wiki.example/plan">plan</a></p>' });
+  await tab.composer.pressSequentially(' #annc');
+  await tab.page.getByRole('option', { name: 'announcements' }).waitFor();
+  await tab.composer.press('Enter');
+  await stored().toBe('The [plan](https://wiki.example/plan) #annc');
+
+  await tab.composer.fill('It failed:');
+  await paste({ 'text/plain': `${'error '.repeat(100)}\n`.repeat(30) });
+  await tab.page.getByRole('button', { name: 'Attach as file' }).click();
+  await tab.composer.press('Enter');
+  await tab.message('It failed:').getByRole('link', { name: 'Download message.txt' }).waitFor();
 });
 
 test('a name is looked up when the members are not loaded, and @channel needs permission', async () => {

@@ -40,7 +40,7 @@ test('a forward shows its files to everyone, and a link its text only to those w
   await anns.enter(leads);
   await anns.menu('plan.txt', 'Forward');
   const dialog = anns.page.getByRole('dialog', { name: 'Forward message' });
-  await dialog.getByRole('radio', { name: '#launch' }).check();
+  await dialog.getByRole('option', { name: 'launch' }).click();
   await dialog.getByLabel('Comment').fill('Please read this');
   await inspect(anns, 'dialog');
   await dialog.getByRole('button', { name: 'Forward' }).click();
@@ -56,6 +56,18 @@ test('a forward shows its files to everyone, and a link its text only to those w
   for (const seq of [secret, secret - 1]) await ann.ask(`DELETE /rooms/${leads}/messages/${seq}`);
   await anns.message('no longer available').waitFor();
   await anns.message('The budget is final').waitFor({ state: 'detached' });
+});
+
+test('a forward reaches a colleague without a direct room, and its comment mentions', async () => {
+  await anns.menu('When do we ship?', 'Forward');
+  const dialog = anns.page.getByRole('dialog', { name: 'Forward message' });
+  await dialog.getByRole('combobox').fill('okafor');
+  await dialog.getByRole('option', { name: 'Ben Okafor', selected: true }).waitFor();
+  await anns.page.keyboard.press('Enter');
+  await anns.page.keyboard.type(`@${ben.name} look`);
+  await anns.page.keyboard.press('Enter');
+  await dialog.waitFor({ state: 'detached' });
+  expect(await ben.texts(await ben.direct(ann))).toEqual([expect.stringContaining(`<@${ben.id}> look`)]);
 });
 
 test('a thread has its own receipts and typing line', async () => {

@@ -1,6 +1,7 @@
 // Registers attachments, uploads, pictures and custom emoji.
 
 import type { Feature } from '../room/extensions';
+import { optional } from '../shell/lazy';
 import { say } from '../words';
 import { AttachMenu, Attachments, CustomEmojiGrid, EmojiText, FilesPanel, Picture, UploadTray, Viewer } from './slots';
 import { isFallbackText, isStaged, sendWithFiles, useFiles } from './store';
@@ -8,6 +9,7 @@ import { isFallbackText, isStaged, sendWithFiles, useFiles } from './store';
 export const files: Feature = {
   slots: {
     composerTray: UploadTray,
+    longText: optional(() => import('./LongTextOffer')),
     composerButton: (props) => (
       <AttachMenu key={props.composer} {...props}>
         <span className="icon-btn" />

@@ -31,9 +31,18 @@ export class UploadQueue {
   }
 
   add(files: readonly File[], target: Pick<Upload, 'composer' | 'room' | 'details' | 'message'>): void {
-    const free = FILES_PER_MESSAGE - (target.message ? 0 : all().filter((upload) => isStaged(upload, target.composer)).length);
-    if (files.length > free) toast(say('upload.tooMany', { limit: FILES_PER_MESSAGE }));
+    const free = target.message ? FILES_PER_MESSAGE : this.freePlaces(target.composer);
+    if (files.length > free) this.warnOfLimit();
     set([...all(), ...files.slice(0, free).map((file) => ({ ...target, file, key: this.nextKey++, storedBytes: 0 }))]);
+  }
+
+  /** How many more files the composer's message can take. */
+  freePlaces(composer: string): number {
+    return FILES_PER_MESSAGE - all().filter((upload) => isStaged(upload, composer)).length;
+  }
+
+  warnOfLimit(): void {
+    toast(say('upload.tooMany', { limit: FILES_PER_MESSAGE }));
   }
 
   retry({ key }: Upload): void {

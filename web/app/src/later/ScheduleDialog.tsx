@@ -8,12 +8,12 @@ import { useApi } from '../model/api';
 import { fromWire } from '../model/compose';
 import { getApp, toast } from '../model/state';
 import { useEngine } from '../model/use';
+import { wireText } from '../model/wireText';
 import type { SlotProps } from '../room/extensions';
 import { say } from '../words';
 import { t } from '../words/features/later';
 import { TimeDialog } from './TimeDialog';
 import { whenOf } from './times';
-import { wireText } from './wireText';
 
 type Props = SlotProps['sendOption'];
 

@@ -11,13 +11,14 @@ import { fromWire } from '../model/compose';
 import { roomLabel } from '../model/names';
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { wireText } from '../model/wireText';
+import { DialogMessageField } from '../room/DialogMessageField';
 import { say } from '../words';
 import { refusal, sentence } from '../words/errors';
 import { t } from '../words/features/later';
 import { t as search } from '../words/features/search';
 import { TimeDialog } from './TimeDialog';
 import { whenOf } from './times';
-import { wireText } from './wireText';
 
 const report = (error: unknown): void => toast(sentence(error, { id_conflict: t('tooLate'), not_found: t('tooLate') }));
 
@@ -94,15 +95,13 @@ function EditDialog({ message, onClose }: { message: ScheduledMessage; onClose: 
   };
   return (
     <TimeDialog title={t('editTitle')} action={say('save')} initial={message.at} onPick={save} onClose={onClose}>
-      <textarea
-        data-first
-        dir="auto"
-        rows={5}
-        className="field h-auto py-2"
-        aria-label={t('text')}
+      <DialogMessageField
+        label={t('text')}
+        room={message.room}
+        className="min-h-28"
         required={attachments.length === 0}
-        value={draft.text}
-        onChange={(event) => setDraft({ ...draft, text: event.target.value })}
+        draft={draft}
+        onChange={setDraft}
       />
       {attachments.map((file) => (
         <p key={file.id} className="flex items-center gap-1.5 text-sm">

@@ -79,6 +79,9 @@ export function completing(text: string, caret: number): { kind: '@' | '#' | ':'
 
 const folded = (text: string): string => text.toLowerCase().normalize('NFD').replace(/[\u0300-\u036f]/g, '');
 
+/** Values of `score`. */
+export const [SCATTERED, WORD_START, EXACT] = [1, 3, 5];
+
 /** How well a name answers a query, ignoring case and accents; 0: not at all. */
 export function score(typed: string, ...names: string[]): number {
   const query = folded(typed);

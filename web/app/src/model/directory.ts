@@ -11,20 +11,21 @@ export const canMentionEveryone = ({ kind, role }: RoomState): boolean =>
 export const EVERYONE: readonly Pick[] = ['here', 'channel'].map((name) => ({ label: `@${name}`, token: `<@${name}>` }));
 
 /** The user's channels in the room's workspace, or in every workspace for a room that has none. */
-export function channelsFor(rooms: State['rooms'], { settings: { workspace } }: RoomState): Pick[] {
-  return Object.values(rooms).flatMap(({ state: { room, kind, settings } }) =>
+export function channelsFor(rooms: State['rooms'], room: RoomState | undefined): Pick[] {
+  const workspace = room?.settings.workspace;
+  return Object.values(rooms).flatMap(({ state: { room: id, kind, settings } }) =>
     kind === 'channel' && settings.name && !settings.archived && (!workspace || settings.workspace === workspace)
-      ? channelPick(room, settings.name)
+      ? channelPick(id, settings.name)
       : [],
   );
 }
 
 /** Names that work without picking a suggestion, in order of precedence. */
-export function typedNames({ people, members, rooms }: State, room: RoomState): Pick[] {
-  const inside = (members[room.room] ?? []).flatMap(({ user }) => people[user] ?? []);
+export function typedNames({ people, members, rooms }: State, room: RoomState | undefined): Pick[] {
+  const inside = (members[room?.room ?? ''] ?? []).flatMap(({ user }) => people[user] ?? []);
   const pick = (name: string, id: string): Pick => ({ label: `@${name}`, token: `<@${id}>` });
   return [
-    ...(canMentionEveryone(room) ? EVERYONE : []),
+    ...(room && canMentionEveryone(room) ? EVERYONE : []),
     ...inside.map(({ name, id }) => pick(name, id)),
     ...unambiguous(inside.flatMap(({ display, id }) => (display ? pick(display, id) : []))),
     ...Object.values(people).map(({ name, id }) => pick(name, id)),

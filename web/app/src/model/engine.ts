@@ -2,15 +2,16 @@
 // The only file that knows both sides.
 
 import { Client, ReadBatcher, RequestError, trackUnread, uuidv7, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
 import { ENCRYPTED_ROOMS_ITEM, isEncrypted } from './encryption';
 import { HiddenRooms } from './hiddenRooms';
 import { whenIdle } from './idle';
-import { withMember } from './members';
 import { People } from './people';
 import { refreshTokenStore } from './refreshToken';
+import { RoomMembers } from './roomMembers';
 import { SignOut } from './signOut';
 import { getApp, setApp, START, toast, type Why } from './state';
 import { Tabs } from './tabs';
@@ -22,23 +23,23 @@ const TYPING_MS = 6_000;
 /** A page that has something to show connects no later than this. */
 const CONNECT_MS = 2_000;
 const KEEP_EVERY_MS = 1_500;
-const MEMBERS_MAX = 2_000;
 
 type MemberChange = { member: { user: UserId; role: MemberEntry['role'] | null } };
 
 export class Engine {
   readonly client: Client;
   readonly people: People;
+  readonly members: RoomMembers;
   readonly reads: ReadBatcher;
   readonly watch: Watch;
   readonly hidden: HiddenRooms;
   /** The room whose draft is being written here: its composer decides about drafts from elsewhere. */
   writing: RoomId | null = null;
+  /** The seqs that Activity lists as mentions, by room. */
+  activityMentions: ReadonlyMap<RoomId, readonly number[]> = new Map();
   private readonly cache = cache;
   private readonly tabs = new Tabs();
   private readonly signOut = new SignOut(() => this.client.auth.revoke(), this.tabs.alone);
-  /** Of rooms whose members are being read: who came and went meanwhile. */
-  private came = new Map<RoomId, MemberChange[]>();
   private dirty = new Set<RoomId>();
   private unkept = new Set<RoomId>();
   private flushing = false;
@@ -63,8 +64,9 @@ export class Engine {
     // Until `show` is called, the server sends the typing and online counts of every room.
     this.client.show([]);
     this.reads = new ReadBatcher(this.client.auth);
-    trackUnread(this.client);
+    trackUnread(this.client, { timeline: true });
     this.people = new People(this.client, this.cache);
+    this.members = new RoomMembers(this.client, this.people);
     this.watch = new Watch((users) => this.client.watch(users));
     this.hidden = new HiddenRooms(this.client, () => {
       for (const room of this.client.rooms.all.keys()) this.dirty.add(room);
@@ -151,6 +153,7 @@ export class Engine {
     this.tabs.release();
     for (const room of [...this.client.rooms.all.keys()]) this.client.rooms.all.delete(room);
     this.hidden.clear();
+    this.activityMentions = new Map();
     this.dirty.clear();
     this.unkept.clear();
     await this.cache.clear();
@@ -231,7 +234,7 @@ export class Engine {
   private event(room: RoomId, user: UserId, body: object | 'erased'): void {
     if (body === 'erased') return;
     if ('message' in body) this.typing(room, (getApp().typing[room]?.users ?? []).filter((each) => each !== user), Math.max(0, (getApp().typing[room]?.count ?? 0) - 1));
-    if ('member' in body) this.member(room, body as MemberChange);
+    if ('member' in body) this.members.onEvent(room, (body as MemberChange).member.user, (body as MemberChange).member.role ?? null);
   }
 
   private typing(room: RoomId, users: UserId[], count: number): void {
@@ -249,34 +252,12 @@ export class Engine {
     if (many > 0) this.typingTimers.set(room, setTimeout(() => this.typing(room, [], 0), TYPING_MS));
   }
 
-  private member(room: RoomId, change: MemberChange): void {
-    this.came.get(room)?.push(change);
-    const known = getApp().members[room];
-    if (!known) return;
-    const { user, role } = change.member;
-    this.people.want([user]);
-    setApp((was) => ({ members: { ...was.members, [room]: withMember(known, user, role) } }));
-  }
-
-  async loadMembers(room: RoomId): Promise<void> {
-    if (this.came.has(room)) return;
-    // Pages are of different moments: what changes meanwhile is applied to all of them.
-    const came: MemberChange[] = [];
-    this.came.set(room, came);
-    try {
-      let found: readonly MemberEntry[] = [];
-      let cursor: string | undefined;
-      do {
-        const page = await this.client.rest.members(room, cursor);
-        found = [...found, ...page.members];
-        cursor = page.cursor ?? undefined;
-      } while (cursor && found.length < MEMBERS_MAX);
-      for (const { member } of came) found = withMember(found, member.user, member.role);
-      setApp((was) => ({ members: { ...was.members, [room]: found } }));
-      this.people.want(found.map((member) => member.user));
-    } finally {
-      this.came.delete(room);
+  setActivityMentions(found: ReadonlyMap<RoomId, readonly number[]>): void {
+    for (const room of [...this.activityMentions.keys(), ...found.keys()]) {
+      if (this.activityMentions.get(room)?.join() !== found.get(room)?.join()) this.dirty.add(room);
     }
+    this.activityMentions = found;
+    this.flush();
   }
 
   /** Keeps what is typed here; other devices hear of it a little later (the composer decides when). */
@@ -305,7 +286,7 @@ export class Engine {
     const rooms: Record<RoomId, Room> = { ...getApp().rooms };
     for (const id of this.dirty) {
       const room = this.client.rooms.all.get(id);
-      if (room && !this.hidden.has(id)) rooms[id] = room;
+      if (room && !this.hidden.has(id)) rooms[id] = withActivityMentions(room, this.activityMentions.get(id));
       else delete rooms[id];
     }
     this.dirty.clear();

@@ -3,7 +3,8 @@
 import { useEffect } from 'react';
 import { useLocation } from 'wouter';
 import type { Open } from '../rooms/dialogs';
-import { listed, markOf } from './names';
+import { attentionOf } from './attention';
+import { listed } from './names';
 import { useRoomPreferences } from './roomPreferences';
 import { placesOf, useSections } from './sections';
 import { getApp } from './state';
@@ -40,7 +41,7 @@ function step(from: string | undefined, by: 1 | -1, unread: boolean): string | u
   const at = all.findIndex((room) => room.state.room === from);
   for (let n = 1; n <= all.length; n++) {
     const room = all[(at + by * n + all.length * 2) % all.length]!;
-    if (!unread || (markOf(room).unread > 0 && !preferences[room.state.room]?.muted)) return room.state.room;
+    if (!unread || attentionOf(room, preferences).unread > 0) return room.state.room;
   }
   return undefined;
 }

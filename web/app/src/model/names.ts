@@ -1,10 +1,8 @@
 // How rooms and people are called, and in which order rooms stand. Pure but for the language of the page and the participants of groups.
 
 import { SYSTEM_USER, type Profile, type Room, type RoomId, type RoomState, type UserId } from '@hubbub/sdk';
-import type { RoomPreferences } from './roomPreferences';
 import { getApp, type State } from './state';
 import { listOf, say } from '../words';
-import { timelineUnread } from './threads';
 
 export const personName = (people: State['people'], id: UserId): string => people[id]?.display || people[id]?.name || say(id === SYSTEM_USER ? 'names.system' : 'names.somebody');
 
@@ -42,13 +40,6 @@ export function hueOf(id: string): number {
   return HUES[((hash ^ (hash >>> 15)) >>> 0) % HUES.length]!;
 }
 
-export interface Mark { unread: number; mentions: number }
-
-export const markOf = (room: Room): Mark => ({
-  unread: room.state.kind === 'workspace' ? 0 : timelineUnread(room),
-  mentions: room.state.mentions?.length ?? 0,
-});
-
 /** Rooms of the list, in its order: channels by name, then conversations by their last message. */
 export function listed(rooms: State['rooms'], workspace: RoomId | null, people: State['people'], me: string): { channels: Room[]; talks: Room[] } {
   const all = Object.values(rooms);
@@ -69,18 +60,6 @@ function sortedByName(rooms: Room[], names: string[]): Room[] {
     lastSort = { names, order: [...names.keys()].sort((a, b) => collator.compare(names[a]!, names[b]!)) };
   }
   return lastSort.order.map((i) => rooms[i]!);
-}
-
-/** The unread and mention totals of each workspace's active channels. */
-export function workspaceMarks(rooms: State['rooms'], preferences: RoomPreferences = {}): Map<RoomId, Mark> {
-  const totals = new Map<RoomId, Mark>();
-  for (const room of Object.values(rooms)) {
-    const { workspace, archived } = room.state.settings;
-    if (!workspace || archived || preferences[room.state.room]?.muted) continue;
-    const [total, mark] = [totals.get(workspace), markOf(room)];
-    totals.set(workspace, { unread: (total?.unread ?? 0) + mark.unread, mentions: (total?.mentions ?? 0) + mark.mentions });
-  }
-  return totals;
 }
 
 export const workspaces = (rooms: State['rooms']): Room[] =>

@@ -58,6 +58,12 @@ export class People {
     return found;
   }
 
+  /** Like `want`, for callers that wait for the profiles. */
+  async load(ids: readonly UserId[]): Promise<void> {
+    const missing = ids.filter((id) => !getApp().people[id]);
+    for (let start = 0; start < missing.length; start += BATCH_MAX) this.take(await this.client.rest.profiles(missing.slice(start, start + BATCH_MAX)));
+  }
+
   clear(): void {
     this.asked.clear();
     setApp({ people: {} });

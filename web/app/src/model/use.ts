@@ -2,11 +2,11 @@
 
 import { createContext, useContext, useEffect, useMemo } from 'react';
 import type { Profile, UserId } from '@hubbub/sdk';
+import { totalAttention } from './attention';
 import type { Engine } from './engine';
-import { isDirectMessage, personName } from './names';
+import { personName } from './names';
 import { useRoomPreferences } from './roomPreferences';
 import { useApp, type Here } from './state';
-import { timelineUnread } from './threads';
 
 export const EngineContext = createContext<Engine | null>(null);
 
@@ -41,15 +41,5 @@ export function useHere(id: UserId | null | undefined): Here | undefined {
 export function useMarks(): { unread: number; mentions: number } {
   const rooms = useApp((state) => state.rooms);
   const preferences = useRoomPreferences();
-  return useMemo(() => {
-    let [unread, mentions] = [0, 0];
-    for (const room of Object.values(rooms)) {
-      const { state } = room;
-      if (preferences[state.room]?.muted || state.kind === 'workspace' || (state.kind === 'channel' && state.settings.archived)) continue;
-      const count = timelineUnread(room);
-      unread += count;
-      mentions += isDirectMessage(state) ? count : (state.mentions?.length ?? 0);
-    }
-    return { unread, mentions };
-  }, [rooms, preferences]);
+  return useMemo(() => totalAttention(Object.values(rooms), preferences), [rooms, preferences]);
 }

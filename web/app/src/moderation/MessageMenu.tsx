@@ -6,6 +6,7 @@ import type { MenuItem } from '../components/Menu';
 import { contentOf } from '../model/message';
 import { marksWith } from '../model/overlay';
 import { useApp } from '../model/state';
+import { useRoles } from '../model/useRoles';
 import type { MenuItemProps } from '../room/extensions';
 import { t } from '../words/features/moderation';
 import { ReportDialog } from './dialogs';
@@ -14,7 +15,7 @@ import { useUserActions } from './userActions';
 export default function MessageMenu({ view, event, close, showDialog }: MenuItemProps): ReactNode {
   const { state } = view.room;
   const mine = useApp((app) => app.me === event.user);
-  const role = useApp((app) => app.members[state.room]?.find(({ user }) => user === event.user)?.role);
+  const role = useRoles(state.room, mine ? [] : [event.user])(event.user);
   const actionsFor = useUserActions(state, showDialog, close);
   if (mine) return null;
   const { text, unreadable } = contentOf(event, marksWith(view.room, view.marks, event.seq));

@@ -7,6 +7,7 @@ import { personName } from '../model/names';
 import { canAddMembers, withEffectiveRole } from '../model/permissions';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { useRoles } from '../model/useRoles';
 import type { View } from '../room/useRoom';
 import { useBusy } from '../rooms/useBusy';
 import { listOf } from '../words';
@@ -18,17 +19,14 @@ export default function AddMentioned({ view: { room, span }, since }: { view: Vi
   const { client } = useEngine();
   const me = useApp((app) => app.me);
   const people = useApp((app) => app.people);
-  const members = useApp((app) => app.members[state.room]);
   const canAdd = useApp(({ rooms }) => canAddMembers(withEffectiveRole(state, rooms[state.settings.workspace ?? '']?.state)));
   const [dismissed, setDismissed] = useState(since);
   const { busy, error, run } = useBusy();
   const sent = span?.events.findLast((event) => event.seq <= dismissed || (event.user === me && messageOf(event)));
-  // A partial member list cannot show that a user is absent.
-  if (!sent || sent.seq <= dismissed || !members || members.length < state.members) return null;
-  const absent = [...new Set(mentioned(messageOf(sent)!.text))].filter(
-    (id) => id !== ASSISTANT_USER && people[id] && !members.some(({ user }) => user === id),
-  );
-  if (absent.length === 0) return null;
+  const named = sent && sent.seq > dismissed ? [...new Set(mentioned(messageOf(sent)!.text))].filter((id) => id !== ASSISTANT_USER) : [];
+  const roleOf = useRoles(state.room, named);
+  const absent = named.filter((id) => people[id] && roleOf(id) === null);
+  if (!sent || absent.length === 0) return null;
   const add = async (): Promise<void> => {
     await Promise.all(absent.map((user) => client.now(state.room, { invite: { user } })));
     setDismissed(sent.seq);

@@ -9,20 +9,25 @@ import { addPick, channelPick, completing, type Pick } from '../model/compose';
 import { channelsFor } from '../model/directory';
 import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
+import { useRoles } from '../model/useRoles';
 import { composerHooks, wrapped } from '../shell/registry';
-import { channelChoices, commandChoices, emojiChoices, userChoices, type Choice, type EmojiRow } from './choices';
+import { channelChoices, commandChoices, emojiChoices, isConfident, userChoices, type Choice, type EmojiRow } from './choices';
+import { useNameSearch } from './useNameSearch';
 import { say } from '../words';
 
-export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text: string, setText: (text: string) => void, picks: RefObject<Pick[]>, room: RoomState, commands: readonly SlashCommand[]) {
+const NO_COMMANDS: readonly SlashCommand[] = [];
+
+export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text: string, setText: (text: string) => void, picks: RefObject<Pick[]>, room: RoomState | undefined, commands: readonly SlashCommand[] = NO_COMMANDS) {
   const engine = useEngine();
   const id = useId();
   const [caret, setCaret] = useState(0);
-  const [at, setAt] = useState(0);
+  const [selected, setSelected] = useState<string | null>(null);
   const [closed, setClosed] = useState<string | null>(null);
   const [emoji, setEmoji] = useState<readonly EmojiRow[] | null>(null);
   const [unjoined, setUnjoined] = useState<Pick[]>([]);
   const people = useApp((state) => state.people);
-  const members = useApp((state) => state.members[room.room]);
+  const members = useApp((state) => state.members[room?.room ?? '']);
+  const nonMembers = useApp((state) => state.nonMembers[room?.room ?? '']);
   const word = useMemo(() => (/^\/\S*$/.test(text) && caret >= text.length ? { kind: '/' as const, from: 0, query: text.slice(1) } : completing(text, Math.min(caret, text.length))), [text, caret]);
   const key = word ? `${word.kind}${word.from}` : null;
 
@@ -36,16 +41,14 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
     due.current = null;
   }, [field, text]);
 
-  useEffect(() => { setAt(0); }, [word?.query, key]);
+  useEffect(() => { setSelected(null); }, [word?.query, key]);
   useEffect(() => { setClosed(null); }, [key]);
   useEffect(() => {
     if (word?.kind === ':' && !emoji) void loadEmoji().then(setEmoji, () => undefined);
-    if (word?.kind !== '@' || !word.query || room.encrypted_since) return;
-    const timer = setTimeout(() => void engine.people.search(word.query).catch(() => undefined), 150);
-    return () => clearTimeout(timer);
-  }, [engine, word?.kind, word?.query, emoji, room.encrypted_since]);
+  }, [word?.kind, emoji]);
+  useNameSearch(room, word?.kind === '@' ? word.query : undefined);
 
-  const workspace = word?.kind === '#' && room.role !== 'guest' ? room.settings.workspace : undefined;
+  const workspace = word?.kind === '#' && room?.role !== 'guest' ? room?.settings.workspace : undefined;
   useEffect(() => {
     if (!workspace) return;
     engine.client.rest.channels(workspace).then(({ channels }) => {
@@ -61,8 +64,11 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
     if (word.kind === ':') return emojiChoices(word.query, [...custom.filter(({ pack }) => !pack).map(({ name }): EmojiRow => [`:${name}:`, name, '', -1]), ...(emoji ?? [])], shortcodes);
     return word.kind === '@' ? userChoices(word.query, getApp(), room) : channelChoices(word.query, [...channelsFor(getApp().rooms, room), ...unjoined]);
     // `room` changes with every message; only its role matters here.
-  }, [word, commands, emoji, custom, shortcodes, unjoined, people, members, room.role]);
+  }, [word, commands, emoji, custom, shortcodes, unjoined, people, members, nonMembers, room?.room, room?.role]);
+  useRoles(room?.room, room?.encrypted_since ? [] : choices.flatMap(({ user }) => user ?? []));
   const open = choices.length > 0 && key !== closed;
+  const at = Math.max(choices.findIndex((choice) => choice.key === selected), word && isConfident(word.query, choices) ? 0 : -1);
+  const setAt = (index: number) => setSelected(choices.at(index)?.key ?? null);
 
   const take = useCallback((choice: Choice | undefined) => {
     if (!choice || !word) return;
@@ -78,10 +84,10 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   const onKey = (event: React.KeyboardEvent): boolean => {
     if (!open) return false;
     const act: Record<string, () => void> = {
-      ArrowDown: () => setAt((at + 1) % choices.length), ArrowUp: () => setAt((at - 1 + choices.length) % choices.length),
-      Enter: () => take(choices[at]), Tab: () => take(choices[at]), Escape: () => setClosed(key),
+      ArrowDown: () => setAt((at + 1) % choices.length), ArrowUp: () => setAt(Math.max(at, 0) - 1),
+      Enter: () => take(choices[at]), Tab: () => take(choices[Math.max(at, 0)]), Escape: () => setClosed(key),
     };
-    if (!act[event.key] || event.shiftKey) return false;
+    if (!act[event.key] || event.shiftKey || (event.key === 'Enter' && at < 0)) return false;
     event.preventDefault();
     event.stopPropagation();
     event.nativeEvent.stopImmediatePropagation();
@@ -91,11 +97,11 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   return { id, open, choices, at, setAt, take, look, onKey, due };
 }
 
-export function Completion({ completion }: { completion: ReturnType<typeof useCompletion> }) {
+export function Completion({ completion, className = 'absolute inset-x-0 bottom-full z-20 mb-2 max-w-sm' }: { completion: ReturnType<typeof useCompletion>; className?: string }) {
   const { id, open, choices, at, setAt, take } = completion;
   if (!open) return null;
   return (
-    <ul id={id} role="listbox" aria-label={say('composer.suggestions')} className="card absolute inset-x-0 bottom-full z-20 mb-2 max-w-sm p-1.5">
+    <ul id={id} role="listbox" aria-label={say('composer.suggestions')} className={`card p-1.5 ${className}`}>
       {choices.map((choice, i) => (
         <li key={choice.key} id={`${id}-${i}`} role="option" aria-selected={i === at} onPointerMove={() => setAt(i)} onPointerDown={(event) => { event.preventDefault(); take(choice); }} className={`menu-item cursor-pointer ${i === at ? 'bg-accent-soft text-accent-text' : ''}`}>
           {choice.user ? <Avatar id={choice.user} size={24} dot ring="ring-raised" /> : <span className="w-6 shrink-0 text-center text-xl">{wrapped('emojiText', { children: choice.symbol ?? '' })}</span>}

@@ -6,8 +6,8 @@ import { EmojiPicker } from '../components/EmojiPicker';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { Popover } from '../components/Popover';
-import { fromWire, toWire, unresolved, type Pick } from '../model/compose';
-import { canMentionEveryone, EVERYONE, typedNames } from '../model/directory';
+import { fromWire, toWire, type Pick } from '../model/compose';
+import { canMentionEveryone, EVERYONE } from '../model/directory';
 import { isEncrypted } from '../model/encryption';
 import { contentOf } from '../model/message';
 import { roomName } from '../model/names';
@@ -15,10 +15,11 @@ import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overl
 import { getApp, toast, useApp } from '../model/state';
 import { enterSends } from '../model/theme';
 import { useEngine } from '../model/use';
+import { isTooLong, knownWireText, lookUpNames, splitLongText } from '../model/wireText';
 import { optional } from '../shell/lazy';
 import { composerHooks, slot } from '../shell/registry';
 import { Completion, useCompletion } from './Completion';
-import { DraftMarks } from './DraftMarks';
+import { isSendKey, MessageField } from './MessageField';
 import { useCommands } from './useCommands';
 import { useDraft } from './useDraft';
 import type { Mode } from './useMode';
@@ -29,11 +30,6 @@ import { sentence } from '../words/errors';
 import { sayNodes } from '../words/nodes';
 
 const FormatBar = optional(() => import('./FormatBar'));
-
-const TEXT_BYTES_MAX = 16 * 1024;
-/** How many unknown names are looked up before a message is sent, and how long that may take. */
-const LOOKUPS_MAX = 10;
-const LOOKUP_MS = 3_000;
 
 export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: { view: View; thread?: Thread; mode: Mode; onFinish: () => void; onSent: () => void; onEditLast: () => void }) {
   const engine = useEngine();
@@ -50,12 +46,13 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     picks.current = shown.picks;
     setText(shown.text);
   }, []);
-  const wire = () => toWire(text, /[@#]/.test(text) ? [...picks.current, ...typedNames(getApp(), room.state)] : []).replace(/^\s*\n/, '').trimEnd();
+  const wire = () => knownWireText(id, { text, picks: picks.current });
   const key = thread ? `${id}/${thread.root}` : id;
   const draft = useDraft(key, editing, show);
   const hasFiles = composerHooks.useHasFiles(key) && !editing;
   const context = { ...(mode?.kind === 'reply' && { reply: mode.seq }), ...(thread && { thread }) };
   const resolving = useRef(false);
+  const pasted = useRef('');
 
   useEffect(() => {
     if (mode?.kind === 'edit') {
@@ -86,12 +83,12 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     if (resolving.current) return;
     const typedSince = () => (field.current?.value.startsWith(text) ? field.current.value.slice(text.length) : field.current?.value ?? '');
     if (commands.intercept(wire(), () => { const rest = typedSince(); draft.clear(); change(rest); onSent(); }, () => submit(typedSince()))) return;
-    const { people, members, connection } = getApp();
+    const { people, members } = getApp();
     const loaded = (members[id] ?? []).filter(({ user }) => people[user]).length;
-    const names = connection === 'open' && !encrypted && loaded < room.state.members ? unresolved(wire()).slice(0, LOOKUPS_MAX) : [];
-    if (names.length === 0) return submit();
+    const lookup = loaded < room.state.members ? lookUpNames(engine, id, wire()) : null;
+    if (!lookup) return submit();
     resolving.current = true;
-    void Promise.race([Promise.allSettled(names.map((each) => engine.people.search(each))), new Promise((resolve) => setTimeout(resolve, LOOKUP_MS))]).then(() => {
+    void lookup.then(() => {
       resolving.current = false;
       const now = field.current?.value ?? text;
       if (now.startsWith(text)) submit(now.slice(text.length));
@@ -102,7 +99,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   const submit = (rest = '') => {
     const said = wire();
     if (!said && !hasFiles) return;
-    if (new TextEncoder().encode(said).length > TEXT_BYTES_MAX) return toast(say('composer.tooLong'));
+    if (isTooLong(said)) return toast(say('composer.tooLong'));
     if (!canMentionEveryone(room.state) && toWire(said, EVERYONE) !== said) toast(say('composer.notifyDenied'));
     const fail = (error: unknown) => toast(sentence(error));
     if (mode?.kind === 'edit') {
@@ -121,9 +118,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   };
 
   const onKey = (event: React.KeyboardEvent<HTMLTextAreaElement>) => {
-    if (event.nativeEvent.isComposing || event.keyCode === 229) return;
-    if (completion.onKey(event)) return;
-    if (event.key === 'Enter' && !event.shiftKey && !event.altKey && (enterSends() ? true : event.ctrlKey || event.metaKey)) {
+    if (isSendKey(event)) {
       event.preventDefault();
       send();
     }
@@ -145,6 +140,13 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     change(text.slice(0, at) + piece + text.slice(field.current?.selectionEnd ?? at));
   };
 
+  const takeText = (): string => {
+    const { attached, kept } = splitLongText(text, pasted.current);
+    change(kept);
+    field.current?.focus();
+    return attached;
+  };
+
   const buttonProps = { composer: key, room: id, field, context, needsEmoji: text.includes(':'), onSent: () => { onFinish(); onSent(); } };
   if (room.state.settings.archived) return <p className="mx-5 mb-4 rounded-lg bg-panel p-3 text-center text-sm text-ink-2">{say('composer.archived')}</p>;
   return (
@@ -153,19 +155,16 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         <Completion completion={completion} />
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
+        {!editing && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
         {!editing && slot('composerTray', { composer: key, onRestore: restore })}
         <div className="flex flex-wrap items-end gap-1 p-1">
           {!editing && slot('composerButton', buttonProps)}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
-          <div className="relative flex min-w-0 flex-1">
-            <DraftMarks text={text} field={field} />
-            <textarea
-              ref={field} rows={1} dir="auto" value={text} onChange={(event) => change(event.target.value)} onKeyDown={onKey} onSelect={completion.look} onBlur={() => draft.leave()}
-              aria-label={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name })} placeholder={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name: `${room.state.kind === 'channel' ? '#' : ''}${name}` })}
-              aria-autocomplete="list" aria-controls={completion.open ? completion.id : undefined} aria-activedescendant={completion.open ? `${completion.id}-${completion.at}` : undefined}
-              enterKeyHint={enterSends() ? 'send' : 'enter'} spellCheck className="composer-text relative max-h-[40dvh] min-h-9 min-w-0 flex-1 bg-transparent px-1 py-1.5 leading-6 outline-none placeholder:text-ink-3 pointer-coarse:min-h-11 pointer-coarse:py-2.5"
-            />
-          </div>
+          <MessageField
+            field={field} text={text} onText={change} completion={completion} onKeyDown={onKey} onBlur={() => draft.leave()} onPaste={(event) => { pasted.current = event.clipboardData.getData('text/plain').replaceAll('\r\n', '\n'); }}
+            aria-label={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name })} placeholder={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name: `${room.state.kind === 'channel' ? '#' : ''}${name}` })}
+            enterKeyHint={enterSends() ? 'send' : 'enter'}
+          />
           {!editing && slot('sendOption', buttonProps)}
           <FormatBar field={field} hasText={text !== ''} />
           <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim() && !hasFiles} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>

@@ -11,6 +11,7 @@ import { refusedEdit } from '../model/overlay';
 import { isModeratorReason } from '../model/permissions';
 import { rowKey, timeOf } from '../model/rows';
 import { useApp } from '../model/state';
+import { useRoles } from '../model/useRoles';
 import { bareClockOf, clockOf, exactOf } from '../model/times';
 import { usePerson } from '../model/use';
 import { Text } from '../markdown/Text';
@@ -110,6 +111,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
 
 function Tombstone({ event, marks }: { event: Event; marks: Marks }) {
   const by = marks.deleted!.user;
+  useRoles(event.room, marks.deleted!.reason && by === event.user ? [by] : []);
   const showsReason = useApp(({ rooms, members }) => marks.deleted!.reason && rooms[event.room] && isModeratorReason(rooms[event.room]!.state, members[event.room], event.user, by));
   return (
     <p className="flex items-center gap-1.5 text-sm text-ink-3 italic">

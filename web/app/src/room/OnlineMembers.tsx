@@ -1,15 +1,17 @@
 // The members of a room who are online, loaded a page at a time.
 
 import { AudienceApi, type MemberEntry } from '@hubbub/sdk';
-import { useMemo, type ReactNode } from 'react';
+import { type ReactNode } from 'react';
 import { Pending } from '../components/List';
 import { useApi } from '../model/api';
 import { filledPage } from '../model/filledPage';
+import { listed } from '../model/members';
 import { isLarge } from '../model/receipts';
 import { setApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { usePages } from '../model/usePages';
-import { say } from '../words';
+import { useRoles } from '../model/useRoles';
+import { say, spoken } from '../words';
 import { t } from '../words/features/audience';
 import { MemberList } from './Members';
 import type { View } from './useRoom';
@@ -18,7 +20,6 @@ export function OnlineMembers({ view }: { view: View }): ReactNode {
   const { people } = useEngine();
   const api = useApi(AudienceApi);
   const { room } = view.room.state;
-  const known = useApp((state) => state.members[room]);
   // A large room's count changes all the time, so its list is not fetched again at each change.
   const revision = useApp((state) => (isLarge(view.room.state) ? 0 : (state.online[room] ?? 0)));
   const pages = usePages(revision, (from) =>
@@ -30,10 +31,12 @@ export function OnlineMembers({ view }: { view: View }): ReactNode {
       return { items, cursor };
     }, from),
   );
-  const members = useMemo(() => {
-    const roles = new Map(known?.map(({ user, role }) => [user, role]));
-    return pages.data?.flatMap(({ items }) => items.map((user): MemberEntry => ({ user, role: roles.get(user) ?? 'member' })));
-  }, [pages.data, known]);
+  const users = pages.data?.flatMap(({ items }) => items);
+  const roleOf = useRoles(room, users ?? []);
+  const here = useApp((state) => state.here);
+  const profiles = useApp((state) => state.people);
+  const entries = users?.map((user): MemberEntry => ({ user, role: roleOf(user) ?? 'member' }));
+  const members = entries && listed(entries, here, profiles, new Intl.Collator(spoken().locale, { numeric: true }));
   return (
     <>
       {members && <MemberList view={view} members={members} />}

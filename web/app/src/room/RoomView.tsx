@@ -131,7 +131,7 @@ function useRoomFacts(id: string, connected: boolean) {
   const known = useApp((state) => state.rooms[id] !== undefined);
   useEffect(() => {
     if (!connected || !known) return;
-    void engine.loadMembers(id).catch(() => undefined);
+    void engine.members.load(id).catch(() => undefined);
   }, [engine, id, connected, known]);
 }
 

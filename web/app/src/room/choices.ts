@@ -1,9 +1,10 @@
 // The suggestions for `@`, `#`, `:` and `/`, best first.
 
-import type { RoomState, SlashCommand } from '@hubbub/sdk';
+import { messageOf, type Profile, type Room, type RoomState, type SlashCommand, type UserId } from '@hubbub/sdk';
 import type { ShortcodeTable } from '../markdown/emoji';
-import { score, type Pick } from '../model/compose';
+import { EXACT, score, WORD_START, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE } from '../model/directory';
+import { roleAmong } from '../model/membership';
 import type { State } from '../model/state';
 import { say } from '../words';
 
@@ -20,41 +21,66 @@ export interface Choice {
 export type EmojiRow = readonly [emoji: string, label: string, tags: string, group: number];
 
 const CHOICES_MAX = 7;
-const MEMBER_BONUS = 10;
-/** The `score` of a match at the start of a word. */
-const WORD_START = 3;
+/** How far back a message makes its author a recent speaker. */
+const RECENT_EVENTS = 100;
 
 const best = (choices: Choice[]): Choice[] => choices.sort((a, b) => b.rank - a.rank).slice(0, CHOICES_MAX);
 
-export function userChoices(query: string, { people, members, me }: State, room: RoomState): Choice[] {
-  const inside = new Set((members[room.room] ?? []).map((member) => member.user));
-  const users = Object.values(people).flatMap(({ id, name, display }): Choice | [] => {
-    const rank = query || inside.has(id) ? score(query, display, name) : 0;
-    if (id === me || rank === 0) return [];
-    const label = display || name;
-    const hint = `\u2068@${name}\u2069${inside.has(id) ? '' : ` · ${say('composer.outside')}`}`;
-    return {
-      key: id,
+/** The authors of the room's newest loaded messages, the latest last. */
+function recentSpeakers(room: Room | undefined): UserId[] {
+  const events = room?.log.spans.at(-1)?.events.slice(-RECENT_EVENTS) ?? [];
+  return events.filter(messageOf).map(({ user }) => user);
+}
+
+/** An exact username beats an exact display name. Matches at the start of any word are equal. */
+function userRank(query: string, { name, display }: Profile): number {
+  if (name.toLowerCase() === query) return EXACT + 1;
+  const rank = score(query, display, name);
+  return rank === EXACT ? rank : Math.min(rank, WORD_START);
+}
+
+/** Ordered by the quality of the match, then recent speakers, then members, then name. */
+export function userChoices(query: string, { people, members, nonMembers, rooms, me }: State, room: RoomState | undefined): Choice[] {
+  const id = room?.room ?? '';
+  const inside = new Set(members[id]?.map((member) => member.user));
+  const isOutside = (user: UserId): boolean => roleAmong(members[id], nonMembers[id], user) === null;
+  const speakers = new Map(recentSpeakers(rooms[id]).map((user, index) => [user, index + 1]));
+  const users = Object.values(people)
+    .map((person) => ({
+      person,
+      label: person.display || person.name,
+      rank: userRank(query, person),
+      spoke: speakers.get(person.id) ?? 0,
+      member: Number(inside.has(person.id)),
+    }))
+    .filter(({ person, rank, spoke, member }) => person.id !== me && rank > 0 && (query !== '' || spoke + member > 0))
+    .sort((a, b) => b.rank - a.rank || b.spoke - a.spoke || b.member - a.member || a.label.localeCompare(b.label))
+    .slice(0, CHOICES_MAX)
+    .map(({ person, label, rank }): Choice => ({
+      key: person.id,
       label,
-      hint,
-      rank: rank + (inside.has(id) ? MEMBER_BONUS : 0),
-      user: id,
-      pick: { label: `@${label}`, token: `<@${id}>` },
-    };
-  });
-  const everyone = EVERYONE.filter(({ label }) => canMentionEveryone(room) && label.startsWith(`@${query}`)).map((pick) => {
+      hint: `\u2068@${person.name}\u2069${isOutside(person.id) ? ` · ${say('composer.outside')}` : ''}`,
+      rank,
+      user: person.id,
+      pick: { label: `@${label}`, token: `<@${person.id}>` },
+    }));
+  const everyone = EVERYONE.filter(({ label }) => room && canMentionEveryone(room) && label.startsWith(`@${query}`)).map((pick): Choice => {
     const label = pick.label.slice(1);
     return {
       key: label,
       label,
       hint: say(label === 'here' ? 'composer.notifyHere' : 'composer.notifyChannel'),
-      rank: score(query, label) + MEMBER_BONUS,
+      rank: label === query ? EXACT + 1 : WORD_START,
       symbol: '@',
       pick,
     };
   });
-  return best([...users.sort((a, b) => a.label.localeCompare(b.label)), ...everyone]);
+  return best([...users, ...everyone]);
 }
+
+/** Whether Enter may take the best choice although the user has not selected it. */
+export const isConfident = (query: string, [first]: readonly Choice[]): boolean =>
+  query !== '' && first !== undefined && first.rank >= WORD_START;
 
 export function channelChoices(query: string, channels: readonly Pick[]): Choice[] {
   // "#12" is usually an issue number, and Enter should send it.
@@ -88,5 +114,11 @@ export function commandChoices(query: string, commands: readonly SlashCommand[])
   return commands
     .filter(({ name }) => name.startsWith(query.toLowerCase()))
     .slice(0, CHOICES_MAX)
-    .map(({ name, usage, description }) => ({ key: `/${name}`, label: `${name} ${usage}`, hint: description, rank: 0, symbol: '/' }));
+    .map(({ name, usage, description }) => ({
+      key: `/${name}`,
+      label: `${name} ${usage}`,
+      hint: description,
+      rank: WORD_START,
+      symbol: '/',
+    }));
 }

@@ -59,6 +59,8 @@ export interface SlotProps extends Record<`menu.${MenuGroup}`, MenuItemProps> {
   messageFooter: { event: Event; deleted: boolean };
   /** `composer` is the draft's key. */
   composerTray: { composer: string; onRestore: (text: string) => void };
+  /** Shown while the draft is too long to send. `takeText` removes the excess from the field and returns it. */
+  longText: { composer: string; room: RoomId; takeText: () => string };
   composerButton: {
     composer: string;
     room: RoomId;

@@ -27,11 +27,10 @@ export function AddPeople({
   const engine = useEngine();
   const known = useApp((state) => state.rooms[room]?.state);
   const workspace = useApp((state) => (known?.kind === 'workspace' ? known : state.rooms[known?.settings.workspace ?? '']?.state));
-  const members = useApp((state) => state.members[room]);
   const name = useApp((state) => (state.rooms[room] ? roomName(state.rooms[room], state.people) : ''));
   const [chosen, setChosen] = useState<Profile[]>([]);
   const { busy, error, run } = useBusy();
-  useLoad(room, () => engine.loadMembers(room));
+  useLoad(room, () => engine.members.load(room));
   if (!known) return null;
 
   const add = async (person: Profile): Promise<void> => {
@@ -61,7 +60,7 @@ export function AddPeople({
       onClose={onClose}
     >
       <form onSubmit={submit} className="space-y-3">
-        <PeoplePicker chosen={chosen} onChange={setChosen} without={(members ?? []).map((member) => member.user)} />
+        <PeoplePicker chosen={chosen} onChange={setChosen} outside={room} />
         <ErrorText>{error}</ErrorText>
         <button type="submit" className="btn btn-accent w-full" disabled={busy || chosen.length === 0}>
           {t('invite.add')}

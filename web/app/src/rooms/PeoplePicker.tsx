@@ -6,23 +6,26 @@ import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { queryKey, rankPerson, useDirectory } from '../model/search';
 import { useApp } from '../model/state';
+import { useRoles } from '../model/useRoles';
 import { say } from '../words';
 import { t } from '../words/features/room-settings';
 import { sentence } from '../words/errors';
 
 const SHOWN_MAX = 30;
 
-export function PeoplePicker({ chosen, onChange, without = [], self = false }: { self?: boolean; chosen: Profile[]; onChange: (people: Profile[]) => void; without?: readonly string[] }) {
+export function PeoplePicker({ chosen, onChange, outside, self = false }: { self?: boolean; chosen: Profile[]; onChange: (people: Profile[]) => void; outside?: string }) {
   const me = useApp((state) => state.me);
   const [query, setQuery] = useState('');
   const [at, setAt] = useState(0);
   const id = useId();
   const people = useApp((state) => state.people);
+  const members = useApp((state) => state.members[outside ?? '']);
   const found = useDirectory(query);
   const key = queryKey(query);
-  const excluded = new Set([self && key && chosen.length === 0 ? '' : me, ...without, ...chosen.map((person) => person.id)]);
+  const excluded = new Set([self && key && chosen.length === 0 ? '' : me, ...(members ?? []).map(({ user }) => user), ...chosen.map((person) => person.id)]);
   const shown = Object.values(people).filter((person) => !excluded.has(person.id)).map((person) => ({ person, rank: key ? rankPerson(key, person, found.data) : 1 }))
     .filter(({ rank }) => rank > 0).sort((a, b) => Number(a.person.id === me) - Number(b.person.id === me) || b.rank - a.rank || a.person.display.localeCompare(b.person.display)).slice(0, SHOWN_MAX).map(({ person }) => person);
+  useRoles(outside, shown.map((person) => person.id));
   const emptyText = (): string => {
     if (!key) return t('people.typeHint');
     if (found.error) return sentence(found.error);

@@ -1,11 +1,12 @@
 // The workspaces, side by side; a new one; and oneself.
 
-import { useMemo, useState } from 'react';
+import { useState } from 'react';
 import { useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { DialogBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
-import { roomName, workspaceMarks, workspaces } from '../model/names';
+import { workspaceAttention } from '../model/attention';
+import { roomName, workspaces } from '../model/names';
 import { useRoomPreferences } from '../model/roomPreferences';
 import { useApp } from '../model/state';
 import { selectWorkspace } from '../model/workspace';
@@ -23,7 +24,6 @@ export function Rail({ onOpen }: { onOpen: (open: Open) => void }) {
   const [menu, setMenu] = useState<DOMRect | null>(null);
   const [, go] = useLocation();
   const preferences = useRoomPreferences();
-  const marks = useMemo(() => workspaceMarks(rooms, preferences), [rooms, preferences]);
   const choose = (room: string) => {
     selectWorkspace(room);
     if (room !== chosen) go('/');
@@ -34,7 +34,8 @@ export function Rail({ onOpen }: { onOpen: (open: Open) => void }) {
         {workspaces(rooms).map((room) => {
           const id = room.state.room;
           const name = roomName(room, people);
-          const [unread, loud] = [(marks.get(id)?.unread ?? 0) > 0, marks.get(id)?.mentions ?? 0];
+          const attention = workspaceAttention(rooms, preferences, id, chosen);
+          const [unread, loud] = [attention.unread > 0, attention.mentions];
           return (
             <button key={id} type="button" title={name} aria-current={id === chosen ? 'true' : undefined} onClick={() => choose(id)} className="group relative flex size-11 shrink-0 items-center justify-center rounded-xl aria-[current]:ring-2 aria-[current]:ring-white/85">
               <Tile id={id} name={name} size={40} />

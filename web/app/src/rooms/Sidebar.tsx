@@ -6,7 +6,8 @@ import { Link, useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { Dialog } from '../components/Dialog';
 import { Icon, Logo } from '../components/Icon';
-import { isDirectMessage, listed, markOf, roomName } from '../model/names';
+import { attentionOf, waitingRooms } from '../model/attention';
+import { isDirectMessage, listed, roomName } from '../model/names';
 import { canAddMembers, canBrowse, canCreateChannel } from '../model/permissions';
 import { useRoomPreferences } from '../model/roomPreferences';
 import { placesOf, useSections } from '../model/sections';
@@ -17,6 +18,7 @@ import { optional } from '../shell/lazy';
 import { slot } from '../shell/registry';
 import type { Open } from './dialogs';
 import { MarkAllRead } from './MarkAllRead';
+import { UnreadRooms } from './UnreadRooms';
 import { toastError } from './useBusy';
 import { VirtualRooms } from './VirtualRooms';
 import { countOf, say } from '../words';
@@ -38,7 +40,7 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
   const greeted = useApp((state) => state.greeted);
   const [location] = useLocation();
   const { channels, talks } = useMemo(() => listed(rooms, workspace, people, me), [rooms, workspace, people, me]);
-  const unread = [...channels, ...talks].filter((room) => markOf(room).unread > 0);
+  const unread = [...channels, ...talks].filter((room) => attentionOf(room, {}).unread > 0);
   const preferences = useRoomPreferences();
   const sections = useSections((state) => state.sections).filter((section) => (section.workspace ?? null) === workspace);
   const placed = placesOf(sections, workspace);
@@ -94,6 +96,7 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
           </div>
         )}
       </div>
+      <UnreadRooms rooms={waitingRooms([...talks, ...channels], preferences).filter((room) => room.state.room !== here)} scroller={scroller}>{(room) => <Line room={room} here={false} repeated />}</UnreadRooms>
       {greeted && <NotificationOffer />}
       {editing && <Dialog title={roomName(editing, people)} onClose={() => setEditing(undefined)}><RoomNotifications view={{ room: editing }} /></Dialog>}
       {workspace && canAddMembers(current) && <button type="button" className="btn btn-quiet m-3" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
@@ -110,7 +113,7 @@ function Section({ own, title, rooms, here, scroller, actions, children }: Secti
   const toggle = () => (own ? parts().then((loaded) => loaded.toggleSection(client, own), toastError) : setOpen(!open));
   const preferences = useRoomPreferences();
   // A collapsed section still shows the open room and unread rooms.
-  const shown = expanded ? rooms : rooms.filter((room) => room.state.room === here || (markOf(room).unread > 0 && !preferences[room.state.room]?.muted));
+  const shown = expanded ? rooms : rooms.filter((room) => room.state.room === here || attentionOf(room, preferences).unread > 0);
   const line = (room: Room) => <Line room={room} here={room.state.room === here} />;
   return (
     <section aria-label={title} data-section={own?.id} className="mt-2 rounded-lg data-drop:bg-hover">
@@ -129,17 +132,17 @@ function Section({ own, title, rooms, here, scroller, actions, children }: Secti
   );
 }
 
-const Line = memo(function Line({ room, here }: { room: Room; here: boolean }) {
+const Line = memo(function Line({ room, here, repeated }: { room: Room; here: boolean; repeated?: boolean }) {
   const { state } = room;
   const id = state.room;
   const name = useApp((app) => roomName(room, app.people, app.members[id], app.me));
   const draft = useApp((app) => !here && (app.drafts[id] ?? state.draft ?? '').trim() !== '');
-  const { unread, mentions } = markOf(room);
-  const muted = useRoomPreferences((preferences) => preferences[id]?.muted);
-  const loud = isDirectMessage(state) && !muted ? unread : mentions;
-  const fresh = unread > 0 && !muted;
+  const preferences = useRoomPreferences();
+  const { unread, mentions: loud } = attentionOf(room, preferences);
+  const muted = preferences[id]?.muted;
+  const fresh = unread > 0;
   return (
-    <Link href={`/r/${id}`} data-room={id} aria-current={here ? 'page' : undefined} data-draft={draft || undefined} className={`flex min-h-9 items-center gap-2.5 rounded-lg px-2 transition-colors pointer-coarse:min-h-11 ${here ? 'bg-accent-soft text-accent-text' : 'hover:bg-hover'} ${fresh ? 'font-semibold text-ink' : here ? 'font-medium' : 'text-ink-2'}`}>
+    <Link href={`/r/${id}`} data-room={repeated ? undefined : id} aria-current={here ? 'page' : undefined} data-draft={draft || undefined} className={`flex min-h-9 items-center gap-2.5 rounded-lg px-2 transition-colors pointer-coarse:min-h-11 ${here ? 'bg-accent-soft text-accent-text' : 'hover:bg-hover'} ${fresh ? 'font-semibold text-ink' : here ? 'font-medium' : 'text-ink-2'}`}>
       <span className="flex w-6 shrink-0 items-center justify-center"><Face room={room} name={name} /></span>
       <span dir="auto" className="min-w-0 flex-1 truncate">{name}</span>
       {slot('roomBadge', { room: state })}

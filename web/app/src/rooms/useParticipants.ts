@@ -33,7 +33,7 @@ async function load(engine: Engine, signal: AbortSignal): Promise<void> {
     cursor = page.cursor;
   }
   // A group that is new, or became active during paging, can be on no page.
-  await Promise.all([...missing].slice(0, LOOKUPS_MAX).map((room) => engine.loadMembers(room)));
+  await Promise.all([...missing].slice(0, LOOKUPS_MAX).map((room) => engine.members.load(room)));
 }
 
 export function useParticipants(): void {

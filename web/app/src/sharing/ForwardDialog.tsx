@@ -1,9 +1,9 @@
 // The menu entry and the dialog that forward a message.
 
-import { SharingApi, SYSTEM_USER, uuidv7, type Event, type RoomId } from '@hubbub/sdk';
-import { useState, type FormEvent, type ReactNode } from 'react';
+import { SharingApi, SYSTEM_USER, uuidv7, type Event, type RoomState } from '@hubbub/sdk';
+import { useCallback, useEffect, useRef, useState, type SyntheticEvent, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
-import { ErrorText, Field, submitted } from '../components/Form';
+import { ErrorText } from '../components/Form';
 import { Icon } from '../components/Icon';
 import { PersonName } from '../components/PersonName';
 import { usePlain } from '../markdown/usePlain';
@@ -13,17 +13,16 @@ import { contentOf } from '../model/message';
 import { roomLabel } from '../model/names';
 import { marksWith } from '../model/overlay';
 import { getApp, toast } from '../model/state';
+import { useEngine } from '../model/use';
+import { wireText, type Draft } from '../model/wireText';
+import { DialogMessageField } from '../room/DialogMessageField';
 import type { MenuItemProps } from '../room/extensions';
+import { isSendKey } from '../room/MessageField';
 import type { View } from '../room/useRoom';
+import { DestinationLabel, DestinationPicker, roomOf } from '../rooms/DestinationPicker';
+import type { Destination } from '../rooms/destinations';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/sharing';
-
-const SHOWN_MAX = 50;
-
-interface Target {
-  room: RoomId;
-  label: string;
-}
 
 export function ForwardMenuItem({ view, event, showDialog }: MenuItemProps): ReactNode {
   if (isEncrypted(event.room) || event.user === SYSTEM_USER) return null;
@@ -39,43 +38,38 @@ export function ForwardMenuItem({ view, event, showDialog }: MenuItemProps): Rea
   );
 }
 
-/** The rooms that can take a message from this workspace, most recently active first. */
-function targetsFrom(workspace: RoomId | null | undefined): Target[] {
-  const app = getApp();
-  return Object.values(app.rooms)
-    .map(({ state }) => state)
-    .filter(({ room, kind, settings }) => kind !== 'workspace' && !settings.archived && !isEncrypted(room))
-    .filter(({ settings }) => !workspace || (settings.workspace ?? workspace) === workspace)
-    .sort((a, b) => b.at - a.at)
-    .map(({ room, settings }) => {
-      const within = !workspace && settings.workspace && roomLabel(app, settings.workspace);
-      return { room, label: `${roomLabel(app, room)}${within ? ` · ${within}` : ''}` };
-    });
-}
-
 function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onClose: () => void }): ReactNode {
+  const engine = useEngine();
   const api = useApi(SharingApi);
   const { settings } = view.room.state;
+  const { workspace } = settings;
   const excerpt = usePlain(contentOf(event, marksWith(view.room, view.marks, event.seq)));
-  const [{ targets, key }] = useState(() => ({ targets: targetsFrom(settings.workspace), key: uuidv7() }));
-  const [query, setQuery] = useState('');
-  const [chosen, setChosen] = useState<Target>();
+  const [key] = useState(() => uuidv7());
+  const [target, setTarget] = useState<Destination>();
+  const [comment, setComment] = useState<Draft>({ text: '', picks: [] });
   const { busy, error, run } = useBusy();
-  const shown = targets.filter(({ label }) => label.toLowerCase().includes(query.trim().toLowerCase())).slice(0, SHOWN_MAX);
-  const target = shown.find((each) => each === chosen);
-  const submit = (form: FormEvent<HTMLFormElement>): void => {
-    const text = submitted(form)('comment');
-    if (!target) return;
+  const form = useRef<HTMLFormElement>(null);
+  // A channel's message cannot go to a channel of another workspace.
+  const allows = useCallback(
+    ({ room, settings: other }: RoomState) =>
+      !other.archived && !isEncrypted(room) && (!workspace || (other.workspace ?? workspace) === workspace),
+    [workspace],
+  );
+  useEffect(() => form.current?.querySelector<HTMLElement>('[data-first]')?.focus(), [target]);
+  const submit = (submitted: SyntheticEvent): void => {
+    submitted.preventDefault();
+    if (!target || busy) return;
     const send = async (): Promise<void> => {
-      await api.forward(target.room, { room: event.room, seq: event.seq, text }, key);
-      toast(t('sent', { room: target.label }));
+      const room = await roomOf(engine, target);
+      await api.forward(room, { room: event.room, seq: event.seq, text: await wireText(engine, room, comment) }, key);
+      toast(t('sent', { room: roomLabel(getApp(), room) ?? target.name }));
       onClose();
     };
     void run(send, { not_found: t('unavailable') });
   };
   return (
     <Dialog title={t('title')} hint={settings.public ? undefined : t('private')} onClose={onClose} top>
-      <form className="space-y-3" onSubmit={submit}>
+      <form ref={form} className="space-y-3" onSubmit={submit}>
         <blockquote className="rounded-lg border border-line bg-panel px-3 py-2 text-sm">
           <b className="font-semibold">
             <PersonName id={event.user} />
@@ -84,21 +78,29 @@ function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onC
             {excerpt}
           </p>
         </blockquote>
-        <Field label={t('search')} type="search" data-first value={query} onChange={(change) => setQuery(change.target.value)} />
-        <div role="radiogroup" aria-label={t('to')} className="max-h-48 overflow-y-auto">
-          {shown.map((each) => (
-            <label key={each.room} className="menu-item">
-              <input type="radio" name="target" className="accent-accent" checked={each === target} onChange={() => setChosen(each)} />
-              <bdi className="truncate">{each.label}</bdi>
-            </label>
-          ))}
-          {shown.length === 0 && <p className="p-2 text-sm text-ink-2">{t('none')}</p>}
-        </div>
-        <Field label={t('comment')} name="comment" dir="auto" autoComplete="off" />
-        <ErrorText>{error}</ErrorText>
-        <button type="submit" className="btn btn-accent w-full" disabled={busy || !target}>
-          {t('forward')}
-        </button>
+        {target ? (
+          <>
+            <div role="group" aria-label={t('to')} className="flex items-center gap-2.5 ps-2 font-medium">
+              <DestinationLabel destination={target} />
+              <button type="button" className="btn btn-quiet" onClick={() => setTarget(undefined)}>
+                {t('change')}
+              </button>
+            </div>
+            <DialogMessageField
+              label={t('comment')}
+              room={target.room}
+              draft={comment}
+              onChange={setComment}
+              onKeyDown={(pressed) => isSendKey(pressed) && submit(pressed)}
+            />
+            <ErrorText>{error}</ErrorText>
+            <button type="submit" className="btn btn-accent w-full" disabled={busy}>
+              {t('forward')}
+            </button>
+          </>
+        ) : (
+          <DestinationPicker sends allows={allows} onPick={setTarget} />
+        )}
       </form>
     </Dialog>
   );

@@ -163,6 +163,7 @@ export default {
   'rooms.readAll': 'تحديد الكل كمقروء',
   'rooms.title': 'المحادثات',
   'rooms.unread': 'غير مقروءة',
+  'rooms.unreadList': 'غير المقروءة',
   'rooms.write': 'الكتابة إلى شخص',
 
   'settings.lookDark': 'داكن',

@@ -160,6 +160,7 @@ export default {
   'rooms.readAll': 'Alles als gelesen markieren',
   'rooms.title': 'Unterhaltungen',
   'rooms.unread': 'ungelesen',
+  'rooms.unreadList': 'Ungelesen',
   'rooms.write': 'Jemandem schreiben',
 
   'settings.lookDark': 'Dunkel',

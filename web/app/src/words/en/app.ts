@@ -156,6 +156,7 @@ export default {
   'rooms.readAll': 'Mark all as read',
   'rooms.title': 'Conversations',
   'rooms.unread': 'unread',
+  'rooms.unreadList': 'Unread',
   'rooms.write': 'Start a conversation',
 
   'settings.lookDark': 'Dark',

@@ -4,6 +4,8 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
+    longText: 'This text is too long for a message.',
+    attachText: 'Attach as file',
     upload: 'Upload',
     uploading: 'Uploading…',
     gone: 'This file is not available.',
@@ -53,6 +55,8 @@ export const t = defineWords(
   },
   {
     de: {
+      longText: 'Dieser Text ist zu lang für eine Nachricht.',
+      attachText: 'Als Datei anhängen',
       upload: 'Hochladen',
       uploading: 'Wird hochgeladen …',
       gone: 'Diese Datei ist nicht verfügbar.',
@@ -101,6 +105,8 @@ export const t = defineWords(
       'sticker.sad': 'Traurig',
     },
     ar: {
+      longText: 'هذا النص أطول مما تسمح به رسالة.',
+      attachText: 'إرفاق كملف',
       upload: 'رفع',
       uploading: 'جارٍ الرفع…',
       gone: 'هذا الملف غير متاح.',
