@@ -36,10 +36,7 @@ export function isHiddenReply(event: Event, events: readonly Event[]): boolean {
 
 const counted = new WeakMap<Room, number>();
 
-/**
- * The room's unread count without thread replies. In a direct room every message counts.
- * The server names the replies; the cached ones are subtracted here, so that the count is right before it responds.
- */
+/** The room's unread count without the loaded thread replies. In a direct room every message counts. */
 export function timelineUnread(room: Room): number {
   const { state, log } = room;
   const all = unreadCount(room);

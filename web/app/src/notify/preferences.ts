@@ -19,12 +19,6 @@ let waiting = 0;
 
 export const currentPreferences = (): NotifyPreferences | undefined => useStore.getState().preferences;
 
-/** Returns a function that stops the calls. */
-export const onKeywordsChange = (listener: () => void): (() => void) =>
-  useStore.subscribe((now, before) => {
-    if (now.preferences?.keywords.join() !== before.preferences?.keywords.join()) listener();
-  });
-
 export function setPreferences(preferences: NotifyPreferences | undefined): void {
   const rooms = Object.fromEntries(preferences?.rooms.map((each) => [each.room, each]) ?? []);
   useStore.setState({ preferences });
