@@ -188,7 +188,7 @@ impl Log {
         loop {
             match self.bytes.read(&mut page)? {
                 0 => return Ok(Parsed::End),
-                read if page[..read].iter().any(|byte| *byte != 0) => return Ok(Parsed::Torn),
+                read if page[..read] != [0; 4096][..read] => return Ok(Parsed::Torn),
                 _ => {}
             }
         }
