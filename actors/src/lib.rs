@@ -36,3 +36,5 @@ pub use limits::shed::Class;
 pub use node::{ClusterContext, Command, ConnectRequest, Load, NEW_ROOM, Node, NodeMetrics};
 pub use room::reply::Reply;
 pub use telemetry::trace;
+#[doc(hidden)]
+pub use {node::Submission, room::reply::Destination};

@@ -4,6 +4,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::future::BoxFuture;
 use schema::authz::{Action, Denial, Restrictions};
+use schema::refusal::RequestError;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
 /// Brings data into memory. The caller asks again when it completes.
@@ -33,6 +34,12 @@ pub struct Subject<'a> {
 pub struct Explanation {
     pub message: String,
     pub retry_after_ms: Option<u32>,
+}
+
+impl Explanation {
+    pub(crate) fn into_error(self, denial: Denial) -> RequestError {
+        RequestError { message: self.message, retry_after_ms: self.retry_after_ms, ..denial.into() }
+    }
 }
 
 /// How much of a user's presence a viewer may not see.

@@ -25,6 +25,20 @@ pub struct RequestHeader {
     pub prev: Option<Cmid>,
 }
 
+impl RequestHeader {
+    /// Turns the request into a duplicate check. It becomes its own predecessor, so a room of any release acknowledges it if it was admitted
+    /// before, and otherwise refuses it: with `out_of_order`, unless the room's rules have another objection.
+    #[doc(hidden)]
+    pub fn as_duplicate_check(self) -> Self {
+        Self { prev: Some(self.cmid), ..self }
+    }
+
+    #[doc(hidden)]
+    pub fn is_duplicate_check(&self) -> bool {
+        self.prev == Some(self.cmid)
+    }
+}
+
 /// The action of an ordered request. It produces at most one room event.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -1,5 +1,5 @@
 //! Limits that are part of the protocol or of stored data. They are the same on every node and are announced to clients. Limits on one
-//! node's memory and time are configuration (`src/config/limits.rs`).
+//! node's memory and time are configuration (`server/config/src/limits.rs`).
 
 /// A whole message after reassembly.
 pub const MESSAGE_BYTES_MAX: usize = 64 * 1024;

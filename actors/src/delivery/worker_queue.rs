@@ -10,6 +10,7 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::access::ViewerPolicy;
+use schema::refusal::RequestError;
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent, UserId};
 
@@ -34,6 +35,12 @@ struct Encodings {
 impl EncodedEvent {
     pub fn new(event: ServerEvent) -> Self {
         Self(Arc::new(Encodings { event, json: OnceLock::new(), msgpack: OnceLock::new(), split: OnceLock::new() }))
+    }
+    /// The response to request `id`. It is encoded at once, because a [`ServerEvent`] cannot hold the error's reason.
+    #[doc(hidden)]
+    pub fn error(id: u32, error: RequestError) -> Self {
+        let [json, msgpack] = [Format::Json, Format::MessagePack].map(|format| OnceLock::from(error.encode(id, format)));
+        Self(Arc::new(Encodings { event: ServerEvent::Error(error.into_refusal(id)), json, msgpack, split: OnceLock::new() }))
     }
     pub fn event(&self) -> &ServerEvent {
         &self.0.event

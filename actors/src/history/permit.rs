@@ -2,28 +2,25 @@
 
 use schema::access::RoomAccess;
 use schema::authz::{self, Action, Context, Denial, Facts, Impact, Principal, Restrictions, decide};
+use schema::refusal::RequestError;
 use schema::server::Refusal;
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 
 use super::{Reader, View};
 use crate::error::code_of;
-use crate::restrictions::{Concealed, Explanation, LOADS_MAX, RestrictionSource, Subject};
+use crate::restrictions::{Concealed, LOADS_MAX, RestrictionSource, Subject};
 
-fn refusal(code: ErrorCode) -> Refusal {
-    Refusal::new(0, code)
-}
-
-fn failure(error: store::Error) -> Refusal {
-    refusal(code_of(error))
+fn failure(error: store::Error) -> RequestError {
+    code_of(error).into()
 }
 
 impl Reader {
-    pub(crate) async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Refusal> {
+    pub(crate) async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
         let role = self.role(room, user).await.map_err(failure)?;
         if matches!(action, Action::Read | Action::Export | Action::Report) {
-            return decide(Principal::of(user), action, &Facts::of(Context::member(role))).map_err(|denial| refusal(denial.code()));
+            return decide(Principal::of(user), action, &Facts::of(Context::member(role))).map_err(RequestError::from);
         }
-        let view = self.cached_view(room).await.map_err(failure)?.ok_or_else(|| refusal(ErrorCode::NotFound))?;
+        let view = self.cached_view(room).await.map_err(failure)?.ok_or(ErrorCode::NotFound)?;
         let deleted = view.kind != RoomKind::Direct && self.is_deleted(room).await.map_err(failure)?;
         // Boxed, so that the callers' futures stay small.
         Box::pin(self.decide(user, room, &view, Context { deleted, ..Context::room(view.kind, &view.settings, role) }, action)).await
@@ -31,12 +28,16 @@ impl Reader {
 
     /// Decides whether the user could join the channel if it were not archived.
     pub async fn permit_browsing(&self, user: UserId, room: RoomId) -> Result<(), Refusal> {
+        self.decide_browsing(user, room).await.map_err(|error| error.into_refusal(0))
+    }
+
+    async fn decide_browsing(&self, user: UserId, room: RoomId) -> Result<(), RequestError> {
         match self.permit(user, room, Action::Join).await {
-            Err(refusal) if refusal.code == ErrorCode::Archived => {}
+            Err(error) if error.code == ErrorCode::Archived => {}
             decision => return decision,
         }
         // That refusal comes after the check of the workspace role, but before the check of bans.
-        let view = self.cached_view(room).await.map_err(failure)?.ok_or_else(|| refusal(ErrorCode::NotFound))?;
+        let view = self.cached_view(room).await.map_err(failure)?.ok_or(ErrorCode::NotFound)?;
         Box::pin(self.decide(user, room, &view, Context::room(view.kind, &view.settings, Some(Role::Guest)), Action::View)).await
     }
 
@@ -59,10 +60,10 @@ impl Reader {
         let action = Action::View;
         let subject = Subject { user, room, workspace: view.settings.workspace, action, peer: None, added: &[], cmid: None };
         let Some(source) = self.restrictions.get() else { return Ok(()) };
-        let restrictions = load(&*source, &subject).await.map_err(refusal)?;
+        let restrictions = load(&*source, &subject).await.map_err(|code| Refusal::new(0, code))?;
         let facts = Facts { restrictions, ..Facts::of(Context::room(view.kind, &view.settings, None)) };
         let decision = authz::decide_for_viewer(action, access, &facts).unwrap_or(Err(Denial::NotFound));
-        decision.map_err(|denial| explain(Some(&*source), &subject, denial))
+        decision.map_err(|denial| explain(Some(&*source), &subject, denial).into_refusal(0))
     }
 
     /// Whether the user has not accepted the room, so that it must neither notify them nor see their receipts. True after a failure.
@@ -81,13 +82,13 @@ impl Reader {
         true
     }
 
-    async fn decide(&self, user: UserId, room: RoomId, view: &View, context: Context, action: Action) -> Result<(), Refusal> {
+    async fn decide(&self, user: UserId, room: RoomId, view: &View, context: Context, action: Action) -> Result<(), RequestError> {
         let (principal, peer) = (Principal::of(user), view.peer(user).and_then(|other| authz::peer(user, other)));
         let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
         let subject = Subject { user, room, workspace, action, peer, added: &[], cmid: None };
         let source = self.restrictions.get().filter(|_| action.impact() > Impact::Private);
         let restrictions = match &source {
-            Some(source) => load(&**source, &subject).await.map_err(refusal)?,
+            Some(source) => load(&**source, &subject).await?,
             None => Restrictions::default(),
         };
         let mut facts = Facts { room: context, has_peer: peer.is_some(), restrictions };
@@ -98,13 +99,10 @@ impl Reader {
     }
 }
 
-fn explain(source: Option<&dyn RestrictionSource>, subject: &Subject<'_>, denial: Denial) -> Refusal {
+fn explain(source: Option<&dyn RestrictionSource>, subject: &Subject<'_>, denial: Denial) -> RequestError {
     match source.filter(|_| denial.is_restriction()) {
-        Some(source) => {
-            let Explanation { message, retry_after_ms } = source.explain(subject, denial, true);
-            Refusal { message, retry_after_ms, ..refusal(denial.code()) }
-        }
-        None => refusal(denial.code()),
+        Some(source) => source.explain(subject, denial, true).into_error(denial),
+        None => denial.code().into(),
     }
 }
 

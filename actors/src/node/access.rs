@@ -5,6 +5,7 @@ use std::sync::Weak;
 use schema::authz::Action;
 use schema::level::FeatureLevel;
 use schema::peer::RoomRpc;
+use schema::refusal::RequestError;
 use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, UserId};
 
@@ -17,12 +18,18 @@ use crate::room::policy::Policy;
 impl Node {
     /// Decides whether the user may perform the action in the room. Commands need no such call, because their room decides.
     pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Refusal> {
+        self.decide(user, room, action).await.map_err(|error| error.into_refusal(0))
+    }
+
+    /// Like [`Self::permit`], with the reason.
+    #[doc(hidden)]
+    pub async fn decide(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
         self.reader().permit(user, room, action).await
     }
 
     /// Like [`Self::permit`], with the error code alone.
     pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), ErrorCode> {
-        self.permit(user, room, action).await.map_err(|refusal| refusal.code)
+        self.decide(user, room, action).await.map_err(|error| error.code)
     }
 
     /// Makes every permission decision consult the source for as long as it exists. Only the first call has an effect.

@@ -19,6 +19,8 @@ use ractor::Actor;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
 use schema::peer::PeerMessage;
+use schema::refusal::RequestError;
+use schema::rest::Committed;
 use schema::server::Refusal;
 use schema::{ConnectionId, LoginId, RoomId, SlotId, UserId};
 use store::{Journal, Records};
@@ -36,7 +38,7 @@ use crate::node::services::Services;
 use crate::node::supervisor::Supervisor;
 use crate::room::Request;
 use crate::room::reactions::canonical_emoji;
-use crate::room::reply::{Reply, Responder};
+use crate::room::reply::{Destination, Reply, Responder};
 use crate::routing::Peers;
 use crate::session::SessionMessage;
 use crate::telemetry::metrics::metrics;
@@ -59,6 +61,35 @@ pub struct Command {
     /// The action to perform.
     pub act: RoomCommand,
     pub reply: Reply,
+}
+
+/// A [`Command`] with any [`Destination`].
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Submission {
+    pub user: UserId,
+    pub header: RequestHeader,
+    pub act: RoomCommand,
+    pub destination: Destination,
+}
+
+impl Submission {
+    /// A submission from this process, and its response. The response is `unavailable` if the submission is dropped.
+    pub fn new(
+        user: UserId,
+        header: RequestHeader,
+        act: RoomCommand,
+    ) -> (Self, impl Future<Output = Result<Committed, RequestError>> + Send) {
+        let (sender, receiver) = oneshot::channel();
+        let response = async { receiver.await.unwrap_or_else(|_| Err(schema::ErrorCode::Unavailable.into())) };
+        (Self { user, header, act, destination: Destination::Caller(sender) }, response)
+    }
+}
+
+impl From<Command> for Submission {
+    fn from(Command { user, order, act, reply }: Command) -> Self {
+        Self { user, header: order, act, destination: Destination::Reply(reply) }
+    }
 }
 
 /// A node's view of slot ownership and its link to the other nodes.
@@ -144,9 +175,15 @@ impl Node {
 
     /// Like [`Self::command`], for a batch. The commands of one room reach it in order, as one actor message.
     pub fn commands(&self, commands: impl IntoIterator<Item = Command>) {
+        self.submit(commands.into_iter().map(Submission::from));
+    }
+
+    /// Like [`Self::commands`].
+    #[doc(hidden)]
+    pub fn submit(&self, submissions: impl IntoIterator<Item = Submission>) {
         let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
         let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
-        for request in commands.into_iter().filter_map(|command| self.acquire_permit(command)) {
+        for request in submissions.into_iter().filter_map(|submission| self.acquire_permit(submission)) {
             let room = request.order.room;
             let index = match rooms.last() {
                 Some((last, _)) if *last == room => rooms.len() - 1,
@@ -161,8 +198,8 @@ impl Node {
     }
 
     /// Admission control: takes the command's permits, or rejects the command and returns `None`. The room authorises it later.
-    fn acquire_permit(&self, command: Command) -> Option<Request> {
-        let Command { user, mut order, mut act, reply } = command;
+    fn acquire_permit(&self, submission: Submission) -> Option<Request> {
+        let Submission { user, header: mut order, mut act, destination } = submission;
         if let RoomCommand::React { emoji, .. } | RoomCommand::ImportReaction { emoji, .. } = &mut act
             && let Some(canonical) = canonical_emoji(emoji)
         {
@@ -173,8 +210,8 @@ impl Node {
         }
         let services = &self.services;
         services.subscribers.tracer.record_received(user, &order);
-        let is_client = matches!(reply, Reply::Connection { .. });
-        let mut responder = Responder::new(reply, order.room, order.cmid, services.subscribers.clone());
+        let is_client = matches!(destination, Destination::Reply(Reply::Connection { .. }));
+        let mut responder = Responder::to(destination, order.room, order.cmid, services.subscribers.clone());
         if matches!(act, RoomCommand::Create { kind, .. } if kind != schema::RoomKind::Direct)
             && is_client
             && !order.room.is_client_generated()

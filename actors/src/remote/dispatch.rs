@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use cluster::NodeId;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse, UserChange};
+use schema::refusal::RequestError;
 use schema::wire::{DecodeError, to_msgpack};
 use tokio::time::Instant;
 
@@ -35,7 +36,14 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
                 ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
             }
             Ok(message @ PeerMessage::Marked { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
-            Ok(message) => messages::handle_message(ctx, frame.from.node, frame.table, message),
+            Ok(message) => match RequestError::from_peer(&message, &frame.body) {
+                Some((token, error)) => {
+                    if let Some(responder) = ctx.rooms.forwards.complete(token) {
+                        responder.reject(error);
+                    }
+                }
+                None => messages::handle_message(ctx, frame.from.node, frame.table, message),
+            },
             Err(error) => report_undecodable(frame.from.node, &error),
         },
         LinkEvent::Request(frame) => {

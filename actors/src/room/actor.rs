@@ -11,7 +11,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
-use super::policy::{Review, ReviewContext};
+use super::policy::{ReviewContext, Ruling};
 use super::{facts, load};
 use crate::clock::now_ms;
 use crate::error::code_of;
@@ -215,7 +215,7 @@ impl State {
         let now_ms = now_ms();
         let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
         let pending = &mut self.pending;
-        let mut apply = |review: Review, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);
+        let mut apply = |review: Ruling, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);
         let mut context = ReviewContext { source: source.as_deref(), policy: policy.as_deref(), apply: &mut apply };
         inputs.into_iter().for_each(|input| core.handle_gated(input, now_ms, &mut context, &mut effects));
         for effect in effects {
@@ -230,7 +230,13 @@ impl State {
                         metrics().refused.increment(1);
                     }
                     match self.pending.remove(&token).map(|request| request.responder) {
-                        Some(responder) if responder.is_ordered_with_events() => responses.extend(responder.into_response(outcome)),
+                        Some(responder) if responder.is_ordered_with_events() => {
+                            // A denial is sent at once, and must not overtake earlier responses.
+                            if responder.is_denied(&outcome) {
+                                self.ctx.subscribers.respond(std::mem::take(&mut responses));
+                            }
+                            responses.extend(responder.into_response(outcome));
+                        }
                         Some(responder) => direct_responses.push((responder, outcome)),
                         None => {}
                     }
@@ -258,18 +264,18 @@ impl State {
     }
 }
 
-/// Performs the parts of a review that the core cannot: attaching a denial's text to the responses, and running the policy's future.
-fn apply_review(review: Review, token: u64, retries: &[u64], pending: &mut FastMap<u64, PendingRequest>, room: &ActorRef<RoomMessage>) {
+/// Performs the parts of a review that the core cannot: attaching a denial to the responses, and running the policy's future.
+fn apply_review(review: Ruling, token: u64, retries: &[u64], pending: &mut FastMap<u64, PendingRequest>, room: &ActorRef<RoomMessage>) {
     match review {
-        Review::Allow | Review::NeedRole => {}
-        Review::Deny(denial) => {
+        Ruling::Allow | Ruling::NeedRole => {}
+        Ruling::Deny(denial) => {
             for token in retries.iter().copied().chain([token]) {
                 if let Some(request) = pending.get_mut(&token) {
                     request.responder.explain(denial.clone());
                 }
             }
         }
-        Review::Wait(work) => {
+        Ruling::Wait(work) => {
             let room = room.clone();
             tokio::spawn(async move {
                 let fact = work.await.map(|()| Fact::PolicyReady);

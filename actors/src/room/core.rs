@@ -11,7 +11,7 @@ use schema::peer::RoomSnapshot;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
 use super::exactly_once::{self, Lookup};
-use super::policy::{Candidate, DENIED, Policy, Review, ReviewContext};
+use super::policy::{Candidate, DENIED, Policy, ReviewContext, Ruling};
 use super::rules::{self, Rules, Verdict};
 use super::state::State;
 use crate::error::Refused;
@@ -249,17 +249,19 @@ impl Core {
             decision => decision,
         };
         let decision = match decision {
-            Decision::Review(Review::Wait(_)) if facts.iter().filter(|fact| matches!(fact, Fact::PolicyReady)).count() >= LOADS_MAX => {
+            Decision::Review(Ruling::Wait(_)) if facts.iter().filter(|fact| matches!(fact, Fact::PolicyReady)).count() >= LOADS_MAX => {
                 Decision::Done(Outcome::Refused(ErrorCode::Busy.into()))
             }
-            Decision::Review(denial @ Review::Deny(_)) => {
+            Decision::Review(denial @ Ruling::Deny(_)) => {
                 (context.apply)(denial, request.token, &undecided.retries);
                 Decision::Done(Outcome::Refused(DENIED))
             }
             decision => decision,
         };
+        // The sender of a duplicate check takes `out_of_order` as final.
+        let is_final = |code: ErrorCode| !code.is_temporary() || code == ErrorCode::OutOfOrder && request.order.is_duplicate_check();
         let decision = match decision {
-            Decision::Done(Outcome::Refused(refused)) if !is_confirmed && !refused.code.is_temporary() => Decision::Need(Need::Ours),
+            Decision::Done(Outcome::Refused(refused)) if !is_confirmed && is_final(refused.code) => Decision::Need(Need::Ours),
             decision => decision,
         };
         match decision {
@@ -291,15 +293,15 @@ impl Core {
         let Some(policy) = policy else { return Decision::Admit(event) };
         let mut is_moderator = None;
         loop {
-            match policy.review(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
-                Review::Allow => return Decision::Admit(event),
-                Review::NeedRole if is_moderator.is_none() => {
+            match policy.rule(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {
+                Ruling::Allow => return Decision::Admit(event),
+                Ruling::NeedRole if is_moderator.is_none() => {
                     match rules::is_moderator(&self.state, &undecided.request, &undecided.facts) {
                         Ok(value) => is_moderator = Some(value),
                         Err(need) => return Decision::Need(need),
                     }
                 }
-                Review::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
+                Ruling::NeedRole => return Decision::Done(Outcome::Refused(DENIED)),
                 review => return Decision::Review(review),
             }
         }
@@ -342,7 +344,9 @@ impl Core {
             Lookup::Need(need) => return Decision::Need(need),
             Lookup::Refuse(code) => return Decision::Done(Outcome::Refused(code.into())),
         }
+        let is_duplicate_check = request.order.is_duplicate_check();
         if let Some(prev) = request.order.prev
+            && !is_duplicate_check
             && self.state.find(prev).is_none()
             && !searches().any(|(_, _, prev_found)| prev_found)
         {
@@ -355,6 +359,7 @@ impl Core {
             Err(Verdict::Refuse(refused)) => Decision::Done(Outcome::Refused(refused)),
             // Checked after the rules, so that a non-member cannot discover a room by guessing heads.
             _ if request.order.after > self.state.head => Decision::Done(Outcome::Refused(Refused::bad(rules::AFTER_EXCEEDS_HEAD))),
+            Ok(_) if is_duplicate_check => Decision::Done(Outcome::Refused(ErrorCode::OutOfOrder.into())),
             Ok(body) => Decision::Admit(self.event(request, body, now_ms)),
             Err(Verdict::Need(need)) => Decision::Need(need),
             Err(Verdict::Review(review)) => Decision::Review(review),
@@ -413,7 +418,7 @@ impl Core {
 enum Decision {
     Admit(Arc<Event>),
     /// A denial, or a wait after which the context supplies [`Fact::PolicyReady`].
-    Review(Review),
+    Review(Ruling),
     /// The outcome holds once all admitted events are applied.
     Done(Outcome),
     /// The outcome holds once the event at this seq is applied.

@@ -6,6 +6,7 @@ use std::time::Instant;
 use cluster::NodeId;
 use schema::peer;
 use schema::peer::trace::Step;
+use schema::refusal::RequestError;
 use schema::server::{Done, Refusal};
 use schema::{Cmid, ConnectionId, ErrorCode, RoomId, ServerEvent, rest};
 use tokio::sync::oneshot;
@@ -15,7 +16,7 @@ use crate::error::Refused;
 use crate::limits::RETRY_MS;
 use crate::limits::admission::Permit;
 use crate::room::Outcome;
-use crate::room::policy::{DENIED, Denial};
+use crate::room::policy::DENIED;
 use crate::telemetry::metrics::metrics;
 
 /// Where the response goes.
@@ -29,149 +30,138 @@ pub enum Reply {
     Node { node: NodeId, token: u64 },
 }
 
+/// A [`Reply`] that can also pass an error's reason to a caller in this process.
+#[doc(hidden)]
+#[derive(Debug)]
+pub enum Destination {
+    Reply(Reply),
+    Caller(oneshot::Sender<Result<rest::Committed, RequestError>>),
+}
+
 /// Sends a request's response. Dropping it responds `unavailable`: the outcome is unknown, and the client must retry unchanged. For a
 /// forwarded request, `unavailable` is sent as `Moved`, and the entry node retries.
 pub struct Responder {
-    reply: Option<Reply>,
+    /// `None` once the request has its response.
+    destination: Option<Destination>,
     room: RoomId,
     cmid: Cmid,
     subscribers: Arc<Subscribers>,
     permit: Option<Permit>,
     received_at: Instant,
-    denial: Option<Box<Denial>>,
+    denial: Option<Box<RequestError>>,
 }
 
 impl Responder {
     pub fn new(reply: Reply, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
-        Self { reply: Some(reply), room, cmid, subscribers, permit: None, received_at: Instant::now(), denial: None }
+        Self::to(Destination::Reply(reply), room, cmid, subscribers)
+    }
+    pub(crate) fn to(destination: Destination, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
+        Self { destination: Some(destination), room, cmid, subscribers, permit: None, received_at: Instant::now(), denial: None }
     }
     pub fn hold(&mut self, permit: Permit) {
         self.permit = Some(permit);
     }
     /// Whether the request entered at this node, so that no other node has a copy.
     pub fn is_local(&self) -> bool {
-        matches!(self.reply, Some(Reply::Connection { .. } | Reply::Once(_)))
+        !matches!(self.destination, None | Some(Destination::Reply(Reply::Node { .. })))
     }
     /// Whether the response takes the same path as the room's events, and must precede them.
     pub fn is_ordered_with_events(&self) -> bool {
-        matches!(self.reply, Some(Reply::Connection { .. } | Reply::Node { .. }))
+        matches!(self.destination, Some(Destination::Reply(Reply::Connection { .. } | Reply::Node { .. })))
     }
-    /// Returns the response for a connection or a node. A [`Reply::Once`] caller gets its response immediately instead.
+    /// Returns the response for a connection or a node. A caller in this process gets its response immediately instead, and so does a
+    /// request that a policy or a restriction denied.
     pub fn into_response(mut self, outcome: Outcome) -> Option<AddressedResponse> {
-        self.build_response(outcome, None)
+        if self.is_denied(&outcome) {
+            let denial = self.denial.take()?;
+            self.reject(*denial);
+            return None;
+        }
+        self.finish(match outcome {
+            Outcome::Landed { seq, ordinal, at } => Ok(rest::Committed { room: self.room, cmid: self.cmid, seq, ordinal, at }),
+            Outcome::Refused(refused) => Err(refused.refusal(0)),
+        })
     }
     pub fn refuse(mut self, why: impl Into<Refused>, retry_after_ms: Option<u32>) {
-        self.send(Outcome::Refused(why.into()), retry_after_ms);
+        self.send_refusal(why.into(), retry_after_ms);
     }
 
     /// Like [`Self::into_response`], for an outcome that a remote owner decided.
     pub fn relay(mut self, outcome: peer::Outcome) -> Option<AddressedResponse> {
-        let (room, cmid) = (self.room, self.cmid);
-        self.permit = None;
-        let refused = match &outcome {
-            peer::Outcome::Refused(refusal) => Some(refusal.code),
-            peer::Outcome::Landed(_) | peer::Outcome::Moved => None,
-        };
-        self.record_response(refused);
-        match (self.reply.take()?, outcome) {
-            (Reply::Connection { connection, id }, peer::Outcome::Landed(rest::Committed { room, seq, ordinal, at, .. })) => {
-                let done = Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) };
-                Some(AddressedResponse::Connection(connection, ServerEvent::Ok(done)))
-            }
-            (Reply::Connection { connection, id }, peer::Outcome::Refused(refusal)) => {
-                Some(AddressedResponse::Connection(connection, ServerEvent::Error(Refusal { id, ..refusal })))
-            }
-            (Reply::Once(sender), peer::Outcome::Landed(committed)) => {
-                debug_assert_eq!((committed.room, committed.cmid), (room, cmid));
-                let _ = sender.send(Ok(committed));
-                None
-            }
-            (Reply::Once(sender), peer::Outcome::Refused(refusal)) => {
-                let _ = sender.send(Err(refusal));
-                None
-            }
-            (reply, outcome) => {
-                self.reply = Some(reply);
-                debug_assert!(outcome == peer::Outcome::Moved, "only responses to local requests are relayed");
-                None
-            }
+        match outcome {
+            peer::Outcome::Landed(committed) => self.finish(Ok(committed)),
+            peer::Outcome::Refused(refusal) => self.finish(Err(refusal)),
+            peer::Outcome::Moved => None,
+        }
+    }
+
+    /// Responds at once. An [`AddressedResponse`] could not carry the error's reason.
+    pub(crate) fn reject(mut self, error: RequestError) {
+        match self.take_destination(Some(error.code)) {
+            Some(Destination::Reply(Reply::Connection { connection, id })) => self.subscribers.send_error(connection, id, error),
+            Some(Destination::Reply(Reply::Node { node, token })) => self.subscribers.send_error_to_node(node, token, &error),
+            Some(Destination::Reply(Reply::Once(sender))) => _ = sender.send(Err(error.into_refusal(0))),
+            Some(Destination::Caller(sender)) => _ = sender.send(Err(error)),
+            None => {}
         }
     }
 
     /// For a moved room, whose next owner decides: responds `Moved` to a forwarded request, and returns a local one for rerouting.
     pub fn keep_if_local(mut self) -> Option<Self> {
-        match self.reply.take() {
-            Some(Reply::Node { node, token }) => {
-                self.subscribers.respond(vec![AddressedResponse::Node(node, token, peer::Outcome::Moved)]);
-                None
-            }
-            reply => {
-                self.reply = reply;
-                Some(self)
-            }
-        }
+        let Some(Destination::Reply(Reply::Node { node, token })) = self.destination else { return Some(self) };
+        self.destination = None;
+        self.subscribers.respond(vec![AddressedResponse::Node(node, token, peer::Outcome::Moved)]);
+        None
     }
 
-    /// A forwarded request is counted by its entry node.
-    fn record_response(&self, refused: Option<ErrorCode>) {
+    /// Supplies the error to send if the outcome is a denial.
+    pub(super) fn explain(&mut self, denial: RequestError) {
+        self.denial = Some(Box::new(denial));
+    }
+
+    pub(super) fn is_denied(&self, outcome: &Outcome) -> bool {
+        self.denial.is_some() && *outcome == Outcome::Refused(DENIED)
+    }
+
+    fn send_refusal(&mut self, refused: Refused, retry_after_ms: Option<u32>) {
+        let response = self.finish(Err(Refusal { retry_after_ms, ..refused.refusal(0) }));
+        self.subscribers.respond(response.into_iter().collect());
+    }
+
+    fn take_destination(&mut self, refused: Option<ErrorCode>) -> Option<Destination> {
+        // The permit is released before the response, so that an immediate next request finds room in the queue.
+        self.permit = None;
+        // A forwarded request is counted by its entry node.
         if self.is_local() {
             metrics().record_request(refused, self.received_at.elapsed());
             self.subscribers.tracer.record_step(self.cmid, Step::Answered { refused });
         }
+        self.destination.take()
     }
 
-    /// Supplies the text to send if the outcome is a policy denial.
-    pub(super) fn explain(&mut self, denial: Denial) {
-        self.denial = Some(Box::new(denial));
-    }
-
-    fn refusal(&mut self, refused: Refused, id: u32, retry_after_ms: Option<u32>) -> Refusal {
-        match self.denial.take().filter(|_| refused == DENIED) {
-            Some(denial) => Refusal { id, code: refused.code, retry_after_ms: denial.retry_after_ms, message: denial.message },
-            None => Refusal { retry_after_ms, ..refused.refusal(id) },
-        }
-    }
-
-    fn send(&mut self, outcome: Outcome, retry_after_ms: Option<u32>) {
-        let response = self.build_response(outcome, retry_after_ms);
-        self.subscribers.respond(response.into_iter().collect());
-    }
-
-    fn build_response(&mut self, outcome: Outcome, retry_after_ms: Option<u32>) -> Option<AddressedResponse> {
-        let (room, cmid) = (self.room, self.cmid);
-        // The permit is released before the response, so that an immediate next request finds room in the queue.
-        self.permit = None;
-        let refused = match &outcome {
-            Outcome::Refused(refused) => Some(refused.code),
-            Outcome::Landed { .. } => None,
-        };
-        self.record_response(refused);
-        match (self.reply.take()?, outcome) {
-            (Reply::Connection { connection, id }, Outcome::Landed { seq, ordinal, at }) => {
-                let done = Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) };
-                return Some(AddressedResponse::Connection(connection, ServerEvent::Ok(done)));
+    fn finish(&mut self, result: Result<rest::Committed, Refusal>) -> Option<AddressedResponse> {
+        match self.take_destination(result.as_ref().err().map(|refusal| refusal.code))? {
+            Destination::Reply(Reply::Connection { connection, id }) => {
+                let event = match result {
+                    Ok(rest::Committed { room, seq, ordinal, at, .. }) => {
+                        ServerEvent::Ok(Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) })
+                    }
+                    Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
+                };
+                return Some(AddressedResponse::Connection(connection, event));
             }
-            (Reply::Connection { connection, id }, Outcome::Refused(refused)) => {
-                return Some(AddressedResponse::Connection(connection, ServerEvent::Error(self.refusal(refused, id, retry_after_ms))));
-            }
-            (Reply::Node { node, token }, Outcome::Landed { seq, ordinal, at }) => {
-                return Some(AddressedResponse::Node(node, token, peer::Outcome::Landed(rest::Committed { room, cmid, seq, ordinal, at })));
-            }
-            // The entry node still holds the request and resends it.
-            (Reply::Node { node, token }, Outcome::Refused(refused)) if refused.code == ErrorCode::Unavailable => {
-                return Some(AddressedResponse::Node(node, token, peer::Outcome::Moved));
-            }
-            (Reply::Node { node, token }, Outcome::Refused(refused)) => {
-                let refusal = self.refusal(refused, 0, retry_after_ms);
-                return Some(AddressedResponse::Node(node, token, peer::Outcome::Refused(refusal)));
+            Destination::Reply(Reply::Node { node, token }) => {
+                let outcome = match result {
+                    Ok(committed) => peer::Outcome::Landed(committed),
+                    // The entry node still holds the request and resends it.
+                    Err(refusal) if refusal.code == ErrorCode::Unavailable => peer::Outcome::Moved,
+                    Err(refusal) => peer::Outcome::Refused(refusal),
+                };
+                return Some(AddressedResponse::Node(node, token, outcome));
             }
             // The caller may have stopped waiting.
-            (Reply::Once(sender), Outcome::Landed { seq, ordinal, at }) => {
-                let _ = sender.send(Ok(rest::Committed { room, cmid, seq, ordinal, at }));
-            }
-            (Reply::Once(sender), Outcome::Refused(refused)) => {
-                let _ = sender.send(Err(self.refusal(refused, 0, retry_after_ms)));
-            }
+            Destination::Reply(Reply::Once(sender)) => _ = sender.send(result),
+            Destination::Caller(sender) => _ = sender.send(result.map_err(RequestError::from)),
         }
         None
     }
@@ -179,6 +169,8 @@ impl Responder {
 
 impl Drop for Responder {
     fn drop(&mut self) {
-        self.send(Outcome::Refused(ErrorCode::Unavailable.into()), Some(RETRY_MS));
+        if self.destination.is_some() {
+            self.send_refusal(ErrorCode::Unavailable.into(), Some(RETRY_MS));
+        }
     }
 }

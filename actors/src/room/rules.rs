@@ -8,7 +8,7 @@ use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId,
 
 use super::core::{Fact, Facts, Need, RoomRequest};
 use super::encryption;
-use super::policy::Review;
+use super::policy::Ruling;
 use super::state::State;
 use super::validate::{self, limit, require};
 use crate::error::Refused;
@@ -20,7 +20,7 @@ pub enum Verdict {
     /// A fact must be fetched first.
     Need(Need),
     /// A restriction refuses it, or the restrictions must be loaded first.
-    Review(Review),
+    Review(Ruling),
 }
 
 impl From<Refused> for Verdict {
@@ -243,7 +243,7 @@ impl Evaluation<'_> {
         match (self.decide(&subject, context)?, self.rules.source) {
             (Ok(()), _) => Ok(()),
             (Err(denial), Some(source)) if denial.is_restriction() => {
-                Err(Verdict::Review(Review::Deny(source.explain(&subject, denial, self.rules.is_final))))
+                Err(Verdict::Review(Ruling::Deny(source.explain(&subject, denial, self.rules.is_final).into_error(denial))))
             }
             (Err(denial), _) => refuse(denial.code()),
         }
@@ -253,7 +253,7 @@ impl Evaluation<'_> {
     fn decide(&self, subject: &Subject<'_>, room: Context) -> Check<Result<(), Denial>> {
         let (principal, action) = (Principal::of(self.user), subject.action);
         let restrictions = match self.rules.source.filter(|_| action.impact() > Impact::Private) {
-            Some(source) => source.restrictions(subject).map_err(|load| Verdict::Review(Review::Wait(load)))?,
+            Some(source) => source.restrictions(subject).map_err(|load| Verdict::Review(Ruling::Wait(load)))?,
             None => Restrictions::default(),
         };
         let mut facts = authz::Facts { room, has_peer: subject.peer.is_some(), restrictions };

@@ -10,6 +10,7 @@ mod notices;
 mod orphans;
 mod peer_messages;
 mod presence;
+mod reasons;
 mod reconnects;
 mod rooms;
 mod seeds;

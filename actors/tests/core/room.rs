@@ -138,6 +138,35 @@ fn retry_waits_for_the_original_and_gets_the_same_response() {
 }
 
 #[test]
+fn duplicate_check_acknowledges_an_admitted_request_and_admits_none() {
+    check(
+        activated(1, 5),
+        "ask 1 1 a 5 prev=a hello
+         -> answer 1: out_of_order
+         ask 2 7 b 5 prev=b hello
+         -> answer 2: not_found
+         ask 3 1 a 5 hello
+         -> submit a as 6
+         ask 4 1 a 5 prev=a hello
+         applied 1
+         -> answer 3: landed at 6
+         -> answer 4: landed at 6
+         -> show [6]",
+    );
+}
+
+#[test]
+fn duplicate_check_is_refused_only_by_the_confirmed_owner() {
+    run(
+        Core::new(ROOM, activated(1, 5)).clustered(),
+        "ask 1 1 a 5 prev=a hello
+         -> 1 needs Ours
+         ours 1
+         -> answer 1: out_of_order",
+    );
+}
+
+#[test]
 fn cmid_conflict_is_reported_only_after_the_original_commits() {
     check(
         activated(1, 5),

@@ -75,10 +75,10 @@ impl Scheduled {
         timer::validate(message.at)?;
         validate_content(deliver::command(message).text().unwrap_or_default(), &message.attachments)?;
         // Slow mode is the last restriction that is checked, and its wait may be over by then.
-        if let Err(error) = self.host.permit(user, message.room, Action::Post).await
-            && Reason::of(error.code, &error.detail) != Some(Reason::SlowMode)
+        if let Err(error) = self.host.decide(user, message.room, Action::Post).await
+            && error.reason != Some(Reason::SlowMode)
         {
-            return Err(error);
+            return Err(error.into());
         }
         let view = self.host.room(message.room).await?.ok_or(ErrorCode::NotFound)?;
         if view.encrypted_since.is_some() {

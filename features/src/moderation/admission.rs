@@ -6,7 +6,8 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use quick_cache::sync::Cache;
 use schema::record::{RequestState, StoredRequest};
-use schema::{RoomId, RoomKind, UserId};
+use schema::refusal::RequestError;
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use tokio::time::Instant;
 
 use super::Blocks;
@@ -38,7 +39,7 @@ pub struct Addition {
 }
 
 /// The error is the text of the refusal.
-pub type Verdict = Result<(), String>;
+pub type Verdict = Result<(), RequestError>;
 
 #[derive(Clone, Copy)]
 enum Space {
@@ -83,7 +84,7 @@ impl Admission {
             return Ok(Err(refusal));
         }
         if addition.creates.is_some() && !self.has_space(*sender, ROOMS_MAX).await? {
-            return Ok(Err("you are in too many rooms; leave some first".to_owned()));
+            return Ok(Err(RequestError::new(ErrorCode::Forbidden, "you are in too many rooms; leave some first")));
         }
         let needs_consent = needs_consent && !is_managed && !addition.users.is_empty() && !host.is_bot(*sender).await?;
         let senders_rooms = if needs_consent { host.joined_rooms(*sender).await? } else { Vec::new() };
@@ -94,7 +95,7 @@ impl Admission {
             for (user, outcome) in users.iter().zip(try_join_all(checks).await?) {
                 match outcome {
                     Ok(is_request) => strangers.extend(is_request.then_some(*user)),
-                    Err(refusal) => return Ok(Err(refusal.to_owned())),
+                    Err(refusal) => return Ok(Err(RequestError::new(ErrorCode::Forbidden, refusal))),
                 }
             }
         }
@@ -102,7 +103,7 @@ impl Admission {
         for users in strangers.chunks(USERS_AT_ONCE) {
             let writes: Vec<_> = users.iter().map(|user| self.blocks.add_request(*user, request)).collect();
             if try_join_all(writes).await?.contains(&false) {
-                return Ok(Err("this user has too many unanswered requests".to_owned()));
+                return Ok(Err(RequestError::new(ErrorCode::Forbidden, "this user has too many unanswered requests")));
             }
         }
         Ok(Ok(()))

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
 use schema::record::RequestState;
-use schema::refusal::Reason;
+use schema::refusal::{Reason, RequestError};
 use schema::rest::{AuditActor, ModerationRule, PutSanction, RuleAction, SanctionKind};
-use schema::{Cmid, EventBody, RoomId, RoomKind, UserId};
+use schema::{Cmid, ErrorCode, EventBody, RoomId, RoomKind, UserId};
 
 use super::admission::{Addition, Admission};
 use super::flags::{Flag, Flags};
@@ -16,14 +16,14 @@ use super::rules::{History, Post};
 use super::scope::Scope;
 use super::{Blocks, SERVER, Settings};
 use crate::audit::Audit;
-use crate::platform::host::access::{Candidate, Explanation, Load, Policy, Review};
+use crate::platform::host::access::{Candidate, Load, Policy, Review, Ruling};
 use crate::tenants::Tenants;
 use crate::{Error, Host, now_ms};
 
 const SENDERS_TRACKED: usize = 50_000;
 
 /// An error ends the review with that result.
-type Check = Result<(), Review>;
+type Check = Result<(), Ruling>;
 /// The room's workspace, if any, and the server.
 pub type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
 
@@ -45,12 +45,16 @@ pub struct Enforcer {
 
 impl Policy for Enforcer {
     fn review(&self, candidate: &Candidate<'_>) -> Review {
+        self.rule(candidate).into()
+    }
+
+    fn rule(&self, candidate: &Candidate<'_>) -> Ruling {
         let is_imported = matches!(&candidate.event.body, EventBody::Message(message) if message.origin.is_some());
         if is_imported || candidate.event.user == UserId::SYSTEM || !self.host.is_upgraded() {
-            return Review::Allow;
+            return Ruling::Allow;
         }
         // An event's own time can run ahead of the clock in a busy room.
-        self.check(candidate, now_ms()).err().unwrap_or(Review::Allow)
+        self.check(candidate, now_ms()).err().unwrap_or(Ruling::Allow)
     }
 }
 
@@ -74,7 +78,7 @@ impl Enforcer {
 
     fn check(&self, candidate: &Candidate<'_>, now: u64) -> Check {
         let Candidate { event, room, .. } = *candidate;
-        let scopes = self.scopes(room.settings.workspace, now).map_err(Review::Wait)?;
+        let scopes = self.scopes(room.settings.workspace, now).map_err(Ruling::Wait)?;
         let needs_consent = scopes[1].as_ref().is_some_and(|(_, server)| server.message_requests);
         let added = |workspace, users, creates| Addition { sender: event.user, room: event.room, workspace, users, creates };
         match &event.body {
@@ -118,7 +122,7 @@ impl Enforcer {
 
     fn admit(&self, addition: Addition, needs_consent: bool) -> Check {
         match self.admission.take_verdict(&addition) {
-            Some(verdict) => verdict.map_err(|message| Review::Deny(Explanation { message, retry_after_ms: None })),
+            Some(verdict) => verdict.map_err(Ruling::Deny),
             None => {
                 let admission = self.admission.clone();
                 Err(wait(async move { admission.screen(addition, needs_consent).await }))
@@ -129,7 +133,7 @@ impl Enforcer {
     fn admit_viewer(&self, room: RoomId, user: UserId) -> Check {
         match self.foreign_viewers.get(&(room, user)) {
             Some(false) => Ok(()),
-            Some(true) => Err(Review::Deny(Explanation { message: "this room is in another workspace".to_owned(), retry_after_ms: None })),
+            Some(true) => Err(Ruling::Deny(RequestError::new(ErrorCode::Forbidden, "this room is in another workspace"))),
             None => {
                 let (tenants, known) = (self.tenants.clone(), self.foreign_viewers.clone());
                 Err(wait(async move { tenants.is_foreign(user, room).await.map(|is_foreign| known.insert((room, user), is_foreign)) }))
@@ -139,7 +143,7 @@ impl Enforcer {
 
     /// Stores the answer first, if the room is one of the user's requests.
     fn answer_request(&self, room: RoomId, user: UserId, answer: RequestState, now: u64) -> Check {
-        if self.lists_of(&[user], now).map_err(Review::Wait)?[0].state(room).is_none_or(|state| state == answer) {
+        if self.lists_of(&[user], now).map_err(Ruling::Wait)?[0].state(room).is_none_or(|state| state == answer) {
             return Ok(());
         }
         let blocks = self.blocks.clone();
@@ -169,7 +173,7 @@ impl Enforcer {
             Some(&(_, rule)) if rule.action != RuleAction::Flag => {
                 super::telemetry::refused("rule").increment(u64::from(!candidate.is_provisional));
                 let message = format!("{}: {}", Reason::RULE_MESSAGE, reason_of(rule));
-                return Err(Review::Deny(Explanation { message, retry_after_ms: None }));
+                return Err(Ruling::Deny(RequestError::forbidden(Reason::ModerationRule, message)));
             }
             _ => {}
         }
@@ -199,7 +203,7 @@ impl Enforcer {
     }
 
     /// Stores the timeout before the sender gets an answer. The next review finds it and refuses the message.
-    fn time_out(&self, scope: RoomId, user: UserId, rule: &ModerationRule) -> Review {
+    fn time_out(&self, scope: RoomId, user: UserId, rule: &ModerationRule) -> Ruling {
         let request = PutSanction { kind: SanctionKind::Timeout, seconds: rule.timeout_seconds, reason: reason_of(rule).to_owned() };
         let (settings, audit, rule) = (self.settings.clone(), self.audit.clone(), rule.id.unwrap_or_default());
         wait(async move {
@@ -220,6 +224,6 @@ pub fn load(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> L
     Box::pin(async move { work.await.map_err(|error| error.code) })
 }
 
-fn wait(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> Review {
-    Review::Wait(load(work))
+fn wait(work: impl Future<Output = Result<(), Error>> + Send + 'static) -> Ruling {
+    Ruling::Wait(load(work))
 }

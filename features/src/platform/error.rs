@@ -1,6 +1,7 @@
 //! The error that a feature returns to an API caller.
 
 use schema::ErrorCode;
+use schema::refusal::{Reason, RequestError};
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{detail}")]
@@ -14,10 +15,30 @@ impl Error {
     pub fn new(code: ErrorCode, detail: impl Into<String>) -> Self {
         Self { code, detail: detail.into() }
     }
+
+    /// For text from outside the server, which must not be taken for the fixed text of a [`Reason`].
+    pub(crate) fn without_reason(self) -> Self {
+        match Reason::of(self.code, &self.detail) {
+            Some(_) => Self::new(self.code, format!("rejected: {}", self.detail)),
+            None => self,
+        }
+    }
 }
 
 impl From<ErrorCode> for Error {
     fn from(code: ErrorCode) -> Self {
         Self::new(code, code.sentence())
+    }
+}
+
+impl From<RequestError> for Error {
+    fn from(error: RequestError) -> Self {
+        Self::new(error.code, error.message)
+    }
+}
+
+impl From<Error> for RequestError {
+    fn from(Error { code, detail }: Error) -> Self {
+        Self { reason: Reason::of(code, &detail), ..Self::new(code, detail) }
     }
 }

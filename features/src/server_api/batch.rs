@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use schema::client::{RequestHeader, RoomCommand};
-use schema::refusal::Reason;
+use schema::refusal::RequestError;
 use schema::rest::{BatchError, BatchResult, BatchResults};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 use tokio::time::{Instant, sleep};
@@ -44,7 +44,7 @@ struct Pending {
     /// Fixed at the first attempt.
     after: Option<u64>,
     act: RoomCommand,
-    outcome: Option<Result<u64, Error>>,
+    outcome: Option<Result<u64, RequestError>>,
 }
 
 impl Pending {
@@ -67,7 +67,7 @@ pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
                 rooms.entry(room).or_default().push(Pending { index, user, cmid, after: None, act, outcome: None });
             }
             Item::Unchanged => {}
-            Item::Invalid(error) => results[index].error = Some(describe(error)),
+            Item::Invalid(error) => results[index].error = Some(describe(error.into())),
         }
     }
     let mut running = FuturesUnordered::new();
@@ -79,7 +79,7 @@ pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
     }
     while let Some((queue, stopped)) = running.next().await {
         for pending in queue {
-            match pending.outcome.unwrap_or_else(|| Err(stopped.clone())) {
+            match pending.outcome.unwrap_or_else(|| Err(stopped.clone().into())) {
                 Ok(seq) => results[pending.index].seq = Some(seq),
                 Err(error) => results[pending.index].error = Some(describe(error)),
             }
@@ -132,14 +132,14 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
             }
             // An earlier attempt was or may have been committed, and a full queue says nothing about that.
             Err(refusal) if refusal.code.is_temporary() && (is_unknown || matches!(pending.outcome, Some(Ok(_)))) => {}
-            Err(refusal) => pending.outcome = Some(Err(Error::new(refusal.code, refusal.message))),
+            Err(error) => pending.outcome = Some(Err(error)),
         }
     }
     head
 }
 
-fn describe(Error { code, detail }: Error) -> BatchError {
+fn describe(RequestError { code, message, reason, .. }: RequestError) -> BatchError {
     let detail =
-        if code == ErrorCode::OutOfOrder { "an earlier item for this room did not complete; send both again".to_owned() } else { detail };
-    BatchError { code, reason: Reason::of(code, &detail), detail, temporary: code.is_temporary() }
+        if code == ErrorCode::OutOfOrder { "an earlier item for this room did not complete; send both again".to_owned() } else { message };
+    BatchError { code, reason, detail, temporary: code.is_temporary() }
 }

@@ -79,7 +79,7 @@ impl Streams {
         let command = match verdict {
             Verdict::Allow => command,
             Verdict::Rewrite(rewritten) => rewritten,
-            Verdict::Reject(error) => return Err(error),
+            Verdict::Reject(error) => return Err(error.without_reason()),
         };
         Ok(self.host.submit(user, room, cmid, command).await?.seq)
     }

@@ -4,7 +4,7 @@
 
 use futures_util::future::try_join_all;
 use schema::record::{InviteLink, TenancyKind, User};
-use schema::refusal::Reason;
+use schema::refusal::{Reason, RequestError};
 use schema::{InviteId, RoomId, RoomKind, UserId};
 
 use super::{Permission, Tenants, assign};
@@ -25,8 +25,8 @@ pub(crate) struct Entry<'a> {
 }
 
 impl Tenants {
-    /// Returns the text of the refusal, if any. A new room with a tenant's user is assigned to that tenant.
-    pub(crate) async fn screen(&self, entry: Entry<'_>) -> Result<Option<String>, Error> {
+    /// Returns the refusal, if any. A new room with a tenant's user is assigned to that tenant.
+    pub(crate) async fn screen(&self, entry: Entry<'_>) -> Result<Option<RequestError>, Error> {
         let Entry { sender, room, workspace, creates, .. } = entry;
         let users: Vec<UserId> = entry.users.iter().copied().filter(|user| *user != UserId::ASSISTANT).collect();
         let own = self.of_user(sender).await?;
@@ -54,7 +54,7 @@ impl Tenants {
             Some(_) => workspace.or(tenants.first().copied()),
         };
         if tenants.iter().any(|other| Some(*other) != tenant) || !self.are_contacts(&entry, users).await? {
-            return Ok(Some(Reason::NOT_A_CONTACT_MESSAGE.to_owned()));
+            return Ok(Some(RequestError::forbidden(Reason::NotAContact, Reason::NOT_A_CONTACT_MESSAGE)));
         }
         if let Some(tenant) = tenant.filter(|_| creates.is_some()) {
             assign(&self.host, TenancyKind::Room, room.0, tenant).await?;

@@ -3,8 +3,8 @@
 use std::collections::HashMap;
 
 use schema::record::ManagedAccount;
-use schema::refusal::Reason;
-use schema::{ErrorCode, UserId};
+use schema::refusal::{Reason, RequestError};
+use schema::UserId;
 use serde::{Deserialize, Serialize};
 
 use super::{Tenants, split_issuer};
@@ -33,7 +33,7 @@ pub enum Permission {
 }
 
 impl Permission {
-    pub(super) fn refusal(self) -> String {
+    pub(super) fn refusal(self) -> RequestError {
         let action = match self {
             Self::CreateRooms => "creating rooms",
             Self::Invite => "inviting users",
@@ -41,7 +41,7 @@ impl Permission {
             Self::EditProfile => "editing your profile",
             Self::DeleteAccount => "deleting your account",
         };
-        format!("{}: {action}", Reason::NOT_PERMITTED_MESSAGE)
+        RequestError::forbidden(Reason::NotPermitted, format!("{}: {action}", Reason::NOT_PERMITTED_MESSAGE))
     }
 }
 
@@ -76,7 +76,7 @@ impl Tenants {
 
     /// Errors: `Forbidden`.
     pub async fn require(&self, user: UserId, permission: Permission) -> Result<(), Error> {
-        if self.permits(user, permission).await? { Ok(()) } else { Err(Error::new(ErrorCode::Forbidden, permission.refusal())) }
+        if self.permits(user, permission).await? { Ok(()) } else { Err(permission.refusal().into()) }
     }
 }
 

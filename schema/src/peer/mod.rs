@@ -5,6 +5,7 @@
 
 mod message;
 mod receipts;
+mod refused;
 mod rpc;
 pub mod trace;
 

@@ -1,4 +1,4 @@
-//! The core routes. To add a route, add an entry here, its handler in `src/http` and any new body type in `rest`, then
+//! The core routes. To add a route, add an entry here, its handler in `server/http` and any new body type in `rest`, then
 //! run `cargo xtask gen`.
 
 use super::{CURSOR, LIMIT, Rate, Route, SEARCH, operation, optional, required};

@@ -25,6 +25,7 @@ use parking_lot::Mutex;
 use schema::hash::FastMap;
 use schema::peer::trace::Step;
 use schema::peer::{Outcome, PeerMessage};
+use schema::refusal::RequestError;
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
 
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
@@ -161,6 +162,14 @@ impl Subscribers {
             None => self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) }),
             Some((node, connection)) => _ = self.peers.send(node, &PeerMessage::Send { connection, event }),
         }
+    }
+    /// Answers a request of a local connection.
+    pub(crate) fn send_error(&self, connection: ConnectionId, id: u32, error: RequestError) {
+        self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::error(id, error) });
+    }
+    /// Answers a request that `node` forwarded.
+    pub(crate) fn send_error_to_node(&self, node: NodeId, token: u64, error: &RequestError) {
+        self.peers.send_bytes(node, error.encode_for_peer(token));
     }
     pub fn close(&self, connection: ConnectionId, code: CloseCode) {
         self.worker_queue(connection).push(WorkerCommand::Close { connection, code });

@@ -3,8 +3,9 @@
 use std::sync::Weak;
 
 pub(crate) use actors::restrictions::{Concealed, Explanation, Load, RestrictionSource, Subject};
-pub(crate) use actors::room::policy::{Candidate, Policy, Review};
+pub(crate) use actors::room::policy::{Candidate, Policy, Review, Ruling};
 use schema::authz::Action;
+use schema::refusal::RequestError;
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::Host;
@@ -17,7 +18,12 @@ impl Host {
 
     /// Decides whether the user may perform the action in the room, given roles, sanctions, blocks and posting limits.
     pub async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
-        self.node.permit(user, room, action).await.map_err(|refusal| Error::new(refusal.code, refusal.message))
+        Ok(self.decide(user, room, action).await?)
+    }
+
+    /// Like [`Self::permit`], with the reason.
+    pub(crate) async fn decide(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
+        self.node.decide(user, room, action).await
     }
 
     /// Like [`Self::permit`], with the error code alone.

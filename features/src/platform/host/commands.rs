@@ -1,12 +1,13 @@
 //! Submits commands to rooms.
 
 use actors::room::{validate_attachments, validate_text};
-use actors::{Command, Reply};
+use actors::{Command, Reply, Submission};
 use anyhow::{Context, ensure};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Attachment;
 use schema::level::FeatureLevel;
 use schema::record::EXPIRED_REASON;
+use schema::refusal::RequestError;
 use schema::rest::Committed;
 use schema::server::Refusal;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -33,16 +34,13 @@ impl Host {
     }
 
     /// The commands reach their room in order and share journal writes. Returns one result for each.
-    pub(crate) async fn submit_ordered(&self, commands: Vec<(UserId, RequestHeader, RoomCommand)>) -> Vec<Result<Committed, Refusal>> {
-        let mut responses = Vec::with_capacity(commands.len());
-        self.node.commands(commands.into_iter().map(|(user, order, act)| {
-            let (reply, response) = oneshot::channel();
-            responses.push(response);
-            Command { user, order, act, reply: Reply::Once(reply) }
-        }));
+    pub(crate) async fn submit_ordered(&self, commands: Vec<(UserId, RequestHeader, RoomCommand)>) -> Vec<Result<Committed, RequestError>> {
+        let (submissions, responses): (Vec<_>, Vec<_>) =
+            commands.into_iter().map(|(user, header, act)| Submission::new(user, header, act)).unzip();
+        self.node.submit(submissions);
         let mut results = Vec::with_capacity(responses.len());
         for response in responses {
-            results.push(response.await.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable))));
+            results.push(response.await);
         }
         results
     }
@@ -68,7 +66,7 @@ impl Host {
         let after = self.room(room).await?.context("the room does not exist")?.head;
         let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
         let result = self.submit_ordered(vec![(UserId::SYSTEM, order, act)]).await.pop().context("the room did not answer")?;
-        Ok(result.map_err(Rejected))
+        Ok(result.map_err(|error| Rejected(error.into_refusal(0))))
     }
 
     async fn submit_deletions(&self, room: RoomId, targets: &[u64], deletion: impl Fn(u64) -> RoomCommand + Send) -> anyhow::Result<()> {

@@ -149,7 +149,7 @@ impl Target {
                         results.push(Ok(()));
                         continue;
                     }
-                    Err(refusal) => refusal,
+                    Err(error) => error.into_refusal(0),
                 };
                 is_current = false;
                 if refusal.code.is_temporary() {
