@@ -1,18 +1,25 @@
 //! The server as a library. The binary (`main.rs`) only calls it; tests start the same parts in their own process.
 //!
-//! Imports point one way: `cli` > `app` > `admin` > `http` > `edge` > `config` > `auth`, `before_send`, `telemetry`.
+//! `cli` and `app` are here. The layers below them are the crates in `server/`, which compile separately to limit the compiler's memory.
 
-pub mod admin;
 pub mod app;
-pub mod auth;
-pub mod backup;
-mod before_send;
 pub mod cli;
-pub mod config;
 #[rustfmt::skip]
 mod deprecated;
-pub mod edge;
-pub mod http;
-pub mod telemetry;
+
+pub use {hubbub_admin as admin, hubbub_auth as auth, hubbub_backup as backup, hubbub_config as config, hubbub_telemetry as telemetry};
 
 pub use crate::deprecated::root::*;
+
+/// Client connections.
+pub mod edge {
+    pub use hubbub_edge::*;
+    // The released type has a method that takes `Http`, so that crate defines it.
+    pub use hubbub_http::Peer;
+}
+
+/// The REST API and the web client's files.
+pub mod http {
+    pub use hubbub_http::released::Problem;
+    pub use hubbub_http::{Admit, Config, Http, Peer};
+}

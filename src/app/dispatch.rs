@@ -14,6 +14,7 @@ use std::time::{Duration, Instant};
 use actors::error::Refused;
 use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use actors::{Command, ConnectRequest, Node, PageQuery, Reply};
+use hubbub_http::before_send::Gate;
 use parking_lot::Mutex;
 use schema::client::{Hello, History, Rpc, StateHash};
 use schema::peer::RoomRpc;
@@ -25,7 +26,6 @@ use tokio::sync::Semaphore;
 
 use crate::app::active::ActiveUserTracker;
 use crate::auth::{Auth, Identity};
-use crate::before_send::Gate;
 use crate::config::limits::Limits;
 use crate::edge::{Users, WorkerEvent, WorkerEventSink};
 use crate::telemetry::logs::LogContext;
@@ -130,7 +130,7 @@ impl Dispatcher {
     /// Passes room requests through the before-send hook to `Node::commands`. The responses arrive through the worker's `WorkerQueue`.
     fn submit(&self, commands: &mut Vec<Command>) {
         self.active.record(commands.iter().map(|command| command.user));
-        self.gate.commands(commands.drain(..));
+        self.gate.submit(commands.drain(..).map(Into::into));
     }
 
     fn dispatch_unordered(self: &Arc<Self>, worker_event: WorkerEvent) {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use actors::Node;
 use axum::Router;
 use axum::extract::{ConnectInfo, Request};
-use axum::http::Extensions;
+use hubbub_http::Services;
 
 use crate::app::active::ActiveUserTracker;
 use crate::auth::Auth;
@@ -20,7 +20,7 @@ pub fn router(
     node: &Node,
     active: &ActiveUserTracker,
     workers: &Arc<IoWorkers>,
-    services: Extensions,
+    services: Services,
 ) -> Router {
     let (active, counted) = (active.clone(), workers.clone());
     let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.record([user])));
@@ -43,7 +43,7 @@ pub fn router(
         request
     };
     Http::with_directory(auth.clone(), node.clone(), admit, settings, config.auth.directory)
-        .with_services(services)
+        .with_features(services)
         .router()
         .layer(axum::middleware::map_request(peer))
 }

@@ -9,9 +9,11 @@ use features::engagement::Engagement;
 use features::moderation::Moderation;
 use features::transfer::Transfers;
 use futures_util::FutureExt;
+use hubbub_http::Services;
 use store::ephemeral::Cache;
 use store::{Ephemeral, Records};
 use tokio::runtime::Handle;
+use tokio::task::JoinSet;
 
 use super::active::ActiveUserTracker;
 use super::address::{listen, reserve};
@@ -26,7 +28,6 @@ use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
 use crate::admin::{self, AdminHandler};
 use crate::auth::Auth;
-use crate::before_send::Gate;
 use crate::config::{Backend, Config};
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
@@ -74,15 +75,15 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let auth = startup.open_auth().await?;
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
     let actors = startup.start_actors(peers, prepared.queues()).await?;
-    let (Wiring { tasks: features, services, .. }, gate) = startup.start_features(&actors, &auth, prepared.queues()).await?;
+    let (features, services) = startup.start_features(&actors, &auth, prepared.queues()).await?;
     let Actors { node, active, engagement, .. } = actors;
 
-    let streams = services.get().cloned().expect("wiring provides streams");
+    let (gate, streams) = (services.gate.clone(), services.streams.clone());
     let sink = dispatch::event_sink(node.clone(), gate, streams, auth.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
     propagate_revocations(&auth, &node);
     features::task::spawn(auth.clone().run_maintenance());
-    startup.start_admin(&node, &auth, &observer, services.get().cloned())?;
+    startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
     startup.start_canary(&auth, &workers);
 
     let router = router::router(config, &auth, &node, &active, &workers, services);
@@ -127,7 +128,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     Ok(handle)
 }
 
-impl<'a> Startup<'a> {
+impl Startup<'_> {
     async fn open_auth(&self) -> anyhow::Result<Auth> {
         let auth = Auth::open_with_ephemeral(self.records.clone(), self.ephemeral.clone(), self.config.auth.settings()).await?;
         let ring = self.cluster.member.ring();
@@ -171,7 +172,7 @@ impl<'a> Startup<'a> {
         Ok(Actors { node, active, moderation, engagement })
     }
 
-    async fn start_features(&self, actors: &Actors, auth: &Auth, queues: Vec<WorkerQueue>) -> anyhow::Result<(Wiring<'a>, Arc<Gate>)> {
+    async fn start_features(&self, actors: &Actors, auth: &Auth, queues: Vec<WorkerQueue>) -> anyhow::Result<(JoinSet<()>, Services)> {
         let (config, host) = (self.config, features::Host::new(actors.node.clone()));
         let mut cx = Wiring {
             config,
@@ -183,25 +184,26 @@ impl<'a> Startup<'a> {
             ephemeral: self.ephemeral.clone(),
             cluster_secret: self.cluster.member.derive_secret("hubbub features")?,
             keys: self.store.keys.clone(),
-            services: Default::default(),
             personal_data: Vec::new(),
             room_data: Vec::new(),
         };
-        cx.provide(actors.moderation.clone());
-        cx.provide(actors.engagement.clone());
-        wiring::start(&mut cx).await?;
         let reporter = Reporter::new(admin::metrics::install()?, self.health.clone());
-        cx.tasks.spawn(reporter.clone().run().boxed());
+        let core = wiring::Core {
+            node: actors.node.clone(),
+            queues,
+            cluster: ClusterView::start(actors.node.clone(), self.cluster.member.clone(), self.records.clone(), reporter.clone()),
+            moderation: actors.moderation.clone(),
+            engagement: actors.engagement.clone(),
+        };
+        let services = wiring::start(&mut cx, core).await?;
+        cx.tasks.spawn(reporter.run().boxed());
         cx.tasks.spawn(crate::backup::status::publish(self.records.clone()).boxed());
-        cx.provide(ClusterView::start(actors.node.clone(), self.cluster.member.clone(), self.records.clone(), reporter));
-        let gate = Arc::new(Gate::new(actors.node.clone(), cx.get().expect("wiring provides the before-send hook"), queues));
-        cx.provide(gate.clone());
         features::task::spawn(actors.active.clone().run());
-        Ok((cx, gate))
+        Ok((cx.tasks, services))
     }
 
     /// Connects the admin port to the node and opens the admin socket.
-    fn start_admin(&self, node: &Node, auth: &Auth, port_observer: &ObserverCell, transfers: Option<Transfers>) -> anyhow::Result<()> {
+    fn start_admin(&self, node: &Node, auth: &Auth, port_observer: &ObserverCell, transfers: Transfers) -> anyhow::Result<()> {
         let config = self.config;
         let observer = operators::observe(config, node, &self.cluster.member)?;
         let _ = port_observer.set(observer.clone());
@@ -215,7 +217,7 @@ impl<'a> Startup<'a> {
             group: Some(self.cluster.clone()),
             observer,
             watch: Some(sampler),
-            transfers: transfers.map(admin::transfer::Transfers::new),
+            transfers: Some(admin::transfer::Transfers::new(transfers)),
             slots: self.store.slots,
         };
         operators::serve_commands(config, self.store.maintenance(config, self.health.clone())(handler))

@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
 use features::Host;
 use features::assistant::{Assistant, PersonalInstructions, Settings, Summarize, register_metrics};
 use features::bots::{Bots, is_bot};
 use features::commands::Commands;
+use features::moderation::Moderation;
+use features::search::Search;
 use futures_util::FutureExt;
 use schema::level::FeatureLevel;
 use schema::{RoomId, UserId};
@@ -17,12 +18,12 @@ use crate::auth::Auth;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub fn start(cx: &mut Wiring<'_>, search: &Search, moderation: &Moderation, commands: &Commands, bots: &Bots) -> Option<Arc<Assistant>> {
     register_metrics();
     cx.personal_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
     cx.room_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
     let config = cx.config.assistant.clone();
-    let Some((model, reasoning)) = config.model(&cx.outbound) else { return Ok(()) };
+    let (model, reasoning) = config.model(&cx.outbound)?;
     let settings = Settings {
         instructions: config.instructions,
         context_tokens: config.context_tokens as usize,
@@ -31,15 +32,13 @@ pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         queue_timeout: model.timeout,
         public_url: cx.config.node.public_url.clone(),
     };
-    let (search, moderation) = (cx.get().context("search must start first")?, cx.get().context("moderation must start first")?);
-    let assistant = Assistant::with_reasoning(cx.host.clone(), settings, model, reasoning, search, moderation, cx.ephemeral.clone());
+    let assistant =
+        Assistant::with_reasoning(cx.host.clone(), settings, model, reasoning, search.clone(), moderation.clone(), cx.ephemeral.clone());
     cx.health.note_while("assistant", assistant.health_check());
-    cx.get::<Commands>().context("commands must start first")?.register(Arc::new(Summarize(assistant.clone())));
-    let bots = cx.get::<Bots>().context("bots must start first")?;
-    cx.tasks.spawn(ensure_account(cx.host.clone(), cx.auth.clone(), bots).boxed());
+    commands.register(Arc::new(Summarize(assistant.clone())));
+    cx.tasks.spawn(ensure_account(cx.host.clone(), cx.auth.clone(), bots.clone()).boxed());
     cx.tasks.spawn(assistant.clone().run().boxed());
-    cx.provide(assistant);
-    Ok(())
+    Some(assistant)
 }
 
 async fn ensure_account(host: Host, auth: Auth, bots: Bots) {

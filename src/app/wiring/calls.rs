@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
 use features::calls::{Calls, Config, Ice, Relays};
 use features::moderation::Moderation;
 use features::notify::Notifier;
@@ -11,7 +10,7 @@ use schema::rest::IceServer;
 
 use super::context::Wiring;
 
-pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, notifier: &Arc<Notifier>) -> Arc<Calls> {
     let settings = cx.config.calls.clone();
     let livekit = settings.livekit(&cx.outbound);
     let crate::config::Calls { stun_urls, mut turn_urls, turn_secret, relay_only, ring_s, participant_timeout_s, .. } = settings;
@@ -29,9 +28,5 @@ pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         ring_time: Duration::from_secs(ring_s.into()),
         participant_timeout: Duration::from_secs(participant_timeout_s.into()),
     };
-    let moderation = cx.get::<Moderation>().context("moderation must start before calls")?;
-    let notifier = cx.get::<Arc<Notifier>>().context("notifications must start before calls")?;
-    let calls = Calls::start_with_relays(cx.host.clone(), moderation, notifier, config, relays, &mut cx.tasks);
-    cx.provide(calls);
-    Ok(())
+    Calls::start_with_relays(cx.host.clone(), moderation.clone(), notifier.clone(), config, relays, &mut cx.tasks)
 }

@@ -1,8 +1,7 @@
-//! The dependencies that features are built from, and the tasks and services that they register.
+//! The dependencies that features are built from, and the tasks and data that they register.
 
 use std::sync::Arc;
 
-use axum::http::Extensions;
 use features::Host;
 use features::outbound::Outbound;
 use features::personal::{PersonalData, RoomData};
@@ -26,21 +25,11 @@ pub struct Wiring<'a> {
     pub keys: Option<Arc<Keys>>,
     /// Background work, aborted when the node stops.
     pub tasks: JoinSet<()>,
-    pub services: Extensions,
     pub personal_data: Vec<Arc<dyn PersonalData>>,
     pub room_data: Vec<Arc<dyn RoomData>>,
 }
 
 impl Wiring<'_> {
-    /// Makes a service available to HTTP handlers and to later features.
-    pub fn provide<T: Clone + Send + Sync + 'static>(&mut self, service: T) {
-        self.services.insert(service);
-    }
-
-    pub fn get<T: Clone + Send + Sync + 'static>(&self) -> Option<T> {
-        self.services.get().cloned()
-    }
-
     /// A signing secret that all nodes share. It does not survive a restore.
     pub fn secret(&self, purpose: &str) -> [u8; 32] {
         Sha256::new_with_prefix(purpose).chain_update(self.cluster_secret).finalize().into()

@@ -8,7 +8,7 @@ use super::context::Wiring;
 use crate::app::file_transfer::open_storage;
 use crate::config::Config;
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<Files> {
     let settings = settings(cx.config, cx.data_key("files"), cx.secret("file links")).await?;
     if settings.storage.is_none() {
         cx.health.add_limitation("files", "uploads, pictures and data exports are off; set files.s3_bucket or a shared files.dir");
@@ -17,8 +17,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     cx.health.note_while("files", files.health_check());
     cx.personal_data.push(Arc::new(files.clone()));
     cx.room_data.push(Arc::new(files.clone()));
-    cx.provide(files);
-    Ok(())
+    Ok(files)
 }
 
 pub async fn settings(config: &Config, data_key: Option<[u8; 32]>, link_secret: [u8; 32]) -> anyhow::Result<Settings> {

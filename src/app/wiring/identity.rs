@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use anyhow::Context;
 use features::moderation::Moderation;
 use features::personal::{BoxFuture, PersonalData};
 use features::platform::attempts::SharedAttempts;
@@ -16,25 +15,23 @@ use super::context::Wiring;
 use crate::auth::issuer::{JwtIssuers, OidcProviders};
 use crate::auth::{Auth, LinkData, SignInPolicy};
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<(Arc<OidcProviders>, Arc<JwtIssuers>)> {
     let (config, client) = (cx.config, cx.outbound.trusted().clone());
     let providers = Arc::new(OidcProviders::new(&config.oidc, &client, &cx.secret("oidc nonce"))?);
     let (issuers, sso) = (Arc::new(JwtIssuers::new(&config.jwt, &client)), providers.list().into_iter().next());
-    cx.provide(providers.clone());
-    cx.provide(issuers.clone());
     if sso.is_some() || !config.jwt.all().is_empty() {
+        let (providers, issuers) = (providers.clone(), issuers.clone());
         cx.health.note_while("sign_in", move || providers.check().and(issuers.check()));
     }
     cx.auth.set_policy(SignInPolicy { has_jwt_issuer: !config.jwt.all().is_empty(), sso });
-    let moderation = cx.get::<Moderation>().context("moderation is not running")?;
     let (host, inheriting) = (cx.host.clone(), moderation.clone());
     cx.auth.on_new_identity(Box::new(move |user, identity| Box::pin(prepare_account(host.clone(), inheriting.clone(), user, identity))));
-    cx.personal_data.push(Arc::new(SignInData { auth: cx.auth.clone(), host: cx.host.clone(), moderation }));
+    cx.personal_data.push(Arc::new(SignInData { auth: cx.auth.clone(), host: cx.host.clone(), moderation: moderation.clone() }));
     cx.room_data.push(Arc::new(LinkData(cx.auth.clone())));
     if !config.cluster.listen.is_empty() && config.redis.url.is_empty() {
         cx.auth.share_attempts(SharedAttempts::start(cx.host.clone(), cx.ephemeral.clone()));
     }
-    Ok(())
+    Ok((providers, issuers))
 }
 
 /// Gives a new account its tenant and its identity's earlier sanctions. Returns whether it is banned from the server.

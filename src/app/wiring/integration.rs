@@ -12,15 +12,25 @@ use features::server_api::{ApiKeys, AppData, ServerRooms};
 use features::streams::{self, Streams};
 use features::webhooks::{BeforeSend, Notices, Webhooks};
 use futures_util::FutureExt;
+use hubbub_http::ServerApi;
 
 use super::context::Wiring;
 use crate::admin::canary::{is_canary, is_canary_room};
-use crate::http::ServerApi;
 
 const LOAD_RETRIES: usize = 30;
 const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub struct Integration {
+    pub server_api: Arc<ServerApi>,
+    pub webhooks: Webhooks,
+    pub before_send: BeforeSend,
+    pub audit_names: AuditNames,
+    pub streams: Arc<Streams>,
+    pub bots: Bots,
+    pub commands: Commands,
+}
+
+pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Integration> {
     let registry = Registry::with_issuer(cx.host.clone(), cx.config.jwt.issuer.clone());
     if cx.host.is_upgraded() {
         load(&registry).await?;
@@ -30,7 +40,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     let data = AppData::new(cx.host.clone());
     cx.personal_data.push(Arc::new(data.clone()));
     cx.room_data.push(Arc::new(data.clone()));
-    cx.provide(Arc::new(ServerApi {
+    let server_api = Arc::new(ServerApi {
         host: cx.host.clone(),
         keys: ApiKeys::new(registry.clone()),
         rooms: ServerRooms::new(cx.host.clone(), data.clone()),
@@ -38,31 +48,26 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         issuer: cx.config.jwt.issuer.clone(),
         ephemeral: cx.ephemeral.clone(),
         budget: cx.config.api_keys.budget(),
-    }));
+    });
 
     let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone())
         .without(|event| is_canary_room(event.room) && is_canary(event.user));
     cx.tasks.spawn(webhooks.clone().run().boxed());
-    cx.provide(webhooks);
     cx.auth.announce_to(Notices::new(registry.clone()));
-    let hook = BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone());
-    cx.provide(hook.clone());
+    let before_send = BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone());
 
     let settings = streams::Settings { idle_timeout: STREAM_IDLE_TIMEOUT, secret: cx.secret("streams") };
-    let moderation: Moderation = cx.get().context("moderation must start first")?;
-    cx.provide(AuditNames::new(registry.clone(), moderation.settings.clone()));
-    cx.provide(Streams::new(registry.clone(), moderation, hook, settings));
+    let audit_names = AuditNames::new(registry.clone(), moderation.settings.clone());
+    let streams = Streams::new(registry.clone(), moderation.clone(), before_send.clone(), settings);
 
     let bots = Bots::new(registry.clone());
     cx.personal_data.push(Arc::new(bots.clone()));
-    cx.provide(bots);
 
     let commands = Commands::new(registry, cx.outbound.clone(), data);
     commands.register(Arc::new(Invite(cx.host.clone())));
     commands.register(Arc::new(Me));
     commands.register(Arc::new(Shrug));
-    cx.provide(commands);
-    Ok(())
+    Ok(Integration { server_api, webhooks, before_send, audit_names, streams, bots, commands })
 }
 
 /// The node must not accept messages before it knows whether there is a before-send hook.

@@ -2,28 +2,25 @@
 
 use std::sync::Arc;
 
-use anyhow::Context;
+use features::files::Files;
 use features::later::{Reminders, Scheduled};
+use features::notify::Notifier;
 use features::sections::Sections;
+use features::webhooks::BeforeSend;
 use futures_util::FutureExt;
 
 use super::context::Wiring;
 
-pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
-    let hook = cx.get().context("integrations must start before scheduled messages")?;
-    let files = cx.get().context("file storage must start before scheduled messages")?;
-    let scheduled = Scheduled::new(cx.host.clone(), hook, files);
+pub fn start(cx: &mut Wiring<'_>, hook: &BeforeSend, files: &Files, notifier: &Arc<Notifier>) -> (Scheduled, Reminders, Sections) {
+    let scheduled = Scheduled::new(cx.host.clone(), hook.clone(), files.clone());
     cx.tasks.spawn(scheduled.clone().work().boxed());
     cx.personal_data.push(Arc::new(scheduled.clone()));
-    cx.provide(scheduled);
 
-    let reminders = Reminders::new(cx.host.clone(), cx.get().context("notifications must start before reminders")?);
+    let reminders = Reminders::new(cx.host.clone(), notifier.clone());
     cx.tasks.spawn(reminders.clone().work().boxed());
     cx.personal_data.push(Arc::new(reminders.clone()));
-    cx.provide(reminders);
 
     let sections = Sections::new(cx.host.clone());
     cx.personal_data.push(Arc::new(sections.clone()));
-    cx.provide(sections);
-    Ok(())
+    (scheduled, reminders, sections)
 }

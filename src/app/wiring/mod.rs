@@ -15,28 +15,85 @@ mod people;
 mod previews;
 mod privacy;
 mod search;
-mod sharing;
 pub mod transfer;
+
+use std::sync::Arc;
+
+use features::engagement::Engagement;
+use features::moderation::Moderation;
+use features::sharing::Sharing;
+use hubbub_http::Services;
+use hubbub_http::before_send::Gate;
+
+use self::integration::Integration;
+use self::privacy::Privacy;
+use crate::admin::observe::ClusterView;
 
 pub use context::Wiring;
 
-/// A feature may use the services of those before it. Privacy is last, because it collects the personal data of all others.
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
-    Box::pin(moderation::start(cx)).await?;
-    people::start(cx);
-    Box::pin(identity::start(cx)).await?;
-    Box::pin(integration::start(cx)).await?;
-    Box::pin(files::start(cx)).await?;
-    Box::pin(previews::start(cx)).await?;
-    sharing::start(cx)?;
-    Box::pin(search::start(cx)).await?;
-    Box::pin(notify::start(cx)).await?;
-    later::start(cx)?;
-    calls::start(cx)?;
-    assistant::start(cx)?;
-    documents::start(cx)?;
-    e2ee::start(cx);
-    transfer::start(cx)?;
-    Box::pin(privacy::start(cx)).await?;
-    Ok(())
+/// What runs before the features start.
+pub struct Core {
+    pub node: actors::Node,
+    pub queues: Vec<actors::worker_queue::WorkerQueue>,
+    pub cluster: ClusterView,
+    pub moderation: Moderation,
+    pub engagement: Arc<Engagement>,
+}
+
+/// Each feature takes the services that it uses as arguments. Privacy is last, because it collects the personal data of all others.
+pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> {
+    let Core { node, queues, cluster, moderation, engagement } = core;
+    let audit = moderation::start(cx, &moderation, &engagement);
+    let groups = people::start(cx);
+    let (oidc_providers, jwt_issuers) = identity::start(cx, &moderation)?;
+    let Integration { server_api, webhooks, before_send, audit_names, streams, bots, commands } =
+        Box::pin(integration::start(cx, &moderation)).await?;
+    let files = Box::pin(files::start(cx)).await?;
+    let previews = previews::start(cx)?;
+    let sharing = Sharing::new(cx.host.clone(), files.clone(), moderation.clone());
+    let (search, threads) = Box::pin(search::start(cx)).await?;
+    let notifier = notify::start(cx, &moderation)?;
+    let (scheduled, reminders, sections) = later::start(cx, &before_send, &files, &notifier);
+    let calls = calls::start(cx, &moderation, &notifier);
+    let assistant = assistant::start(cx, &search, &moderation, &commands, &bots);
+    let documents = documents::start(cx, &moderation);
+    let key_server = e2ee::start(cx, &notifier);
+    let transfers = transfer::start(cx, &files, &notifier)?;
+    let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &files)).await?;
+    Ok(Services {
+        gate: Arc::new(Gate::new(node, before_send.clone(), queues)),
+        blocks: moderation.blocks.clone(),
+        tenants: moderation.tenants.clone(),
+        assistant,
+        audit,
+        audit_names,
+        before_send,
+        bots,
+        calls,
+        cluster,
+        commands,
+        documents,
+        engagement,
+        erasures,
+        exports,
+        files,
+        groups,
+        jwt_issuers,
+        key_server,
+        moderation,
+        notifier,
+        oidc_providers,
+        previews,
+        reminders,
+        retention,
+        scheduled,
+        search,
+        sections,
+        server_api,
+        sharing,
+        streams,
+        threads,
+        transfers,
+        webhooks,
+    })
 }

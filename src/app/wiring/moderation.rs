@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use anyhow::Context;
 use features::audit::Audit;
 use features::engagement::Engagement;
 use features::feed;
@@ -12,21 +11,15 @@ use futures_util::FutureExt;
 use super::context::Wiring;
 
 /// `Moderation` and `Engagement` already exist, because they must see the node's first event.
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
-    let moderation = cx.get::<Moderation>().context("moderation is not running")?;
+pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, engagement: &Arc<Engagement>) -> Audit {
     cx.personal_data.push(Arc::new(moderation.blocks.clone()));
-    cx.provide(moderation.blocks.clone());
-    cx.provide(moderation.tenants.clone());
-    cx.room_data.push(Arc::new(moderation));
+    cx.room_data.push(Arc::new(moderation.clone()));
 
     let audit = Audit::new(cx.host.clone());
     cx.tasks.spawn(feed::run(cx.host.clone(), audit.clone(), feed::Limits { concurrency: 4, ..feed::Limits::default() }).boxed());
     if cx.config.privacy.audit_days > 0 {
         cx.tasks.spawn(audit.clone().expire(cx.config.privacy.audit_days).boxed());
     }
-    cx.provide(audit);
-
-    let engagement = cx.get::<Arc<Engagement>>().context("engagement is not counted")?;
-    cx.tasks.spawn(engagement.run().boxed());
-    Ok(())
+    cx.tasks.spawn(engagement.clone().run().boxed());
+    audit
 }

@@ -17,7 +17,7 @@ use crate::config::Push;
 /// Some push services refuse a VAPID token without a contact, so an unconfigured server names a reserved domain.
 const NO_CONTACT: &str = "mailto:hubbub@example.org";
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc<Notifier>> {
     let (push, mail, public_url) = (&cx.config.push, &cx.config.mail, cx.config.node.public_url.trim_end_matches('/'));
     let contact = match push.contact.as_str() {
         "" if public_url.starts_with("https://") => public_url,
@@ -37,7 +37,6 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         public_url: public_url.to_owned(),
         digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,
     };
-    let moderation = cx.get::<Moderation>().context("moderation must start before notifications")?;
     let notifier = Notifier::start(cx.host.clone(), moderation.blocks.clone(), config, &mut cx.tasks);
     let pusher = notifier.clone();
     moderation.reports.on_alert(Box::new(move |scope, users| {
@@ -45,8 +44,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         Box::pin(async move { notifier.push_report(scope, &users).await })
     }));
     cx.personal_data.push(notifier.clone());
-    cx.provide(notifier);
-    Ok(())
+    Ok(notifier)
 }
 
 pub fn mailer(config: &crate::config::Config, outbound: &Outbound) -> anyhow::Result<Option<Mailer>> {

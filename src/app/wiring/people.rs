@@ -4,7 +4,7 @@ use features::people::Groups;
 
 use super::context::Wiring;
 
-pub fn start(cx: &mut Wiring<'_>) {
+pub fn start(cx: &mut Wiring<'_>) -> Groups {
     cx.auth.signal_through(cx.host.clone());
-    cx.provide(Groups::new(cx.host.clone(), cx.secret("groups")));
+    Groups::new(cx.host.clone(), cx.secret("groups"))
 }

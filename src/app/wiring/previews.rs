@@ -1,10 +1,11 @@
 //! Starts link previews.
 
+use features::previews::Previews;
+
 use super::context::Wiring;
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub fn start(cx: &Wiring<'_>) -> anyhow::Result<Previews> {
     let settings = &cx.config.previews;
     let outbound = settings.enabled.then(|| cx.config.outbound.client(&settings.allow)).transpose()?;
-    cx.provide(features::previews::Previews::new(outbound, cx.ephemeral.clone()));
-    Ok(())
+    Ok(Previews::new(outbound, cx.ephemeral.clone()))
 }

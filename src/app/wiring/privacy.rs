@@ -19,7 +19,13 @@ const POLLS_PER_LOG: u64 = 20;
 /// The last stage can depend on external services, so start-up waits for it only this long.
 const LAST_STAGE_WAIT: Duration = Duration::from_secs(60);
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub struct Privacy {
+    pub retention: Retention,
+    pub exports: Exports,
+    pub erasures: Erasures,
+}
+
+pub async fn start(cx: &mut Wiring<'_>, files: &Files) -> anyhow::Result<Privacy> {
     let (host, data_dir) = (cx.host.clone(), cx.config.node.data_dir.clone());
     let ledger = cx.config.privacy.ledger(&data_dir);
     ledger.add(Vec::new()).await.context("privacy.ledger")?;
@@ -29,8 +35,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     personal_data.push(Arc::new(Contributions { host: host.clone(), room_data: cx.room_data.clone() }));
     personal_data.push(accounts.clone());
     personal_data.push(Arc::new(DeviceData(cx.auth.clone())));
-    let files = cx.get::<Files>().context("file storage must start before data export")?;
-    let exports = Exports::new(host.clone(), files, personal_data.clone(), data_dir);
+    let exports = Exports::new(host.clone(), files.clone(), personal_data.clone(), data_dir);
     let (retention, erasures) = (Retention::new(host.clone()), Erasures::new(host.clone()));
 
     cx.tasks.spawn(feed::run(host.clone(), Indexer::new(host.clone(), retention.clone()), feed::Limits::default()).boxed());
@@ -42,10 +47,7 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
         reapply(&ledger, &erasures).await;
     }
     cx.tasks.spawn(ledger.follow(erasures.clone()).boxed());
-    cx.provide(retention);
-    cx.provide(exports);
-    cx.provide(erasures);
-    Ok(())
+    Ok(Privacy { retention, exports, erasures })
 }
 
 /// After a restore, the node must not serve an erased user's profile or messages.

@@ -12,7 +12,7 @@ use schema::rest::SearchBackend;
 
 use super::context::Wiring;
 
-pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
+pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<(Search, Threads)> {
     let search = configured(cx);
     let directory = index_dir(&cx.config.node.data_dir);
     // An index that nothing maintains would keep the words of erased messages.
@@ -26,13 +26,11 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
     cx.health.note_while("search", search.health_check());
     cx.tasks.spawn(search.clone().run().boxed());
     cx.personal_data.push(Arc::new(search.clone()));
-    cx.provide(search);
 
     let threads = Threads::new(cx.host.clone());
     cx.tasks.spawn(feed::run(cx.host.clone(), threads.clone(), feed::Limits::default()).boxed());
     cx.personal_data.push(Arc::new(threads.clone()));
-    cx.provide(threads);
-    Ok(())
+    Ok((search, threads))
 }
 
 fn configured(cx: &Wiring<'_>) -> Search {

@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use anyhow::Context as _;
 use features::Host;
 use features::files::{Files, Vips};
+use features::notify::Notifier;
 use features::transfer::{Accounts, Context, Transfers};
 use futures_util::future::BoxFuture;
 use schema::UserId;
@@ -16,12 +16,10 @@ use super::context::Wiring;
 use crate::auth::Auth;
 use crate::config::Config;
 
-pub fn start(cx: &mut Wiring<'_>) -> anyhow::Result<()> {
-    let transfers = build(cx.config, cx.host.clone(), cx.auth.clone(), cx.get().context("files start before transfers")?)?;
-    let transfers = transfers.with_notifier(cx.get().context("notifications start before transfers")?);
+pub fn start(cx: &mut Wiring<'_>, files: &Files, notifier: &Arc<Notifier>) -> anyhow::Result<Transfers> {
+    let transfers = build(cx.config, cx.host.clone(), cx.auth.clone(), files.clone())?.with_notifier(notifier.clone());
     cx.personal_data.push(Arc::new(transfers.clone()));
-    cx.provide(transfers);
-    Ok(())
+    Ok(transfers)
 }
 
 /// The background work on files waits for the next start of a node.

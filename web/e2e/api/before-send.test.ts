@@ -70,6 +70,18 @@ test('it rewrites and rejects posts and edits, but not those of the server API',
   ]);
 });
 
+test('its text is never taken for a restriction', async () => {
+  hook.respond = () => ({ body: { action: 'reject', reason: 'you are banned: by the shop' } });
+  const { id, at } = { id: uuidv7(), at: Date.now() + 3_600_000 };
+  await ann.client.auth.ask(`/v1/me/scheduled/${id}`, { method: 'PUT', body: { room, at, text: 'later' } });
+  const sendNow = () => ann.client.auth.ask(`/v1/me/scheduled/${id}/send`, { method: 'POST' });
+  for (const request of [() => rest('now'), () => send(ann, { post: { text: 'now' } }), sendNow]) {
+    const error = await request().catch((refused: unknown) => refused);
+    expect(error).toMatchObject({ code: 'forbidden', message: expect.stringContaining('you are banned: by the shop') });
+    expect((error as { reason?: string }).reason).toBeUndefined();
+  }
+});
+
 test("a slow answer holds back the user's later requests to that room, and nothing else", async () => {
   let release!: (reply: Reply) => void;
   const held = new Promise<Reply>((resolve) => (release = resolve));

@@ -47,6 +47,13 @@ test('the first sign-in creates an account from the profile, and later ones find
   await expect(security.beginTotp({})).rejects.toMatchObject({ code: 'forbidden' });
 });
 
+test('an account without a password can sign in a sync client', async () => {
+  const client = new Client({ base: node.url });
+  const { user } = await client.auth.finishOidc(await grantFor('sync@acme.test'));
+  const { refresh } = await client.auth.ask<{ refresh: string }>('/v1/me/device-tokens', { method: 'POST', body: {} });
+  expect(await call(node.url, 'POST /v1/auth/refresh', { refresh })).toMatchObject({ http: 200, user });
+});
+
 test('a code works once, and only with its verifier', async () => {
   const [grant, other] = [await grantFor('ada@acme.test'), await grantFor('ada@acme.test')];
   expect((await finish({ ...other, verifier: grant.verifier })).http).toBe(401);

@@ -14,6 +14,9 @@ struct Row {
     external: &'static [&'static str],
 }
 
+const SERVER_MAY_USE: &[&str] =
+    &["schema", "store", "cluster", "actors", "features", "telemetry", "auth", "config", "edge", "backup", "admin", "http"];
+/// Any dependency named `hubbub-NAME` is a workspace crate too.
 const WORKSPACE_CRATES: &[&str] = &["schema", "store", "cluster", "actors", "features", "media", "search", "loadtest", "hubbub"];
 const DRIVERS: &[&str] = &["fjall", "scylla", "redis"];
 
@@ -51,12 +54,9 @@ const TABLE: &[Row] = &[
     Row { folder: "media/", internal: &[], forbidden: DRIVERS, external: &[] },
     Row { folder: "search/", internal: &[], forbidden: DRIVERS, external: &[] },
     Row { folder: "loadtest/", internal: &["schema"], forbidden: &["ractor", "fjall"], external: &[] },
-    Row {
-        folder: "src/",
-        internal: &["schema", "store", "cluster", "actors", "features"],
-        forbidden: &["scylla", "openraft"],
-        external: &[],
-    },
+    // Cargo rejects a cycle between these crates.
+    Row { folder: "server/", internal: SERVER_MAY_USE, forbidden: &["scylla", "openraft"], external: &[] },
+    Row { folder: "src/", internal: SERVER_MAY_USE, forbidden: &["scylla", "openraft"], external: &[] },
 ];
 
 pub fn check(source: &Source) -> Vec<Finding> {
@@ -97,7 +97,8 @@ fn driver_in_signature(source: &Source, number: usize, line: &str) -> Option<Fin
 
 fn manifest(source: &Source) -> Vec<Finding> {
     let folder = source.path.trim_end_matches("Cargo.toml");
-    let row = TABLE.iter().find(|row| if folder.is_empty() { row.folder == "src/" } else { row.folder == folder });
+    let folder = if folder.is_empty() { "src/" } else { folder };
+    let row = TABLE.iter().find(|row| folder.starts_with(row.folder));
     let Some(row) = row else { return Vec::new() };
     let Ok(parsed) = source.text.parse::<toml::Table>() else {
         return vec![Finding::new(source, 1, "not valid TOML")];
@@ -107,9 +108,10 @@ fn manifest(source: &Source) -> Vec<Finding> {
     for name in names.unwrap_or_default() {
         let crate_name = name.trim_start_matches("hubbub-");
         let line = source.text.lines().position(|line| line.contains(name.as_str())).map_or(1, |index| index + 1);
-        if WORKSPACE_CRATES.contains(&crate_name) && !row.internal.contains(&crate_name) {
+        let is_internal = name.starts_with("hubbub-") || WORKSPACE_CRATES.contains(&crate_name);
+        if is_internal && !row.internal.contains(&crate_name) {
             findings.push(Finding::new(source, line, format!("must not depend on the workspace crate `{crate_name}`")));
-        } else if !row.external.is_empty() && !WORKSPACE_CRATES.contains(&crate_name) && !row.external.contains(&name.as_str()) {
+        } else if !row.external.is_empty() && !is_internal && !row.external.contains(&name.as_str()) {
             findings.push(Finding::new(source, line, format!("may depend only on {}, not `{name}`", row.external.join(", "))));
         } else if row.forbidden.contains(&name.replace('-', "_").as_str()) {
             findings.push(Finding::new(source, line, format!("must not depend on `{name}`")));
@@ -129,6 +131,8 @@ mod tests {
         assert_eq!(findings.len(), 1);
         assert_eq!(findings[0].line, 3);
         assert_eq!(check(&source_file("loadtest/Cargo.toml", "[dependencies]\nhubbub = \"1\"\n")).len(), 1);
+        assert_eq!(check(&source_file("features/Cargo.toml", "[dependencies]\nhubbub-auth = \"1\"\n")).len(), 1);
+        assert_eq!(check(&source_file("server/http/Cargo.toml", "[dependencies]\nhubbub-auth = \"1\"\nloadtest = \"1\"\n")).len(), 1);
     }
 
     #[test]

@@ -1,0 +1,44 @@
+//! The admin commands behind `hubbub apikey`.
+
+use actors::Node;
+use features::Host;
+use features::integrations::Registry;
+use features::server_api::ApiKeys;
+use hubbub_auth::Auth;
+use schema::rest::{CreateApiKey, NewApiKey};
+use schema::{ErrorCode, IntegrationId};
+use serde::{Deserialize, Serialize};
+
+use super::{AdminResponse, Refused};
+
+pub use crate::deprecated::admin_api_keys::*;
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ApiKeyAdminCommand {
+    Create(CreateApiKey),
+    List,
+    Revoke(IntegrationId),
+    /// A variant of its own, so that an older node refuses it instead of creating an unlimited key.
+    CreateLimited(NewApiKey),
+}
+
+pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> Result<AdminResponse, Refused> {
+    let keys = ApiKeys::new(Registry::new(Host::new(node.clone())));
+    let refused = |error: features::Error| Refused::new(error.code, error.detail);
+    match command {
+        ApiKeyAdminCommand::List if !auth.is_upgraded() => Ok(AdminResponse::ApiKeys { keys: Vec::new() }),
+        _ if !auth.is_upgraded() => Err(Refused::new(ErrorCode::Unavailable, "API keys become available once every node is upgraded")),
+        ApiKeyAdminCommand::Create(request) => {
+            ApiKeys::validate(&request).map_err(refused)?;
+            auth.close_setup().await?;
+            keys.create(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
+        }
+        ApiKeyAdminCommand::CreateLimited(request) => {
+            auth.close_setup().await?;
+            keys.issue(request).await.map(AdminResponse::CreatedApiKey).map_err(refused)
+        }
+        ApiKeyAdminCommand::List => keys.list().await.map(|keys| AdminResponse::ApiKeys { keys }).map_err(refused),
+        ApiKeyAdminCommand::Revoke(id) => keys.revoke(id).await.map(|()| AdminResponse::Done {}).map_err(refused),
+    }
+}

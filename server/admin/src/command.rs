@@ -1,0 +1,316 @@
+//! Admin commands and responses, as sent over the admin socket. A node and a CLI of different versions reject unknown names.
+
+use std::path::PathBuf;
+
+use actors::trace::MergedTrace;
+use schema::peer::trace::TraceQuery;
+use schema::rest::{ApiKey, CreatedApiKey, MadeInvite, MakeInvite, Page};
+use schema::{Cmid, DeviceId, ErrorCode, LoginId, RoomId, RoomKind, RoomSettings, UserId};
+use serde::{Deserialize, Serialize};
+use uuid::Uuid;
+
+use crate::api_keys::ApiKeyAdminCommand;
+use crate::cluster::command as cluster;
+use crate::import::line::RawLine;
+use crate::import::{Batch, Progress};
+use crate::observe::Board;
+use crate::plan::Measurements;
+
+pub use crate::deprecated::admin_command::*;
+
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum AdminCommand {
+    AddUser {
+        name: String,
+        display: String,
+        password: String,
+        admin: bool,
+    },
+    /// Creates up to `ENSURE_USERS_MAX` accounts without passwords. Existing accounts are unchanged.
+    EnsureUsers {
+        people: Vec<UserSpec>,
+        /// Also signs each user in, on a device with this label.
+        sign_in_as: Option<String>,
+    },
+    ListUsers {
+        after: String,
+        limit: usize,
+    },
+    SetPassword {
+        name: String,
+        password: String,
+    },
+    /// Disabling an account blocks sign-in and signs out all of its devices.
+    DisableUser {
+        name: String,
+        disabled: bool,
+    },
+    PromoteUser {
+        name: String,
+    },
+    ResetTotp {
+        name: String,
+    },
+    /// `user` is a username or an ID.
+    EraseUser {
+        user: String,
+    },
+    ErasureReceipt {
+        receipt: String,
+    },
+    /// Creates an invitation to sign up.
+    Invite(MakeInvite),
+    /// Issues an access and a refresh token, as if the user had signed in.
+    Token {
+        name: String,
+        label: String,
+    },
+    RotateKeys {},
+    ApiKey(ApiKeyAdminCommand),
+    AddMasterKey {
+        current: [u8; 32],
+        new: [u8; 32],
+    },
+    RemoveOtherMasterKeys {
+        current: [u8; 32],
+    },
+    /// Returns all rooms in one response, for the command line of earlier releases.
+    ListRooms {},
+    ListRoomsPage {
+        cursor: Option<String>,
+    },
+    Import(Batch),
+    Transfer(super::transfer::TransferCommand),
+    /// Returns a page of the room's stored events after the seq `after`.
+    Export {
+        room: RoomId,
+        after: u64,
+    },
+    /// Like `Export`, but returns lines in the import format.
+    ExportSaid {
+        room: RoomId,
+        after: u64,
+    },
+    /// `owner` and `members` are usernames.
+    CreateRoom {
+        owner: String,
+        kind: RoomKind,
+        settings: RoomSettings,
+        members: Vec<String>,
+    },
+    /// `to` is a directory on the node's machine, and must not exist yet.
+    Backup {
+        to: PathBuf,
+    },
+    CreateBackup(Box<hubbub_backup::Request>),
+    /// Verifies every file in the node's file storage.
+    CheckFiles {
+        allow_missing: bool,
+    },
+    /// Returns the node's failing health checks, and the features that are off.
+    HealthNotes {},
+    SetLogLevel {
+        level: String,
+    },
+    /// Returns the node's resource usage since it started, and the size of its store.
+    Measured {},
+    /// Requires a running node.
+    Cluster(cluster::ClusterAdminCommand),
+    /// Returns the status and load of all nodes.
+    Top {},
+    /// Returns the trace of one message.
+    Trace {
+        message: TraceQuery,
+    },
+    /// Lists the most recent traces.
+    Traces {},
+    /// Traces the messages of a room or user for `minutes`.
+    Follow {
+        whose: TraceSubject,
+        minutes: u32,
+    },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum TraceSubject {
+    Room(RoomId),
+    /// A username.
+    User(String),
+}
+
+/// Parses `ROOM/SEQ` or a cmid. The error describes the expected format.
+pub fn parse_trace_query(text: &str) -> Result<TraceQuery, &'static str> {
+    let uuid = |text: &str| Uuid::try_parse(text).ok();
+    let query = match text.split_once('/') {
+        Some((room, seq)) => uuid(room).zip(seq.parse().ok()).map(|(room, seq)| TraceQuery::Place { room: RoomId(room), seq }),
+        None => uuid(text).map(|cmid| TraceQuery::Id { cmid: Cmid(cmid) }),
+    };
+    query.ok_or("identify the message as ROOM/SEQ or by its client message id (cmid)")
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AdminResponse {
+    Cluster(cluster::ClusterResponse),
+    Top(Board),
+    Traced(MergedTrace),
+    Traces(Vec<MergedTrace>),
+    /// Tracing has started on this many nodes.
+    Follows {
+        nodes: usize,
+        minutes: u32,
+    },
+    Measured(Measurements),
+    Done {},
+    User(UserEntry),
+    Erasure(schema::rest::ErasureReceipt),
+    Users {
+        users: Vec<UserEntry>,
+    },
+    /// The result of `EnsureUsers`, in request order.
+    People {
+        people: Vec<EnsuredUser>,
+    },
+    Token {
+        user: UserId,
+        access: String,
+        expires_in_s: u64,
+        refresh: String,
+    },
+    Key {
+        kid: String,
+    },
+    Invited(MadeInvite),
+    CreatedApiKey(CreatedApiKey),
+    ApiKeys {
+        keys: Vec<ApiKey>,
+    },
+    Rooms {
+        rooms: Vec<RoomEntry>,
+    },
+    RoomPage {
+        rooms: Vec<RoomEntry>,
+        /// The cursor of the next page; `None` at the end.
+        next: Option<String>,
+    },
+    Imported(Progress),
+    Transfer(super::transfer::Chunk),
+    Exported(Page),
+    /// Lines in the import format, up to and including the event `to`.
+    Said {
+        lines: Vec<RawLine>,
+        to: u64,
+        head: u64,
+    },
+    Room {
+        room: RoomId,
+    },
+    Backup {
+        to: PathBuf,
+        rows: u64,
+        bytes: u64,
+    },
+    BackupReport(hubbub_backup::Report),
+    FilesChecked(features::files::StorageCheck),
+    HealthNotes {
+        notes: Vec<String>,
+    },
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct UserEntry {
+    pub id: UserId,
+    pub name: String,
+    pub display: String,
+    pub admin: bool,
+    /// Milliseconds since 1970.
+    pub created_at: u64,
+}
+
+/// Maximum users per `EnsureUsers` command.
+pub const ENSURE_USERS_MAX: usize = 500;
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UserSpec {
+    pub name: String,
+    /// Defaults to `name` if empty.
+    #[serde(default)]
+    pub display: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct EnsuredUser {
+    pub id: UserId,
+    pub name: String,
+    /// False if the account already existed.
+    pub made: bool,
+    #[serde(flatten, skip_serializing_if = "Option::is_none")]
+    pub signed_in: Option<SignedInEntry>,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SignedInEntry {
+    pub device: DeviceId,
+    pub login: LoginId,
+    pub access: String,
+    pub expires_in_s: u64,
+    pub refresh: String,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct RoomEntry {
+    pub room: RoomId,
+    pub kind: RoomKind,
+    pub name: String,
+    pub messages: u64,
+    pub members: u32,
+    /// Time of the last event, in milliseconds since 1970.
+    pub at: u64,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
+#[error("{message}")]
+pub struct Refused {
+    pub code: ErrorCode,
+    pub message: String,
+}
+
+impl Refused {
+    pub fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self { code, message: message.into() }
+    }
+}
+
+impl From<hubbub_auth::Error> for Refused {
+    fn from(error: hubbub_auth::Error) -> Self {
+        Self::new(error.code(), error.to_string())
+    }
+}
+
+impl From<features::Error> for Refused {
+    fn from(error: features::Error) -> Self {
+        Self::new(error.code, error.detail)
+    }
+}
+
+impl From<store::Error> for Refused {
+    fn from(error: store::Error) -> Self {
+        hubbub_auth::Error::from(error).into()
+    }
+}
+
+impl From<crate::import::Error> for Refused {
+    fn from(error: crate::import::Error) -> Self {
+        use crate::import::Error;
+        let code = match &error {
+            Error::Refused { code, .. } => *code,
+            Error::Store(_) | Error::Auth(_) => ErrorCode::Unavailable,
+            Error::Place(_) => ErrorCode::BadRequest,
+            Error::Beside => ErrorCode::Busy,
+        };
+        Self::new(code, error.to_string())
+    }
+}

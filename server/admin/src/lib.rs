@@ -1,0 +1,26 @@
+//! Operator interfaces: the admin port (probes, metrics, log level) and the CLI's Unix socket, which only the node's own user can open.
+
+pub mod api_keys;
+mod audit;
+#[doc(hidden)]
+pub mod canary;
+pub mod client;
+pub mod cluster;
+pub mod command;
+#[rustfmt::skip]
+mod deprecated;
+pub mod handler;
+pub mod import;
+#[doc(hidden)]
+pub mod maintenance;
+pub mod observe;
+pub mod plan;
+pub mod port;
+pub mod socket;
+pub mod transfer;
+mod users;
+
+pub use crate::deprecated::admin::*;
+pub use command::{AdminCommand, AdminResponse, Refused};
+pub use handler::{AdminHandler, ExecuteCommand};
+pub use hubbub_telemetry::metrics;

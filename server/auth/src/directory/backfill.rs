@@ -1,0 +1,100 @@
+//! Adds the users that predate the search index to it, in the order of their names and from a stored cursor.
+
+use std::sync::atomic::Ordering;
+
+use schema::record::{DirectoryEntry, ERASURE_STAMP, UserIndexState};
+use store::{Expect, Put, RecordsExt, Write};
+
+use super::index::insertions;
+use super::terms::Terms;
+use crate::{Auth, Error};
+
+const PAGE: usize = 100;
+/// Pages between two updates of the cursor. Each update waits for durability, which takes seconds on some databases.
+const PAGES_PER_STEP: usize = 100;
+
+impl Auth {
+    /// Indexes the remaining users. It returns early if another node is doing the same. After an error, the next call resumes.
+    pub async fn build_user_index(&self) -> Result<(), Error> {
+        let _running = self.0.directory.backfill.lock().await;
+        self.backfill().await
+    }
+
+    /// Runs `build_user_index` in the background, unless it is running or has nothing to do.
+    pub(crate) fn start_backfill(&self) {
+        let directory = &self.0.directory;
+        if !self.has_index() || (directory.is_complete.load(Ordering::Relaxed) && directory.deferred.lock().is_empty()) {
+            return;
+        }
+        let Ok(running) = directory.backfill.clone().try_lock_owned() else { return };
+        let auth = self.clone();
+        features::task::spawn(async move {
+            if let Err(error) = auth.backfill().await {
+                tracing::warn!(%error, "failed to build the user search index; retrying within 30 s");
+            }
+            drop(running);
+        });
+    }
+
+    /// Whether the index has every user.
+    pub(super) async fn is_index_complete(&self) -> Result<bool, Error> {
+        let is_complete = &self.0.directory.is_complete;
+        if !is_complete.load(Ordering::Relaxed) && self.has_index() {
+            let state = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?;
+            is_complete.fetch_or(state.is_some_and(|(state, _)| state.is_complete), Ordering::Relaxed);
+        }
+        Ok(is_complete.load(Ordering::Relaxed))
+    }
+
+    async fn backfill(&self) -> Result<(), Error> {
+        if !self.has_index() {
+            return Ok(());
+        }
+        self.index_deferred_users().await?;
+        let (terms, mut indexed) = (self.terms().await?, 0);
+        while !self.is_index_complete().await? {
+            let (mut state, version) = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?.ok_or(Error::Again)?;
+            indexed += self.backfill_step(terms, &mut state).await?;
+            if let Put::Conflict { .. } = self.put(&state, Expect::Version(version)).await? {
+                break;
+            }
+            if indexed > 0 {
+                tracing::info!(users = indexed, finished = state.is_complete, "building the user search index");
+            }
+        }
+        Ok(())
+    }
+
+    async fn index_deferred_users(&self) -> Result<(), Error> {
+        loop {
+            let Some(user) = self.0.directory.deferred.lock().front().copied() else { return Ok(()) };
+            self.reindex_user(user).await?;
+            self.0.directory.deferred.lock().pop_front();
+        }
+    }
+
+    /// Durably indexes the users after the cursor, advances it in `state`, and returns their number.
+    async fn backfill_step(&self, terms: Terms, state: &mut UserIndexState) -> Result<usize, Error> {
+        let (barrier, mut indexed) = (self.records().write_barrier().await?, 0);
+        while !state.is_complete && indexed < PAGE * PAGES_PER_STEP {
+            let users = self.scan_versioned_names(b"", state.indexed_up_to.as_bytes(), PAGE).await?;
+            let mut writes = Vec::new();
+            for (user, version) in &users {
+                writes.extend(insertions(terms, user, *version));
+                writes.push(Write::delete(DirectoryEntry::key_of(user.id), ERASURE_STAMP));
+            }
+            if !writes.is_empty() {
+                self.records().put_many(writes).await?;
+            }
+            indexed += users.len();
+            state.indexed_up_to = users.get(PAGE - 1).map(|(last, _)| last.name.to_ascii_lowercase()).unwrap_or_default();
+            state.is_complete = state.indexed_up_to.is_empty();
+        }
+        match barrier {
+            _ if indexed == 0 => {}
+            Some(barrier) => barrier.await?,
+            None => self.records().sync().await?,
+        }
+        Ok(indexed)
+    }
+}

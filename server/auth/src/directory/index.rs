@@ -1,0 +1,97 @@
+//! Keeps the search index in step with the `User` table.
+//!
+//! A row's stamp is the version of the `User` row that it was derived from, so writers can finish in any order.
+
+use schema::UserId;
+use schema::level::FeatureLevel;
+use schema::record::{DirectoryEntry, ERASURE_STAMP, Key, User, UserIndexState, UserTerm};
+use store::{RecordsExt, Write};
+
+use super::terms::Terms;
+use crate::erase::is_anonymous;
+use crate::{Auth, Error, secret};
+
+/// Far more users than a node writes between the cluster's upgrade and its learning of it.
+const DEFERRED_MAX: usize = 10_000;
+
+impl Auth {
+    /// Must run before the `User` row is written, so that a crash cannot leave a user who cannot be found.
+    pub(crate) async fn index_new_user(&self, user: &User) -> Result<(), Error> {
+        if self.defers_indexing(user.id) {
+            return self.add_legacy_entry(user).await;
+        }
+        Ok(self.records().put_many(insertions(self.terms().await?, user, 1)).await?)
+    }
+
+    /// Indexes the user's current names.
+    pub(crate) async fn reindex_user(&self, id: UserId) -> Result<(), Error> {
+        if self.defers_indexing(id) {
+            return self.update_legacy_entry(id).await;
+        }
+        let Some((user, version)) = self.records().fetch::<User>(User::key_of(id)).await? else { return Ok(()) };
+        Ok(self.records().put_many(insertions(self.terms().await?, &user, version)).await?)
+    }
+
+    /// Removes the rows that only the previous names had. `version` is that of the `User` row with the new names.
+    pub(crate) async fn unindex_previous_names(&self, previous: &User, current: &User, version: u64) -> Result<(), Error> {
+        if !self.has_index() {
+            return Ok(());
+        }
+        let terms = self.terms().await?;
+        let (previous, current) = (terms.keys(previous), terms.keys(current));
+        let deletions: Vec<Write> = previous.difference(&current).map(|key| Write::delete(key.clone(), version)).collect();
+        if !deletions.is_empty() {
+            self.records().put_many(deletions).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the user for good. It must run while the `User` row still has the names from which the keys derive.
+    pub(crate) async fn unindex_user(&self, id: UserId) -> Result<(), Error> {
+        let mut keys: Vec<Key> = vec![DirectoryEntry::key_of(id)];
+        if self.has_index()
+            && let Some(user) = self.user(id).await?.filter(|user| !is_anonymous(user))
+        {
+            keys.extend(self.terms().await?.keys(&user));
+        }
+        self.records().put_many(keys.into_iter().map(|key| Write::delete(key, ERASURE_STAMP)).collect()).await?;
+        self.raise_legacy_version(id).await
+    }
+
+    /// Whether every node maintains the index.
+    pub(super) fn has_index(&self) -> bool {
+        self.has_level(FeatureLevel::SCALABLE_FEATURES)
+    }
+
+    /// Another node may already have upgraded and passed this user in its backfill, so this node indexes the user later.
+    fn defers_indexing(&self, user: UserId) -> bool {
+        if self.has_index() {
+            return false;
+        }
+        let mut deferred = self.0.directory.deferred.lock();
+        if deferred.len() == DEFERRED_MAX {
+            deferred.pop_front();
+        }
+        deferred.push_back(user);
+        true
+    }
+
+    /// The first call in an installation creates the secret.
+    pub(super) async fn terms(&self) -> Result<Terms, Error> {
+        self.0.directory.terms.get_or_try_init(|| self.load_terms()).await.copied()
+    }
+
+    async fn load_terms(&self) -> Result<Terms, Error> {
+        let new = UserIndexState { secret: secret::salt()?, indexed_up_to: String::new(), is_complete: false };
+        let keep = |stored: Option<UserIndexState>| Ok(stored.unwrap_or_else(|| new.clone()));
+        Ok(Terms(self.update(UserIndexState::key_of(), keep).await?.secret))
+    }
+}
+
+pub(super) fn insertions(terms: Terms, user: &User, version: u64) -> Vec<Write> {
+    if is_anonymous(user) {
+        return Vec::new();
+    }
+    let insertion = |key: Key| Write::put(&UserTerm { user: user.id, partition: key.partition, sort: key.sort }, version);
+    terms.keys(user).into_iter().map(insertion).collect()
+}

@@ -1,0 +1,213 @@
+//! Accounts that another system vouches for, identified by the pair (issuer, subject).
+//!
+//! The identity row fixes the user id first. Any later call completes an account that a crash left unfinished.
+
+mod names;
+mod placeholders;
+
+use futures_util::future::BoxFuture;
+use schema::UserId;
+use schema::record::{ExternalIdentity, ManagedAccount, User};
+use schema::rest::LinkedIdentity;
+use store::{Expect, Put, RecordsExt};
+use uuid::Uuid;
+
+use super::metrics::metrics;
+use super::rows::{CONFLICT_RETRIES, back_off};
+use super::{Auth, Error, name, secret};
+
+const SUBJECT_BYTES_MAX: usize = 512;
+const ISSUER_BYTES_MAX: usize = 2048;
+const IDENTITIES_MAX: usize = 16;
+
+/// A user as an issuer describes them.
+#[derive(Clone, Debug, Default)]
+pub struct ExternalUser {
+    pub issuer: String,
+    pub subject: String,
+    /// The preferred username. It is used at creation only, and adapted if it is invalid or taken.
+    pub name: Option<String>,
+    /// Replaces the display name, if present.
+    pub display: Option<String>,
+}
+
+/// Prepares an account that is about to be created for an identity, and returns whether it is banned from the server. It must be
+/// idempotent, because an interrupted creation is repeated.
+#[doc(hidden)]
+pub type OnNewIdentity = Box<dyn Fn(UserId, LinkedIdentity) -> BoxFuture<'static, Result<bool, features::Error>> + Send + Sync>;
+
+impl Auth {
+    /// Must be called at most once, before the node serves requests.
+    #[doc(hidden)]
+    pub fn on_new_identity(&self, prepare: OnNewIdentity) {
+        let _ = self.0.on_new_identity.set(prepare);
+    }
+
+    /// Returns the identity's user, and whether this call created it. Errors: `Rule`.
+    pub async fn upsert_external(&self, external: ExternalUser) -> Result<(User, bool), Error> {
+        self.upsert_external_with(&external, &external).await
+    }
+
+    /// Like `upsert_external`. A new account takes its names from `initial`.
+    #[doc(hidden)]
+    pub async fn upsert_external_with(&self, external: &ExternalUser, initial: &ExternalUser) -> Result<(User, bool), Error> {
+        let identity = LinkedIdentity { issuer: external.issuer.clone(), subject: external.subject.clone() };
+        check_identity(&identity)?;
+        let Some(mut user) = self.external_user(&identity.issuer, &identity.subject).await? else {
+            let _creating = self.0.creations.lock(digest(&identity.issuer, &identity.subject)[0]).await;
+            for attempt in 0..CONFLICT_RETRIES {
+                match self.create_external(&identity, initial).await {
+                    Err(Error::Again) => back_off(attempt).await,
+                    outcome => return outcome,
+                }
+            }
+            return Err(Error::Again);
+        };
+        if let Some(display) = names::display(external).filter(|display| *display != user.display) {
+            user.display = self.change_display(user.id, &display).await?.display;
+        }
+        Ok((user, false))
+    }
+
+    pub async fn external_user(&self, issuer: &str, subject: &str) -> Result<Option<User>, Error> {
+        self.require_upgrade()?;
+        match self.records().fetch::<ExternalIdentity>(ExternalIdentity::key_of(&digest(issuer, subject))).await? {
+            Some((row, _)) => self.user(row.user).await,
+            None => Ok(None),
+        }
+    }
+
+    async fn create_external(&self, identity: &LinkedIdentity, external: &ExternalUser) -> Result<(User, bool), Error> {
+        self.close_setup().await?;
+        let id = self.claim_identity(identity, UserId(Uuid::now_v7())).await?;
+        if let Some(user) = self.user(id).await? {
+            return Ok((user, false));
+        }
+        self.list_identity(id, identity).await?;
+        if let Some(prepare) = self.0.on_new_identity.get()
+            && prepare(id, identity.clone()).await.map_err(|error| Error::Refused(error.code, error.detail))?
+        {
+            Box::pin(self.set_banned(id, true)).await?;
+        }
+        for name in names::candidates(external, id) {
+            if self.claim(&name, id).await?.is_none() {
+                continue;
+            }
+            let display = names::display(external).unwrap_or_else(|| name.clone());
+            let user = User { id, name, display, admin: false, created_at: self.now(), last_seen: None };
+            self.announce(id, features::webhooks::AccountChange::Created).await?;
+            self.index_new_user(&user).await?;
+            if let Put::Conflict { .. } = self.put(&user, Expect::Absent).await? {
+                self.reindex_user(id).await?;
+                return Err(Error::Again);
+            }
+            metrics().accounts_created.increment(1);
+            return Ok((self.secure_name(user).await?, true));
+        }
+        Err(Error::NameTaken)
+    }
+
+    /// A claim is protected only for a minute after its user id was generated, so a resumed creation can lose its name.
+    async fn secure_name(&self, user: User) -> Result<User, Error> {
+        if !matches!(self.claim(&user.name, user.id).await, Ok(None)) {
+            return Ok(user);
+        }
+        let name = Some(names::unique(user.id));
+        self.update_profile(user.id, schema::rest::UpdateProfile { name, ..Default::default() }).await?;
+        self.user(user.id).await?.ok_or(Error::Again)
+    }
+
+    /// Returns the identity's owner, which is `user` unless it had one already.
+    async fn claim_identity(&self, identity: &LinkedIdentity, user: UserId) -> Result<UserId, Error> {
+        let digest = digest(&identity.issuer, &identity.subject);
+        let keep_owner = |stored: Option<ExternalIdentity>| Ok(stored.unwrap_or(ExternalIdentity { digest, user }));
+        Ok(self.update(ExternalIdentity::key_of(&digest), keep_owner).await?.user)
+    }
+
+    async fn list_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        self.change_identities(user, |identities| {
+            if !identities.contains(identity) {
+                identities.push(identity.clone());
+            }
+        })
+        .await
+    }
+
+    async fn change_identities(&self, user: UserId, change: impl Fn(&mut Vec<LinkedIdentity>)) -> Result<(), Error> {
+        self.require_upgrade()?;
+        let apply = |stored: Option<ManagedAccount>| {
+            let mut identities = stored.map(|account| account.identities).unwrap_or_default();
+            change(&mut identities);
+            if identities.len() > IDENTITIES_MAX {
+                return Err(Error::Rule(format!("an account can have at most {IDENTITIES_MAX} linked identities")));
+            }
+            Ok(ManagedAccount { user, identities })
+        };
+        self.update(ManagedAccount::key_of(user), apply).await.map(drop)
+    }
+
+    /// The caller must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
+    pub async fn link_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        check_identity(identity)?;
+        // Listed first, so that an identity that can sign in is always visible to the user and to erasure.
+        self.list_identity(user, identity).await?;
+        if self.claim_identity(identity, user).await? == user {
+            return Ok(());
+        }
+        self.unlink_identity(user, identity).await?;
+        Err(Error::Forbidden("this identity already belongs to another account"))
+    }
+
+    /// Does not affect another user who owns the identity.
+    pub async fn unlink_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        let key = ExternalIdentity::key_of(&digest(&identity.issuer, &identity.subject));
+        if self.records().fetch::<ExternalIdentity>(key.clone()).await?.is_some_and(|(row, _)| row.user == user) {
+            self.records().delete(key).await?;
+        }
+        self.change_identities(user, |identities| identities.retain(|listed| listed != identity)).await
+    }
+
+    pub async fn identities(&self, user: UserId) -> Result<Vec<LinkedIdentity>, Error> {
+        Ok(self.managed_account(user).await?.map(|account| account.identities).unwrap_or_default())
+    }
+
+    pub(super) async fn managed_account(&self, user: UserId) -> Result<Option<ManagedAccount>, Error> {
+        if !self.is_upgraded() {
+            return Ok(None);
+        }
+        Ok(self.records().fetch::<ManagedAccount>(ManagedAccount::key_of(user)).await?.map(|(account, _)| account))
+    }
+
+    /// Keeps the importer from attributing messages to this account although it has no password.
+    pub async fn mark_managed(&self, user: UserId) -> Result<(), Error> {
+        self.change_identities(user, |_| ()).await
+    }
+
+    /// Creates an account without a password or identity, such as a bot. Errors: `Rule`, `NameTaken`.
+    pub async fn add_managed_user(&self, name: &str, display: &str) -> Result<User, Error> {
+        name::check_username(name)?;
+        let display = name::check_display(display)?;
+        if self.user_named(name).await?.is_some() {
+            return Err(Error::NameTaken);
+        }
+        let id = UserId(Uuid::now_v7());
+        self.mark_managed(id).await?;
+        let display = if display.is_empty() { name.to_owned() } else { display };
+        self.add_without_password(id, name.to_owned(), display).await?.ok_or(Error::NameTaken)
+    }
+}
+
+fn check_identity(identity: &LinkedIdentity) -> Result<(), Error> {
+    if !(1..=SUBJECT_BYTES_MAX).contains(&identity.subject.len()) {
+        return Err(Error::Rule(format!("the subject must have 1 to {SUBJECT_BYTES_MAX} bytes")));
+    }
+    if identity.issuer.len() > ISSUER_BYTES_MAX {
+        return Err(Error::Rule(format!("the issuer must have at most {ISSUER_BYTES_MAX} bytes")));
+    }
+    Ok(())
+}
+
+/// Row keys are not encrypted at rest, and a subject may be an e-mail address.
+fn digest(issuer: &str, subject: &str) -> [u8; 32] {
+    secret::hash([secret::hash(issuer), secret::hash(subject)].concat())
+}

@@ -1,0 +1,366 @@
+//! Authentication: usernames and passwords, access and refresh tokens, signed-in devices, single-use tickets and revocation.
+//!
+//! `Auth` is a cheap-to-clone handle over `Records`. `check` runs on every request and costs one in-memory look-up, plus a signature
+//! verification if the token is new to this node. Nothing here depends on HTTP, sockets or rooms; rooms authorise their own actions.
+
+mod account_data;
+mod admin;
+mod announce;
+mod claims;
+#[rustfmt::skip]
+mod deprecated;
+mod directory;
+mod disable;
+mod erase;
+mod error;
+mod external;
+mod grants;
+mod imported_hash;
+mod invite_links;
+mod invites;
+mod issued;
+pub mod issuer;
+mod keys;
+mod log_in;
+mod logins;
+mod mail;
+mod metrics;
+mod name;
+mod password;
+mod password_reset;
+mod policy;
+mod profile;
+mod reauthenticate;
+mod refresh;
+mod revocations;
+mod revoked;
+mod rows;
+mod seal;
+mod secret;
+mod sign_up;
+mod ticket;
+mod token;
+mod totp;
+mod unicode;
+mod users;
+mod verified;
+mod viewer_token;
+
+use std::net::IpAddr;
+use std::sync::{Arc, OnceLock};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
+
+use arc_swap::ArcSwap;
+use features::platform::attempts::SharedAttempts;
+use parking_lot::Mutex;
+use schema::level::FeatureLevel;
+use schema::{DeviceId, ErrorCode, LoginId, UserId};
+use serde::{Deserialize, Serialize};
+use store::Records;
+use store::ephemeral::{Budget, Clock, Ephemeral, Memory};
+
+pub use account_data::{DeviceData, ProfileData};
+pub use directory::{UserOrder, UserPage, UserQuery};
+pub use error::Error;
+pub use external::ExternalUser;
+pub use grants::{Delegation, SERVER_API_LABEL};
+pub use imported_hash::check_password_hash;
+pub use invite_links::{LinkData, is_link_code};
+pub use name::{check_display, check_username, clean_label, is_deceptive_char};
+pub use policy::SignInPolicy;
+pub use sign_up::NewUser;
+pub use ticket::LIFE_S as TICKET_S;
+pub use token::LIFE_S as ACCESS_S;
+#[doc(hidden)]
+pub use users::profile as profile_of;
+
+use password::Passwords;
+use revoked::{Revoked, TokenStatus};
+use token::Keyring;
+use verified::VerifiedTokens;
+
+pub use crate::deprecated::auth::*;
+
+/// Concurrent store reads for one request.
+const READS_IN_FLIGHT: usize = 16;
+
+/// Who may create an account.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SignUpPolicy {
+    #[default]
+    Open,
+    /// Sign-up requires an invitation code.
+    Invite,
+    Closed,
+}
+
+#[derive(Clone, Debug)]
+pub struct Config {
+    pub signup: SignUpPolicy,
+    /// The `iss` of access tokens.
+    pub issuer: String,
+    /// A device that is unused for this many days must sign in again.
+    pub refresh_days: u32,
+    /// For this long after a rotation, the same device can obtain the successor token again if it is still unused. 0 disables this.
+    pub refresh_grace_ms: u64,
+    /// Maximum signed-in devices per user. Beyond it, the least recently used device is signed out.
+    pub logins_max: usize,
+    /// Maximum concurrent password hashes (19 MiB each). Requests beyond this and `passwords_waiting_max` get `busy`.
+    pub passwords_parallel: usize,
+    pub passwords_waiting_max: usize,
+    /// Wrong passwords allowed per username, followed by one per interval. Unknown usernames have the same limit.
+    pub account_burst: u32,
+    pub account_interval_ms: u64,
+    /// Wrong passwords allowed per address. An IPv6 /64 counts as one address.
+    pub address_burst: u32,
+    pub address_interval_ms: u64,
+    pub signup_burst: u32,
+    pub signup_interval_ms: u64,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Self {
+            signup: SignUpPolicy::Open,
+            issuer: "hubbub".into(),
+            refresh_days: 30,
+            refresh_grace_ms: 30_000,
+            logins_max: 50,
+            passwords_parallel: cores.clamp(1, 8),
+            passwords_waiting_max: 64,
+            account_burst: 10,
+            account_interval_ms: 20_000,
+            address_burst: 60,
+            address_interval_ms: 2_000,
+            signup_burst: 60,
+            signup_interval_ms: 30_000,
+        }
+    }
+}
+
+/// The user, login and device that a token or ticket authenticates.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Identity {
+    pub user: UserId,
+    pub login: LoginId,
+    pub device: DeviceId,
+}
+
+/// The result of a sign-up, sign-in or refresh. `refresh` is returned once and never stored.
+#[derive(Clone)]
+pub struct SignedIn {
+    pub identity: Identity,
+    pub access: String,
+    pub refresh: String,
+}
+
+/// The client's address and its self-reported device id and label.
+#[derive(Clone, Debug)]
+pub struct Origin {
+    pub address: IpAddr,
+    pub device: DeviceId,
+    pub label: String,
+}
+
+/// Called when a login is revoked, so that its sockets are closed.
+pub type OnRevoked = Box<dyn Fn(UserId, LoginId) + Send + Sync>;
+
+/// Runs on the node that ends one of the user's logins, before the sign-out is acknowledged.
+pub type OnSignedOut = Box<dyn Fn(UserId) -> futures_util::future::BoxFuture<'static, ()> + Send + Sync>;
+
+#[derive(Clone)]
+pub struct Auth(Arc<Inner>);
+
+struct Inner {
+    records: Arc<dyn Records>,
+    ephemeral: Arc<dyn Ephemeral>,
+    config: Config,
+    clock: Clock,
+    keys: ArcSwap<Keyring>,
+    verified: VerifiedTokens,
+    passwords: Passwords,
+    accounts: Budget,
+    addresses: Budget,
+    sign_ups: Budget,
+    revoked: Mutex<Revoked>,
+    on_revoked: OnceLock<OnRevoked>,
+    on_signed_out: OnceLock<OnSignedOut>,
+    on_new_identity: OnceLock<external::OnNewIdentity>,
+    notices: OnceLock<features::webhooks::Notices>,
+    host: OnceLock<features::Host>,
+    directory: directory::Directory,
+    creations: rows::StripedLock,
+    shared_attempts: OnceLock<Arc<SharedAttempts>>,
+    policy: OnceLock<SignInPolicy>,
+    /// When `require_two_factor` was last read, and its value.
+    requires_totp: Mutex<Option<(u64, bool)>>,
+    feature_level: OnceLock<Box<dyn Fn() -> FeatureLevel + Send + Sync>>,
+}
+
+impl Auth {
+    /// Loads the signing keys, creating the first if needed, and the revocations. Only the records are shared with other nodes.
+    pub async fn open(records: Arc<dyn Records>, config: Config) -> Result<Self, Error> {
+        Self::open_at(records, config, Arc::new(wall_ms)).await
+    }
+
+    /// Like `open`, with a custom clock that returns milliseconds since the Unix epoch.
+    pub async fn open_at(records: Arc<dyn Records>, config: Config, clock: Clock) -> Result<Self, Error> {
+        Self::start(records, Arc::new(Memory::with_clock(clock.clone())), config, clock).await
+    }
+
+    /// Like `open`, but keeps tickets and attempt counters in `ephemeral`, which other nodes may share.
+    pub async fn open_with_ephemeral(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config) -> Result<Self, Error> {
+        Self::start(records, ephemeral, config, Arc::new(wall_ms)).await
+    }
+
+    async fn start(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config, clock: Clock) -> Result<Self, Error> {
+        let keyring = keys::load_or_create(&*records, &config.issuer, clock()).await?;
+        let auth = Self(Arc::new(Inner {
+            passwords: Passwords::new(config.passwords_parallel, config.passwords_waiting_max)?,
+            accounts: Budget { name: "account", burst: config.account_burst, interval_ms: config.account_interval_ms },
+            addresses: Budget { name: "address", burst: config.address_burst, interval_ms: config.address_interval_ms },
+            sign_ups: Budget { name: "signup", burst: config.signup_burst, interval_ms: config.signup_interval_ms },
+            keys: ArcSwap::from_pointee(keyring),
+            verified: VerifiedTokens::new()?,
+            revoked: Mutex::default(),
+            on_revoked: OnceLock::new(),
+            on_signed_out: OnceLock::new(),
+            on_new_identity: OnceLock::new(),
+            notices: OnceLock::new(),
+            host: OnceLock::new(),
+            directory: directory::Directory::default(),
+            creations: rows::StripedLock::default(),
+            shared_attempts: OnceLock::new(),
+            policy: OnceLock::new(),
+            requires_totp: Mutex::default(),
+            feature_level: OnceLock::new(),
+            records,
+            ephemeral,
+            config,
+            clock,
+        }));
+        auth.load_revocations().await?;
+        Ok(auth)
+    }
+
+    /// Sets the callback, once, for logins revoked on this node or loaded from the records. Earlier revocations are not replayed.
+    pub fn on_revoked(&self, callback: impl Fn(UserId, LoginId) + Send + Sync + 'static) {
+        let _ = self.0.on_revoked.set(Box::new(callback));
+    }
+
+    pub fn on_signed_out(&self, hook: OnSignedOut) {
+        let _ = self.0.on_signed_out.set(hook);
+    }
+
+    /// Makes limits on attempts hold across a cluster whose `Ephemeral` is not shared. Only the first call has an effect.
+    pub fn share_attempts(&self, attempts: Arc<SharedAttempts>) {
+        let _ = self.0.shared_attempts.set(attempts);
+    }
+
+    /// Sets the source of the cluster's feature level, once. Without one, every node is assumed to run this release.
+    pub fn set_feature_level_source(&self, level: impl Fn() -> FeatureLevel + Send + Sync + 'static) {
+        let _ = self.0.feature_level.set(Box::new(level));
+    }
+
+    /// Whether every node supports renames, user settings, invitation links and password resets. Callers must check it before use.
+    pub fn is_upgraded(&self) -> bool {
+        self.has_level(FeatureLevel::WORKSPACES)
+    }
+
+    /// Whether every node supports the level.
+    pub fn has_level(&self, level: FeatureLevel) -> bool {
+        self.0.feature_level.get().is_none_or(|current| current() >= level)
+    }
+
+    /// The configured policy. [`Self::signup_mode`] gives the one in force.
+    pub fn signup_policy(&self) -> SignUpPolicy {
+        self.0.config.signup
+    }
+
+    /// Signs an access token and caches it as verified, so that this node never checks its signature.
+    fn sign(&self, identity: Identity, now: u64) -> Result<String, Error> {
+        let token = self.0.keys.load().sign(identity, now)?;
+        self.0.verified.add(&token);
+        Ok(token)
+    }
+
+    /// Signs an access token for an internal user that has no account. Errors: `Broken`.
+    pub fn internal_token(&self, identity: Identity) -> Result<String, Error> {
+        self.sign(identity, self.now())
+    }
+
+    /// Errors: `Unauthenticated`, `TokenExpired` (refresh it), `LoginRevoked`.
+    pub fn check(&self, access: &str) -> Result<Identity, ErrorCode> {
+        let claims = self.0.keys.load().verify(access, &self.0.verified, self.now())?;
+        let identity = Identity { user: claims.sub, login: claims.login, device: claims.device };
+        match self.0.revoked.lock().status(identity.login, claims.iat) {
+            TokenStatus::Valid => Ok(identity),
+            TokenStatus::Revoked => Err(ErrorCode::LoginRevoked),
+            TokenStatus::Stale => Err(ErrorCode::TokenExpired),
+        }
+    }
+
+    /// Rejects the tokens of a login that another node reports as revoked. The revocation is also stored, and `run_maintenance` reloads it.
+    pub fn apply_remote_revocation(&self, login: LoginId) {
+        self.revoke_until(login, self.now() + token::ACCEPTED_FOR_MS);
+    }
+
+    /// Returns whether the revocation is new to this node.
+    fn revoke_until(&self, login: LoginId, until: u64) -> bool {
+        self.0.revoked.lock().add(login, until, self.now())
+    }
+
+    /// Reloads keys and revocations periodically until the future is dropped.
+    pub async fn run_maintenance(self) {
+        self.start_backfill();
+        loop {
+            actors::tick::sleep(Duration::from_secs(30)).await;
+            if let Err(error) = self.maintain().await {
+                tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
+            }
+        }
+    }
+
+    /// Runs one iteration of `run_maintenance`.
+    pub async fn maintain(&self) -> Result<(), Error> {
+        self.start_backfill();
+        self.reload_keys().await?;
+        self.refresh_revocations().await
+    }
+
+    /// Counts an attempt against a rate limit. Errors: `Limited`, in which case the attempt is not counted.
+    async fn count(&self, budget: Budget, key: &[u8]) -> Result<(), Error> {
+        let counted = if let Some(shared) = self.0.shared_attempts.get()
+            && let Some(counted) = shared.count(budget, secret::hash(key)).await
+        {
+            counted
+        } else {
+            self.0.ephemeral.count(budget, secret::hash(key)).await?
+        };
+        counted.map_err(|retry_after_ms| Error::Limited { retry_after_ms })
+    }
+
+    /// Refunds an attempt that turned out to be valid. Errors are ignored: a lost refund only counts for one interval.
+    async fn refund(&self, budget: Budget, key: &[u8]) {
+        if let Some(shared) = self.0.shared_attempts.get()
+            && shared.give_back(budget, secret::hash(key)).await.is_some()
+        {
+            return;
+        }
+        let _ = self.0.ephemeral.give_back(budget, secret::hash(key)).await;
+    }
+
+    fn now(&self) -> u64 {
+        (self.0.clock)()
+    }
+
+    fn records(&self) -> &dyn Records {
+        &*self.0.records
+    }
+}
+
+fn wall_ms() -> u64 {
+    SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
+}

@@ -1,0 +1,87 @@
+//! Single-use password reset codes, which an administrator issues and passes to the user.
+
+use features::platform::credentials::code_grant;
+use schema::UserId;
+use schema::record::{Basis, Credential, Grant, Granted, Issuer, PasswordReset};
+use schema::rest::{PasswordResetCode, PasswordResetDone};
+use store::{Expect, Put, RecordsExt};
+
+use super::{Auth, Error, name, secret};
+
+const PREFIX: &str = "hp_";
+const LIFETIME_MS: u64 = 24 * 3600 * 1000;
+
+impl Auth {
+    /// Replaces any earlier code. `by` must be an administrator. Errors: `NotFound`, `Forbidden`.
+    pub async fn create_password_reset(&self, by: UserId, user: UserId) -> Result<PasswordResetCode, Error> {
+        if by == user {
+            return Err(Error::Forbidden("you cannot reset your own password; change it, or ask another administrator"));
+        }
+        self.issue_reset(by, user, LIFETIME_MS).await
+    }
+
+    /// `by` is the system user for a code that is sent by e-mail.
+    pub(super) async fn issue_reset(&self, by: UserId, user: UserId, lifetime_ms: u64) -> Result<PasswordResetCode, Error> {
+        self.check_passwords_allowed()?;
+        self.user(user).await?.ok_or(Error::NotFound)?;
+        self.check_not_erased(user).await?;
+        let (code, expires_at) = (secret::generate_scoped(PREFIX, user.0)?, self.now() + lifetime_ms);
+        let (code_hash, _) = self.bind_to_password(user, &code).await?;
+        let issuer = if by == UserId::SYSTEM { Issuer::Server } else { Issuer::Admin(self.basis(by).await?) };
+        let grant = code_grant(Some(self.basis(user).await?), issuer);
+        let reset = Granted::with_grant(PasswordReset { user, code_hash, created_by: by, expires_at }, grant);
+        if let Put::Conflict { .. } = self.put(&reset, Expect::Any).await? {
+            return Err(Error::Again);
+        }
+        tracing::info!(%by, account = %user, "password reset issued");
+        Ok(PasswordResetCode { code, expires_at })
+    }
+
+    /// Sets the password and signs out every device. Errors: `NotFound` for any invalid code, `Rule`, `Busy`, `Again`.
+    pub async fn reset_password(&self, code: &str, password: &str) -> Result<PasswordResetDone, Error> {
+        self.check_passwords_allowed()?;
+        let code = code.trim();
+        let id = secret::scope_of(PREFIX, code).map(UserId).ok_or(Error::NotFound)?;
+        let (stored, _) = self.records().fetch::<Granted<PasswordReset>>(PasswordReset::key_of(id)).await?.ok_or(Error::NotFound)?;
+        let (code_hash, unchanged) = self.bind_to_password(id, code).await?;
+        let reset = &stored.record;
+        if reset.code_hash != code_hash
+            || self.now() > reset.expires_at
+            || reset.created_by == id
+            || !self.is_valid(&grant_of(&stored)).await?
+        {
+            return Err(Error::NotFound);
+        }
+        let user = self.user(id).await?.ok_or(Error::NotFound)?;
+        name::check_password(&user.name, password)?;
+        // Writing the password spends the code, so a failure after it cannot be retried. The second pass catches racing sign-ins.
+        self.log_out_all(id, None).await?;
+        self.put_password(id, password, self.next_epoch(id).await?, unchanged).await?;
+        self.log_out_all(id, None).await?;
+        Ok(PasswordResetDone { name: user.name })
+    }
+
+    /// Whether the code is neither replaced nor cancelled.
+    #[doc(hidden)]
+    pub async fn is_current_reset(&self, user: UserId, code: &str) -> Result<bool, Error> {
+        let (code_hash, _) = self.bind_to_password(user, code).await?;
+        Ok(self.records().fetch::<PasswordReset>(PasswordReset::key_of(user)).await?.is_some_and(|(reset, _)| reset.code_hash == code_hash))
+    }
+
+    /// Hashes the code together with the current password hash. Also returns the condition that this password is unchanged.
+    async fn bind_to_password(&self, user: UserId, code: &str) -> Result<([u8; 32], Expect), Error> {
+        let (current, unchanged) = match self.records().fetch::<Credential>(Credential::key_of(user)).await? {
+            Some((credential, version)) => (credential.password_hash, Expect::Version(version)),
+            None => (String::new(), Expect::Absent),
+        };
+        Ok((secret::hash([secret::hash(code), secret::hash(current)].concat()), unchanged))
+    }
+}
+
+fn grant_of(stored: &Granted<PasswordReset>) -> Grant {
+    let PasswordReset { user, created_by, expires_at, .. } = stored.record;
+    let is_mailed = created_by == UserId::SYSTEM;
+    let epoch = expires_at.saturating_sub(if is_mailed { super::mail::RESET_LIFETIME_MS } else { LIFETIME_MS });
+    let issuer = if is_mailed { Issuer::Server } else { Issuer::Admin(Basis { user: created_by, epoch }) };
+    stored.extra.grant.unwrap_or(code_grant(Some(Basis { user, epoch }), issuer))
+}

@@ -1,0 +1,375 @@
+//! The listener: one port for REST, the web client's files and WebSockets. It rejects connections above the rate and count limits before
+//! spending resources on them.
+//!
+//! hyper and the router handle HTTP. After the 101 for `/v1/ws`, the socket moves to an I/O worker, and none of its request is retained.
+
+use std::convert::Infallible;
+use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use axum::Router;
+use axum::body::Body;
+use axum::extract::ConnectInfo;
+use hubbub_telemetry::logs::RequestId;
+use hyper::body::Incoming;
+use hyper::server::conn::http1;
+use hyper::service::{Service, service_fn};
+use hyper::upgrade::{OnUpgrade, Upgraded};
+use hyper::{Request, Response, StatusCode};
+use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::service::TowerToHyperService;
+use ipnet::IpNet;
+use metrics::Counter;
+use parking_lot::Mutex;
+use schema::ErrorCode;
+use schema::wire::Format;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+
+use super::addresses::{AddressPermit, SocketKind};
+use super::certificates::Certificates;
+use super::handshake::{Handshake, Refused};
+use super::metrics::ListenerMetrics;
+use super::origin::Origins;
+use super::rate::Rate;
+use super::refuse::{problem, reject_unread};
+use super::tls::Session;
+use super::tls_stream::TlsStream;
+use super::workers::{IoWorkers, NewConnection};
+use crate::Peer;
+
+/// The WebSocket endpoint.
+const SOCKET_PATH: &str = "/v1/ws";
+/// How often the certificate files are checked for changes.
+const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A request extension that says whether the request arrived over TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Secure(pub bool);
+
+pub struct Listener {
+    workers: Arc<IoWorkers>,
+    router: TowerToHyperService<Router>,
+    origins: Origins,
+    /// Trusted proxies. Their clients are counted instead of their own connections.
+    proxies: Vec<IpNet>,
+    certificates: Option<Arc<Certificates>>,
+    accepts: Mutex<Rate>,
+    tls_accepts: Mutex<Rate>,
+    http_permits: Arc<Semaphore>,
+    draining: AtomicBool,
+    closed: watch::Sender<bool>,
+    accepts_sockets: AtomicBool,
+    metrics: ListenerMetrics,
+}
+
+struct HttpConnection {
+    peer: SocketAddr,
+    secure: bool,
+    /// Counts as `Unknown` until the first complete request, then as `Http`.
+    address_permit: Mutex<(SocketKind, Option<AddressPermit>)>,
+    is_proxy: bool,
+    upgrade: Mutex<Option<Upgrade>>,
+}
+
+/// An accepted WebSocket request whose response may not be written yet.
+struct Upgrade {
+    socket: OnUpgrade,
+    address: IpAddr,
+    format: Format,
+    level: u8,
+    permits: [AddressPermit; 2],
+    request: RequestId,
+}
+
+impl Listener {
+    /// `proxies` are trusted to report their clients' addresses.
+    pub fn new(
+        workers: Arc<IoWorkers>,
+        router: Router,
+        origins: Origins,
+        proxies: Vec<IpNet>,
+        certificates: Option<Arc<Certificates>>,
+    ) -> Arc<Self> {
+        let limits = workers.limits();
+        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
+        Arc::new(Self {
+            accepts: Mutex::new(Rate::new(limits.accepts_per_second_max)),
+            tls_accepts: Mutex::new(Rate::new(limits.tls_accepts_per_core_per_second_max.saturating_mul(cores))),
+            http_permits: Arc::new(Semaphore::new(limits.http_connections_max)),
+            router: TowerToHyperService::new(router),
+            origins,
+            proxies,
+            certificates,
+            workers,
+            draining: AtomicBool::new(false),
+            closed: watch::Sender::new(false),
+            accepts_sockets: AtomicBool::new(true),
+            metrics: ListenerMetrics::new(),
+        })
+    }
+
+    /// Rejects WebSocket upgrades with 503 from now on. Other requests are served, because connected clients may still need REST.
+    pub fn drain(&self) {
+        self.draining.store(true, Ordering::Relaxed);
+    }
+
+    /// Stops accepting connections, which ends `serve`.
+    pub fn close(&self) {
+        self.closed.send_replace(true);
+    }
+
+    /// While `accept` is false, WebSocket upgrades get 503. Other requests are served.
+    pub fn set_accept_sockets(&self, accept: bool) {
+        self.accepts_sockets.store(accept, Ordering::Relaxed);
+    }
+
+    /// Accepts until `close`.
+    pub async fn serve(self: &Arc<Self>, listener: TcpListener) {
+        let mut closed = self.closed.subscribe();
+        // Unhandled, SIGHUP would end the process. With TLS, it reloads the certificate.
+        let mut hangup = signal(SignalKind::hangup()).ok();
+        let mut certificate_poll = actors::tick::interval(CERTIFICATE_POLL_INTERVAL);
+        loop {
+            tokio::select! {
+                accepted = listener.accept() => match accepted {
+                    Ok((socket, peer)) => self.admit(socket, peer),
+                    Err(error) => {
+                        // The usual cause is a lack of file descriptors. Pending connections wait in the kernel's backlog.
+                        tracing::warn!(%error, "failed to accept a connection; raise the open file limit");
+                        tokio::time::sleep(Duration::from_millis(50)).await;
+                    }
+                },
+                _ = certificate_poll.tick() => self.reload_certificate(false),
+                true = received_hangup(&mut hangup) => self.reload_certificate(true),
+                () = async { drop(closed.wait_for(|closed| *closed).await) } => return,
+            }
+        }
+    }
+
+    fn is_proxy(&self, address: IpAddr) -> bool {
+        self.proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()))
+    }
+
+    fn reload_certificate(&self, force: bool) {
+        match self.certificates.as_ref().map(|certificates| certificates.reload(force)) {
+            Some(Ok(true)) => tracing::info!("TLS certificate reloaded"),
+            Some(Err(error)) => tracing::error!(%error, "failed to reload the TLS certificate; keeping the current one"),
+            _ => {}
+        }
+    }
+
+    fn admit(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
+        self.metrics.accepted.increment(1);
+        let this = self.clone();
+        match self.acquire_permits(peer) {
+            Ok((permit, address_permit)) => drop(tokio::spawn(async move {
+                this.serve_connection(socket, peer, address_permit).await;
+                drop(permit);
+            })),
+            Err(refused) => {
+                refused.increment(1);
+                // A response over TLS would need a handshake, which is the cost that the rejection avoids.
+                if self.certificates.is_none() {
+                    reject_unread(socket);
+                }
+            }
+        }
+    }
+
+    fn acquire_permits(&self, peer: SocketAddr) -> Result<(OwnedSemaphorePermit, Option<AddressPermit>), &Counter> {
+        if !self.accepts.lock().admit(self.workers.now_us()) {
+            return Err(&self.metrics.refused_rate);
+        }
+        let permit = self.http_permits.clone().try_acquire_owned().map_err(|_| &self.metrics.refused_http)?;
+        if self.is_proxy(peer.ip()) {
+            return Ok((permit, None));
+        }
+        let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
+        Ok((permit, Some(unknown)))
+    }
+
+    async fn serve_connection(self: Arc<Self>, socket: TcpStream, peer: SocketAddr, address_permit: Option<AddressPermit>) {
+        // A failure to set the option costs latency, not correctness.
+        drop(socket.set_nodelay(true));
+        let Some(certificates) = &self.certificates else {
+            return self.serve_http(TokioIo::new(socket), peer, false, address_permit).await;
+        };
+        if !self.tls_accepts.lock().admit(self.workers.now_us()) {
+            return self.metrics.refused_tls_rate.increment(1);
+        }
+        let timeout = Duration::from_millis(self.workers.limits().head_ms.into());
+        match tokio::time::timeout(timeout, TlsStream::accept(certificates.config(), socket)).await {
+            Ok(Ok(stream)) => self.serve_http(TokioIo::new(stream), peer, true, address_permit).await,
+            Ok(Err(_)) | Err(_) => self.metrics.refused_tls.increment(1),
+        }
+    }
+
+    async fn serve_http<I>(self: Arc<Self>, io: I, peer: SocketAddr, secure: bool, address_permit: Option<AddressPermit>)
+    where
+        I: hyper::rt::Read + hyper::rt::Write + Unpin + Send + 'static,
+    {
+        let limits = self.workers.limits();
+        let mut builder = http1::Builder::new();
+        builder
+            .timer(TokioTimer::new())
+            .header_read_timeout(Duration::from_millis(limits.head_ms.into()))
+            .max_headers(limits.head_fields_max)
+            .max_header_size(limits.head_bytes_max)
+            .max_buf_size((limits.head_bytes_max * 2).max(8192));
+        let is_proxy = self.is_proxy(peer.ip());
+        let connection = Arc::new(HttpConnection {
+            peer,
+            secure,
+            address_permit: Mutex::new((SocketKind::Unknown, address_permit)),
+            is_proxy,
+            upgrade: Mutex::default(),
+        });
+        let (this, shared) = (self.clone(), connection.clone());
+        let service = service_fn(move |request| this.clone().handle_request(request, shared.clone()));
+        // hyper answers a malformed request and closes its connection, so errors need no handling.
+        drop(builder.serve_connection(io, service).with_upgrades().await);
+        let upgrade = connection.upgrade.lock().take();
+        // Releases the permit first: the client may open another connection as soon as a worker has this one.
+        drop(connection);
+        if let Some(upgrade) = upgrade {
+            self.hand_to_worker(upgrade).await;
+        }
+    }
+
+    async fn handle_request(
+        self: Arc<Self>,
+        mut request: Request<Incoming>,
+        connection: Arc<HttpConnection>,
+    ) -> Result<Response<Body>, Infallible> {
+        let is_admitted = connection.acquire_http_permit(&self.workers);
+        if !is_admitted || request.uri().path() == SOCKET_PATH {
+            let id = RequestId::of(request.headers());
+            let mut response = if is_admitted { self.handle_upgrade(request, &connection, &id) } else { self.reject_too_many(&id) };
+            id.add_to_response(response.headers_mut());
+            if response.status() != StatusCode::SWITCHING_PROTOCOLS {
+                tracing::debug!(request = %id, status = response.status().as_u16(), "connection rejected");
+            }
+            return Ok(response);
+        }
+        request.extensions_mut().insert(ConnectInfo(connection.peer));
+        request.extensions_mut().insert(Secure(connection.secure));
+        self.router.call(request).await
+    }
+
+    fn reject_too_many(&self, id: &RequestId) -> Response<Body> {
+        self.metrics.refused_address.increment(1);
+        problem(ErrorCode::TooManyConnections, None, id)
+    }
+
+    fn handle_upgrade(&self, mut request: Request<Incoming>, connection: &HttpConnection, id: &RequestId) -> Response<Body> {
+        let socket = hyper::upgrade::on(&mut request);
+        let (parts, _) = request.into_parts();
+        let handshake = match Handshake::read(&parts, &self.origins) {
+            Ok(handshake) => handshake,
+            Err(refused) => {
+                let counter = if refused == Refused::Origin { &self.metrics.refused_origin } else { &self.metrics.refused_request };
+                counter.increment(1);
+                return refusal_response(refused, id);
+            }
+        };
+        if self.draining.load(Ordering::Relaxed) {
+            self.metrics.refused_draining.increment(1);
+            return problem(ErrorCode::Draining, None, id);
+        }
+        if !self.accepts_sockets.load(Ordering::Relaxed) {
+            self.metrics.refused_memory.increment(1);
+            return problem(ErrorCode::Busy, Some("node is low on memory; reconnect after the delay"), id);
+        }
+        let direct = Peer { address: connection.peer.ip(), tls: connection.secure };
+        let address = direct.resolve_proxies(&parts.headers, &self.proxies).address;
+        let addresses = self.workers.addresses();
+        let (Some(websocket), Some(unknown)) =
+            (addresses.try_acquire(address, SocketKind::WebSocket), addresses.try_acquire(address, SocketKind::Unknown))
+        else {
+            return self.reject_too_many(id);
+        };
+        let mut response = Response::new(Body::empty());
+        *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
+        response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
+        let Handshake { format, level, .. } = handshake;
+        let upgrade = Upgrade { socket, address, format, level, permits: [websocket, unknown], request: id.clone() };
+        *connection.upgrade.lock() = Some(upgrade);
+        response
+    }
+
+    /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
+    async fn hand_to_worker(&self, upgrade: Upgrade) {
+        let Upgrade { socket, address, format, level, permits, request } = upgrade;
+        let Ok(upgraded) = socket.await else { return };
+        let Some((socket, tls, buffered)) = into_raw_parts(upgraded) else { return };
+        let Ok(socket) = socket.into_std() else { return };
+        self.metrics.handshakes.increment(1);
+        self.workers.assign(NewConnection { socket, tls, format, level, address, buffered, request });
+        permits.into_iter().for_each(AddressPermit::forget);
+    }
+}
+
+async fn received_hangup(hangup: &mut Option<Signal>) -> bool {
+    match hangup {
+        Some(hangup) => hangup.recv().await.is_some(),
+        None => false,
+    }
+}
+
+/// Returns the socket, its TLS session and the bytes that hyper read beyond the request.
+fn into_raw_parts(upgraded: Upgraded) -> Option<(TcpStream, Option<Box<Session>>, bytes::Bytes)> {
+    match upgraded.downcast::<TokioIo<TcpStream>>() {
+        Ok(parts) => Some((parts.io.into_inner(), None, parts.read_buf)),
+        Err(upgraded) => {
+            let parts = upgraded.downcast::<TokioIo<TlsStream>>().ok()?;
+            let (socket, session) = parts.io.into_inner().into_parts();
+            Some((socket, Some(session), parts.read_buf))
+        }
+    }
+}
+
+fn refusal_response(refused: Refused, id: &RequestId) -> Response<Body> {
+    let code = if refused == Refused::Origin { ErrorCode::Forbidden } else { ErrorCode::BadRequest };
+    let mut response = problem(code, Some(&refused.to_string()), id);
+    if matches!(refused, Refused::Version | Refused::NotWebSocket) {
+        *response.status_mut() = StatusCode::UPGRADE_REQUIRED;
+        let headers = response.headers_mut();
+        headers.insert("upgrade", "websocket".parse().expect("a header value"));
+        headers.insert("sec-websocket-version", "13".parse().expect("a header value"));
+    }
+    response
+}
+
+impl HttpConnection {
+    /// On the first complete request, exchanges the `Unknown` permit for an `Http` one. Returns false if the address is at its limit.
+    fn acquire_http_permit(&self, workers: &IoWorkers) -> bool {
+        if self.is_proxy {
+            return true;
+        }
+        let mut address_permit = self.address_permit.lock();
+        if address_permit.0 == SocketKind::Unknown {
+            *address_permit = (SocketKind::Http, workers.addresses().try_acquire(self.peer.ip(), SocketKind::Http));
+        }
+        address_permit.1.is_some()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn future_bytes<F: Future>(_: fn(Arc<Listener>, TcpStream, SocketAddr, Option<AddressPermit>) -> F) -> usize {
+        size_of::<F>()
+    }
+
+    /// Until its handshake completes, each connection is a task of this size, which a reconnect storm multiplies.
+    #[test]
+    fn connection_task_is_small_before_the_handshake() {
+        let bytes = future_bytes(Listener::serve_connection);
+        assert!(bytes <= 4096, "{bytes} bytes");
+    }
+}

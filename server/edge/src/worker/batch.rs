@@ -1,0 +1,181 @@
+//! Batches of frames that are joined once for all recipients, and the iteration's list of which connection gets which batch.
+
+use std::cell::OnceCell;
+use std::rc::Rc;
+
+use actors::worker_queue::{EncodedEvent, EncodedPage};
+use bytes::Bytes;
+use schema::limits::{EVENTS_LEVEL, LEVEL};
+use schema::placeholder::page_for_level;
+use schema::wire::{Format, page_envelope};
+use schema::{EventBody, RoomId, ServerEvent};
+
+use super::messages::opcode;
+use crate::frame::{frame_bytes, write_frame, write_head};
+use crate::outbox::{Chunk, Class, Pull};
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Kind {
+    Chunk(Class),
+    /// Sent before the output that was held for it.
+    InitialSync,
+    /// A history page. It can end the room's pull mode; see `Outbox::page`.
+    Page {
+        room: u32,
+        to: u64,
+        head: u64,
+    },
+    /// Has no bytes, and switches the room to pull mode.
+    Pull(Pull),
+    /// A close frame. With `keep_queued`, it follows the queued output.
+    Close {
+        keep_queued: bool,
+    },
+}
+
+/// Frames that are written as one buffer.
+pub(super) struct FrameBatch {
+    events: Vec<EncodedEvent>,
+    /// Clients of this protocol level or higher all receive the same bytes.
+    level: u16,
+    pub kind: Kind,
+    /// By protocol level, as JSON and as MessagePack.
+    bytes: [[OnceCell<Bytes>; 2]; LEVEL as usize],
+}
+
+#[derive(Default)]
+pub(super) struct PendingWrites {
+    pub batches: Vec<Rc<FrameBatch>>,
+    /// Connection index and batch index.
+    pub pairs: Vec<(u32, u32)>,
+    /// Counts the runs in `pairs`. A run starts with the first `add_recipient` after an `add`. A connection's pairs are adjacent within a
+    /// run, so `flush_writes` sorts only if there are several.
+    pub runs: u32,
+    in_run: bool,
+}
+
+impl FrameBatch {
+    pub fn many(events: Vec<EncodedEvent>, kind: Kind) -> Rc<Self> {
+        let level = events.iter().map(EncodedEvent::level).fold(1, u16::max);
+        Rc::new(Self { events, level, kind, bytes: Default::default() })
+    }
+    pub fn one(event: EncodedEvent, kind: Kind) -> Rc<Self> {
+        Self::many(vec![event], kind)
+    }
+    pub fn pull(pull: Pull) -> Rc<Self> {
+        Self::many(Vec::new(), Kind::Pull(pull))
+    }
+    /// Wraps an already encoded frame, which is the same in both formats.
+    pub fn frame(bytes: Bytes, kind: Kind) -> Rc<Self> {
+        let mut batch = Self { events: Vec::new(), level: 1, kind, bytes: Default::default() };
+        batch.bytes[0] = [bytes.clone().into(), bytes.into()];
+        Rc::new(batch)
+    }
+
+    /// Splits events into batches of about `bytes_max`.
+    pub fn split(events: Vec<EncodedEvent>, bytes_max: usize, kind: impl Fn(&[EncodedEvent]) -> Kind) -> Vec<Rc<Self>> {
+        if events.len() == 1 {
+            let kind = kind(&events);
+            return vec![Self::many(events, kind)];
+        }
+        let mut batches = Vec::new();
+        let (mut open, mut bytes) = (Vec::new(), 0);
+        for event in events {
+            let event_bytes = estimated_bytes(event.event());
+            if bytes + event_bytes > bytes_max && !open.is_empty() {
+                let kind = kind(&open);
+                batches.push(Self::many(std::mem::take(&mut open), kind));
+                bytes = 0;
+            }
+            bytes += event_bytes;
+            open.push(event);
+        }
+        let kind = kind(&open);
+        batches.push(Self::many(open, kind));
+        batches
+    }
+
+    fn must_split(&self, level: u8) -> bool {
+        self.level >= EVENTS_LEVEL && u16::from(level) < EVENTS_LEVEL
+    }
+    pub fn frames(&self, level: u8) -> u16 {
+        match self.events.len() {
+            0 => u16::from(!matches!(self.kind, Kind::Pull(_))),
+            _ if self.must_split(level) => self.events.iter().map(|event| event.split().len() as u16).sum(),
+            count => count as u16,
+        }
+    }
+
+    pub fn bytes(&self, format: Format, level: u8) -> &Bytes {
+        let (must_split, level) = (self.must_split(level), u16::from(level).clamp(1, self.level));
+        self.bytes[usize::from(level - 1)][usize::from(format == Format::MessagePack)].get_or_init(|| {
+            let events = self.events.iter().flat_map(|event| if must_split { event.split() } else { std::slice::from_ref(event) });
+            let payloads = || events.clone().map(|event| event.bytes_for(format, level));
+            let mut out = Vec::with_capacity(payloads().map(|payload| frame_bytes(payload.len())).sum());
+            payloads().for_each(|payload| write_frame(&mut out, opcode(format), &payload));
+            out.into()
+        })
+    }
+    /// Returns the room's head in the initial sync, or 0 if the sync does not list the room.
+    pub fn synced_head(&self, room: RoomId) -> u64 {
+        let ready = self.events.iter().find_map(|event| if let ServerEvent::Ready(ready) = event.event() { Some(ready) } else { None });
+        let rooms = ready.map_or(&[][..], |ready| &ready.rooms[..]);
+        // The rooms are in ID order, except for a few at the end that were between owners.
+        let sorted = rooms.binary_search_by_key(&room, |state| state.room).ok().map(|index| &rooms[index]);
+        sorted.or_else(|| rooms.iter().find(|state| state.room == room)).map_or(0, |state| state.head)
+    }
+    pub fn chunk(&self, format: Format, level: u8) -> Chunk {
+        let class = if let Kind::Chunk(class) = self.kind { class } else { Class::Direct };
+        Chunk { bytes: self.bytes(format, level).clone(), frames: self.frames(level), class }
+    }
+}
+
+/// Builds the response to request `id`. Only the envelope is encoded per request; the cached page is copied.
+pub(super) fn page_frame(id: u32, page: &EncodedPage, level: u8) -> Bytes {
+    let (before, after) = page_envelope(page.format, id);
+    let shared = &page_for_level(&page.bytes, page.format, level.into())[1..];
+    let payload_bytes = before.len() + shared.len() + after.len();
+    let mut out = Vec::with_capacity(frame_bytes(payload_bytes));
+    write_head(&mut out, opcode(page.format), payload_bytes);
+    [&before, shared, after].into_iter().for_each(|part| out.extend_from_slice(part));
+    out.into()
+}
+
+/// Accurate enough to split writes. The exact size is known only after encoding.
+pub(super) fn estimated_bytes(event: &ServerEvent) -> usize {
+    let text = match event {
+        ServerEvent::Events(many) => return many.events.len() * 256,
+        ServerEvent::Event(event) => match &event.body {
+            EventBody::Message(message) => message.encrypted.as_ref().map_or(message.text.len(), |encrypted| encrypted.payload.len()),
+            EventBody::EncryptedEdit { encrypted, .. } => encrypted.payload.len(),
+            EventBody::Edit { text, .. } => text.len(),
+            EventBody::EditCustom { .. } => schema::limits::CUSTOM_BYTES_MAX,
+            EventBody::Created { members, .. } => members.len() * 80,
+            _ => 0,
+        },
+        _ => 0,
+    };
+    256 + text
+}
+
+impl PendingWrites {
+    pub fn add(&mut self, batch: Rc<FrameBatch>) -> u32 {
+        self.in_run = false;
+        self.batches.push(batch);
+        self.batches.len() as u32 - 1
+    }
+    pub fn add_recipient(&mut self, index: u32, batch: u32) {
+        self.runs += u32::from(!std::mem::replace(&mut self.in_run, true));
+        self.pairs.push((index, batch));
+    }
+    /// Adds a batch for one connection.
+    pub fn send(&mut self, index: u32, batch: Rc<FrameBatch>) {
+        let batch = self.add(batch);
+        self.add_recipient(index, batch);
+    }
+    pub fn clear(&mut self) {
+        self.batches.clear();
+        self.pairs.clear();
+        (self.runs, self.in_run) = (0, false);
+    }
+}

@@ -1,0 +1,131 @@
+//! Handles complete client messages: first `hello` or `subscribe`, then requests, each of which is in flight until it is answered.
+
+use schema::client::ClientEvent;
+use schema::server::{Pong, Refusal};
+use schema::wire::Format;
+use schema::{CloseCode, ErrorCode, ServerEvent};
+
+use super::IoWorker;
+use crate::WorkerEvent;
+use crate::decode::{decode, event_policy};
+use crate::frame::{Opcode, frame_bytes, write_frame};
+use crate::outbox::Outbox;
+use crate::slab::Phase;
+use crate::workers::WorkerMode;
+
+/// Pending events are passed to the sink at this count, which is about the size of one journal block.
+const PENDING_EVENTS_MAX: usize = 128;
+
+impl IoWorker {
+    pub(super) fn handle_message(&mut self, index: u32, text: bool, bytes: &[u8]) {
+        self.tally.messages_in += 1;
+        let entry = self.slab.at(index);
+        let (format, phase) = (entry.format, entry.phase);
+        if self.shared.mode == WorkerMode::Echo {
+            let mut frame = Vec::with_capacity(frame_bytes(bytes.len()));
+            write_frame(&mut frame, if text { Opcode::Text } else { Opcode::Binary }, bytes);
+            return self.send_frame(index, frame.into());
+        }
+        if text != (format == Format::Json) {
+            return self.close(index, CloseCode::Unsupported);
+        }
+        match decode(format, bytes) {
+            Ok(ClientEvent::Hello(hello)) if phase == Phase::AwaitingHello => {
+                let entry = self.slab.at(index);
+                entry.phase = Phase::Syncing;
+                entry.outbox = Some(Box::new(Outbox::new(self.now, true)));
+                let address = self.slab.client(index).map(|client| client.address).expect("an open connection has client info");
+                let connection = self.id(index);
+                self.emit(WorkerEvent::Hello { connection, format, address, hello });
+            }
+            Ok(ClientEvent::Subscribe(request)) if phase == Phase::AwaitingHello => self.open_anonymous(index, request),
+            Err(refusal) if phase == Phase::AwaitingHello => self.close_with(index, CloseCode::BadHello.number(), &refusal.message),
+            Ok(_) if phase == Phase::AwaitingHello => self.close(index, CloseCode::BadHello),
+            Ok(event) => self.handle_event(index, event),
+            Err(refusal) => {
+                self.metrics.bad_requests.increment(1);
+                self.send_event(index, &ServerEvent::Error(refusal));
+            }
+        }
+    }
+
+    fn handle_event(&mut self, index: u32, event: ClientEvent) {
+        self.read_window.received(index);
+        let policy = event_policy(&event);
+        let id = policy.id.unwrap_or(0);
+        match &event {
+            ClientEvent::Ping(ping) => return self.send_event(index, &ServerEvent::Pong(Pong { id: ping.id })),
+            ClientEvent::Hello(_) => {
+                let message = "`hello` was already sent; it is only valid as the first message".to_owned();
+                let refusal = Refusal { message, ..Refusal::new(0, ErrorCode::BadRequest) };
+                return self.send_event(index, &ServerEvent::Error(refusal));
+            }
+            _ => {}
+        }
+        let connection = self.id(index);
+        let Some(user) = self.slab.client(index).map(|client| (!client.is_anonymous).then_some(client.user)) else { return };
+        let admitted = match user {
+            None => self.admit_anonymous(index, &event),
+            Some(_) if !policy.is_rated => Ok(()),
+            Some(user) => self.shared.users.admit(user, Some(connection), self.now_ms).map_err(|ms| (ErrorCode::RateLimited, Some(ms))),
+        };
+        if let Err((code, retry_after_ms)) = admitted {
+            self.metrics.rate_limited.increment(u64::from(code == ErrorCode::RateLimited));
+            if policy.id.is_none() && self.was_just_refused(index) {
+                return self.metrics.unanswered_dropped.increment(1);
+            }
+            return self.send_event(index, &ServerEvent::Error(Refusal { retry_after_ms, ..Refusal::new(id, code) }));
+        }
+        if policy.id.is_some() {
+            self.slab.at(index).in_flight += 1;
+        }
+        match (self.handle_viewer_request(index, user, event), user) {
+            (Some(ClientEvent::Show(show)), _) => self.show(index, show.rooms),
+            (Some(event), Some(user)) => {
+                let format = self.slab.at(index).format;
+                self.emit(WorkerEvent::Event { connection, user, format, event });
+            }
+            _ => {}
+        }
+    }
+
+    /// Returns whether an event without an ID was already rejected in this second. One error per second is enough for those.
+    fn was_just_refused(&mut self, index: u32) -> bool {
+        let second = (self.now_ms / 1000 + 1) as u16;
+        std::mem::replace(&mut self.slab.at(index).refused_at, second) == second
+    }
+
+    /// Queues an event for the actors. An iteration's events are passed on together, at the latest when it ends.
+    pub(super) fn emit(&mut self, event: WorkerEvent) {
+        self.pending_events.push_back(event);
+        if self.pending_events.len() >= PENDING_EVENTS_MAX {
+            self.flush_events();
+        }
+    }
+    /// Passes the pending events to the sink (`app::dispatch`). Unlike `flush_writes`, it writes to no socket.
+    pub(super) fn flush_events(&mut self) {
+        if !self.pending_events.is_empty() {
+            (self.shared.sink)(&mut self.pending_events);
+        }
+    }
+
+    /// Sends an event from the worker itself to one connection.
+    pub(super) fn send_event(&mut self, index: u32, event: &ServerEvent) {
+        let frame = encode_frame(self.slab.at(index).format, event);
+        self.send_frame(index, frame.into());
+    }
+}
+
+pub(super) fn encode_frame(format: Format, event: &ServerEvent) -> Vec<u8> {
+    let payload = format.encode(event);
+    let mut frame = Vec::with_capacity(frame_bytes(payload.len()));
+    write_frame(&mut frame, opcode(format), &payload);
+    frame
+}
+
+pub(super) fn opcode(format: Format) -> Opcode {
+    match format {
+        Format::Json => Opcode::Text,
+        Format::MessagePack => Opcode::Binary,
+    }
+}

@@ -1,0 +1,184 @@
+//! The viewers of open rooms: anonymous connections and their limits, and the start and end of subscriptions.
+
+use std::net::IpAddr;
+
+use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
+use schema::access::ViewerPolicy;
+use schema::client::{ClientEvent, Subscribe};
+use schema::limits::SUBSCRIPTIONS_MAX;
+use schema::server::{Done, Refusal};
+use schema::viewer::{UnsubscribeReason, Unsubscribed};
+use schema::{CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
+
+use super::IoWorker;
+use super::attention::user_of;
+use super::batch::{FrameBatch, Kind};
+use crate::addresses::{SocketKind, network_key};
+use crate::outbox::{Class, Outbox};
+use crate::rooms::Subscriber;
+use crate::slab::{Phase, Slab};
+use crate::{ViewerEvent, WorkerEvent};
+
+/// The retry delay for an address that is at its limit of anonymous connections.
+const CONNECTIONS_RETRY_MS: u32 = 30_000;
+
+impl IoWorker {
+    /// Handles `subscribe` in place of `hello`. The connection counts as unauthenticated until the subscription starts.
+    pub(super) fn open_anonymous(&mut self, index: u32, request: Subscribe) {
+        let Some(client) = self.slab.client(index) else { return };
+        let (shared, address) = (&self.shared, client.address);
+        let permit =
+            shared.addresses.try_acquire(address, SocketKind::Anonymous).ok_or((ErrorCode::TooManyConnections, CONNECTIONS_RETRY_MS));
+        let is_due = || shared.anonymous_connects.admit(rate_key(address), None, self.now_ms).map_err(|ms| (ErrorCode::RateLimited, ms));
+        match permit.and_then(|permit| is_due().map(|()| permit)) {
+            Ok(permit) => permit.forget(),
+            Err((code, retry_after_ms)) => {
+                self.metrics.refused_anonymous.increment(1);
+                self.send_event(
+                    index,
+                    &ServerEvent::Error(Refusal { retry_after_ms: Some(retry_after_ms), ..Refusal::new(request.id, code) }),
+                );
+                return self.close(index, CloseCode::Busy);
+            }
+        }
+        client.is_anonymous = true;
+        let entry = self.slab.at(index);
+        (entry.phase, entry.outbox) = (Phase::Syncing, Some(Box::new(Outbox::new(self.now, true))));
+        let connection = self.id(index);
+        self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user: None, is_first: true, request }));
+    }
+
+    /// Applies the limits of anonymous connections to a request.
+    pub(super) fn admit_anonymous(&mut self, index: u32, event: &ClientEvent) -> Result<(), (ErrorCode, Option<u32>)> {
+        match event {
+            ClientEvent::Unsubscribe(_) => return Ok(()),
+            ClientEvent::Subscribe(_) => {}
+            ClientEvent::History(_) | ClientEvent::Messages(_) if self.views_room_of(index, event) => {}
+            ClientEvent::History(_) | ClientEvent::Messages(_) => return Err((ErrorCode::NotFound, None)),
+            _ => return Err((ErrorCode::Unauthenticated, None)),
+        }
+        let Some(address) = self.slab.client(index).map(|client| client.address) else { return Ok(()) };
+        let admitted = self.shared.anonymous_requests.admit(rate_key(address), None, self.now_ms);
+        admitted.map_err(|retry_after_ms| (ErrorCode::RateLimited, Some(retry_after_ms)))
+    }
+
+    fn views_room_of(&mut self, index: u32, event: &ClientEvent) -> bool {
+        let room = match event {
+            ClientEvent::History(request) => request.room,
+            ClientEvent::Messages(request) => request.room,
+            _ => return false,
+        };
+        self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER))
+    }
+
+    /// Handles a request that concerns a subscription as a viewer, and returns any other. `user` is `None` on an anonymous connection.
+    pub(super) fn handle_viewer_request(&mut self, index: u32, user: Option<UserId>, event: ClientEvent) -> Option<ClientEvent> {
+        let (connection, format) = (self.id(index), self.slab.at(index).format);
+        match event {
+            ClientEvent::Subscribe(request) => {
+                self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user, is_first: false, request }));
+            }
+            // Queued, because a fan-out may be in progress.
+            ClientEvent::Unsubscribe(request) => {
+                self.commands.push(WorkerCommand::Viewer(ViewerCommand::Stop { connection, id: request.id, room: request.room }));
+            }
+            event if self.views_room_of(index, &event) => self.emit(WorkerEvent::Viewer(ViewerEvent::Read { connection, format, event })),
+            event => return Some(event),
+        }
+        None
+    }
+
+    pub(super) fn handle_viewer_command(&mut self, command: ViewerCommand) {
+        match command {
+            ViewerCommand::Start { connection, id, has_token, subscribed } => self.start_viewing(connection, id, has_token, subscribed),
+            ViewerCommand::Stop { connection, id, room } => {
+                if let Some(index) = self.slab.find(connection) {
+                    self.end_role(index, room, Subscriber::VIEWER);
+                    self.send_encoded(index, done(id, room, None));
+                }
+            }
+            ViewerCommand::Restrict { room, policy } => self.end_viewing(room, UnsubscribeReason::Closed, |subscriber, slab| {
+                let is_signed_in = slab.client(subscriber.index()).is_some_and(|client| !client.is_anonymous);
+                policy < ViewerPolicy::required(subscriber.has(Subscriber::TOKEN), is_signed_in)
+            }),
+            ViewerCommand::Ban { room, user } => {
+                self.end_viewing(room, UnsubscribeReason::Banned, |subscriber, slab| user_of(slab, subscriber) == Some(user));
+            }
+        }
+    }
+
+    fn start_viewing(&mut self, connection: ConnectionId, id: u32, has_token: bool, subscribed: EncodedEvent) {
+        let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("a subscription starts with `subscribed`") };
+        let (room, head) = (frame.room, frame.head);
+        let Some(index) = self.slab.find(connection) else { return self.report_left(room) };
+        let was_viewer = self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER));
+        if !was_viewer && self.viewed_rooms(index) >= SUBSCRIPTIONS_MAX {
+            let message = format!("a connection can view at most {SUBSCRIPTIONS_MAX} rooms");
+            self.send_encoded(index, EncodedEvent::new(ServerEvent::Error(Refusal { message, ..Refusal::new(id, ErrorCode::TooLong) })));
+            return self.report_left(room);
+        }
+        let subscriber = self.subscribe(index, room);
+        subscriber.set(Subscriber::VIEWER, true);
+        subscriber.set(Subscriber::TOKEN, has_token);
+        self.count_viewers(room, i32::from(!was_viewer));
+        let frames = vec![done(id, room, Some(head)), subscribed];
+        if self.slab.at(index).phase == Phase::Syncing {
+            return self.go_live(index, frames);
+        }
+        self.delivery.send(index, FrameBatch::many(frames, Kind::Chunk(Class::Direct)));
+        self.on_response(index);
+        // Queuing the pending output may itself switch the room to pull mode.
+        self.flush_writes();
+        if let (Some(number), Some(outbox)) = (self.rooms.number(room), &mut self.slab.at(index).outbox) {
+            outbox.end_pull(number);
+        }
+    }
+
+    fn viewed_rooms(&mut self, index: u32) -> usize {
+        let subscriptions = self.slab.at(index).subscriptions.as_slice();
+        subscriptions.iter().filter(|subscription| self.rooms.subscriber(**subscription).has(Subscriber::VIEWER)).count()
+    }
+
+    fn end_viewing(&mut self, room: RoomId, reason: UnsubscribeReason, is_affected: impl Fn(Subscriber, &mut Slab) -> bool) {
+        let event = EncodedEvent::new(ServerEvent::Unsubscribed(Unsubscribed { room, reason }));
+        let notice = FrameBatch::one(event, Kind::Chunk(Class::Direct));
+        let Some(number) = self.rooms.number(room) else { return };
+        let affected = self.select(room, |subscriber, slab| subscriber.has(Subscriber::VIEWER) && is_affected(subscriber, slab));
+        for &index in &affected {
+            self.send_held_events(room, number, index);
+            if self.slab.at(index).accepts_events() {
+                self.delivery.send(index, notice.clone());
+            }
+        }
+        affected.into_iter().for_each(|index| self.end_role(index, room, Subscriber::VIEWER));
+    }
+
+    pub(super) fn count_viewers(&mut self, room: RoomId, change: i32) {
+        if change != 0 {
+            self.metrics.viewers.increment(change);
+            *self.viewer_changes.entry(room).or_default() += change;
+        }
+    }
+
+    /// Reports the iteration's changes in the numbers of viewers.
+    pub(super) fn report_viewers(&mut self) {
+        for (room, change) in std::mem::take(&mut self.viewer_changes) {
+            self.emit(WorkerEvent::Viewer(ViewerEvent::Count { room, worker: self.worker_index, change }));
+        }
+    }
+
+    /// Whether the connection is anonymous and has nothing left to view, so that it must be closed.
+    pub(super) fn is_unused(&mut self, index: u32) -> bool {
+        let entry = self.slab.at(index);
+        let is_idle = entry.phase == Phase::Live && entry.in_flight == 0 && entry.subscriptions.as_slice().is_empty();
+        is_idle && self.slab.client(index).is_some_and(|client| client.is_anonymous)
+    }
+}
+
+fn rate_key(address: IpAddr) -> UserId {
+    UserId::from_bytes(network_key(address).octets())
+}
+
+fn done(id: u32, room: RoomId, seq: Option<u64>) -> EncodedEvent {
+    EncodedEvent::new(ServerEvent::Ok(Done { id, room: Some(room), seq, ordinal: None, at: None }))
+}

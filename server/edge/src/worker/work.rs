@@ -1,0 +1,266 @@
+//! Processes the actors' commands for this worker's connections, in order.
+//!
+//! A room's batches are merged as long as no subscription changes between them.
+
+use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
+use schema::hash::FastMap;
+use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
+
+use super::IoWorker;
+use super::batch::{FrameBatch, Kind, page_frame};
+use super::fan_out::FanOut;
+use super::read::may_read;
+use crate::WorkerEvent;
+use crate::outbox::{Class, Pull};
+use crate::rooms::Subscriber;
+use crate::slab::{Phase, Slab};
+
+/// The capacity that the inbox and the work queue retain when they are empty.
+const RETAINED_CAPACITY: usize = 1024;
+
+pub(super) enum Work {
+    Command(WorkerCommand),
+    /// The room's tick has ended.
+    Tick(RoomId),
+    /// A fan-out that did not fit into one slice.
+    FanOut(Box<FanOut>),
+    /// The inbox dropped batches, so every connection is behind in all of its rooms.
+    Overflowed {
+        next: u32,
+    },
+    Drain {
+        drain: Drain,
+        next: u32,
+    },
+}
+
+impl Work {
+    /// Returns whether a fan-out is in progress, during which no connection may leave a room.
+    pub(super) fn is_in_progress(&self) -> bool {
+        matches!(self, Self::FanOut(_))
+    }
+}
+
+impl IoWorker {
+    /// Moves all commands from the inbox to the work queue, which must be empty.
+    pub(super) fn take_inbox(&mut self) {
+        self.work_queue.shrink_to(RETAINED_CAPACITY);
+        let mut inbox = std::mem::take(&mut self.inbox);
+        let overflowed = self.commands.take(&mut inbox);
+        let mut open: FastMap<RoomId, usize> = FastMap::default();
+        for command in inbox.drain(..) {
+            match command {
+                WorkerCommand::Batch { room, events: more, removed: removed_user } => {
+                    let position = *open.entry(room).or_insert(self.work_queue.len());
+                    match self.work_queue.get_mut(position) {
+                        Some(Work::Command(WorkerCommand::Batch { events, removed, .. })) => {
+                            events.extend(more);
+                            *removed = removed_user;
+                        }
+                        _ => self.work_queue.push_back(Work::Command(WorkerCommand::Batch { room, events: more, removed: removed_user })),
+                    }
+                    if removed_user.is_some() {
+                        open.remove(&room);
+                    }
+                }
+                WorkerCommand::Drain(drain) => self.work_queue.push_back(Work::Drain { drain, next: 0 }),
+                WorkerCommand::Send { .. }
+                | WorkerCommand::Ephemeral { .. }
+                | WorkerCommand::Receipts(_)
+                | WorkerCommand::Page { .. }
+                | WorkerCommand::Close { .. }
+                | WorkerCommand::Slowest { .. }
+                | WorkerCommand::Traced { .. } => {
+                    self.work_queue.push_back(Work::Command(command));
+                }
+                WorkerCommand::Join { .. }
+                | WorkerCommand::Part { .. }
+                | WorkerCommand::Greet { .. }
+                | WorkerCommand::Lose { .. }
+                | WorkerCommand::Viewer(_) => {
+                    open.clear();
+                    self.work_queue.push_back(Work::Command(command));
+                }
+            }
+        }
+        // Neither buffer keeps its capacity after a spike.
+        inbox.shrink_to(RETAINED_CAPACITY);
+        self.inbox = inbox;
+        if overflowed {
+            self.metrics.inbox_overflows.increment(1);
+            self.work_queue.push_back(Work::Overflowed { next: 0 });
+        }
+    }
+
+    /// Processes one slice of the work queue.
+    pub(super) fn process_work(&mut self) {
+        self.continue_background();
+        let mut budget = self.shared.limits.slice_members.max(1);
+        while budget > 0
+            && let Some(work) = self.work_queue.pop_front()
+        {
+            if self.must_follow_background(&work) {
+                return self.work_queue.push_front(work);
+            }
+            let fan_out = match work {
+                Work::Command(WorkerCommand::Batch { room, events, removed }) => self.accept_events(room, events, removed),
+                Work::Command(WorkerCommand::Ephemeral { room, event, except }) => self.accept_ephemeral(room, event, except),
+                Work::Tick(room) => self.take_tick(room),
+                // Many viewers may leave, so the held events go out first, encoded once and in slices.
+                Work::Command(WorkerCommand::Viewer(ViewerCommand::Restrict { room, .. })) if self.ticks.is_in_progress(room) => {
+                    self.work_queue.push_front(work);
+                    self.take_tick(room)
+                }
+                Work::FanOut(fan_out) => Some(*fan_out),
+                Work::Command(command) => {
+                    budget -= 1;
+                    self.handle_command(command);
+                    None
+                }
+                Work::Overflowed { mut next } => {
+                    if !self.overflow_slice(&mut next, &mut budget) {
+                        self.work_queue.push_front(Work::Overflowed { next });
+                    }
+                    None
+                }
+                Work::Drain { drain, mut next } => {
+                    if !self.drain_slice(drain, &mut next, &mut budget) {
+                        self.work_queue.push_front(Work::Drain { drain, next });
+                    }
+                    None
+                }
+            };
+            if let Some(fan_out) = fan_out {
+                self.run_fan_out(fan_out, &mut budget);
+            }
+        }
+    }
+
+    fn overflow_slice(&mut self, next: &mut u32, budget: &mut usize) -> bool {
+        while *budget > 0 && *next < self.slab.index_count() {
+            let entry = self.slab.at(*next);
+            if entry.accepts_events() {
+                for subscription in entry.subscriptions.as_slice() {
+                    let pull = Pull { room: subscription.room, head: self.rooms.at(subscription.room).head, open: true };
+                    self.delivery.send(*next, FrameBatch::pull(pull));
+                    *budget = budget.saturating_sub(1);
+                }
+            }
+            *next += 1;
+        }
+        let is_done = *next >= self.slab.index_count();
+        if is_done {
+            self.rooms.reset_heads();
+        }
+        is_done
+    }
+
+    fn handle_command(&mut self, command: WorkerCommand) {
+        match command {
+            WorkerCommand::Join { connection, user, room } => self.join(connection, user, room),
+            WorkerCommand::Part { connection, room } => {
+                if let Some(index) = self.slab.find(connection) {
+                    self.end_role(index, room, Subscriber::MEMBER);
+                }
+            }
+            WorkerCommand::Greet { connection, user, events } => self.complete_initial_sync(connection, user, events),
+            WorkerCommand::Send { connection, event } => {
+                if let Some(index) = self.slab.find(connection) {
+                    self.send_encoded(index, event);
+                }
+            }
+            WorkerCommand::Page { connection, id, page } => {
+                if let Some(index) = self.slab.find(connection) {
+                    self.send_page(index, id, &page);
+                }
+            }
+            WorkerCommand::Close { connection, code } => {
+                if let Some(index) = self.slab.find(connection) {
+                    self.close(index, code);
+                }
+            }
+            WorkerCommand::Lose { room, code } => self.select(room, |_, _| true).into_iter().for_each(|index| self.close(index, code)),
+            WorkerCommand::Slowest { bytes } => self.close_slowest(bytes),
+            WorkerCommand::Traced { room, writing } => {
+                if let Some(writing) = self.ticks.hold_trace(room, writing) {
+                    self.record_trace(room, &writing);
+                }
+            }
+            WorkerCommand::Receipts(receipts) => self.send_receipts(&receipts),
+            WorkerCommand::Viewer(command) => self.handle_viewer_command(command),
+            WorkerCommand::Batch { .. } | WorkerCommand::Ephemeral { .. } | WorkerCommand::Drain(_) => {
+                unreachable!("these commands are processed in slices")
+            }
+        }
+    }
+
+    fn complete_initial_sync(&mut self, connection: ConnectionId, user: UserId, events: Vec<EncodedEvent>) {
+        let is_syncing =
+            |slab: &mut Slab, index| slab.at(index).phase == Phase::Syncing && slab.client(index).is_some_and(|it| !it.is_anonymous);
+        let Some(index) = self.slab.find(connection).filter(|index| is_syncing(&mut self.slab, *index)) else {
+            return self.emit(WorkerEvent::Closed { connection, user: Some(user) });
+        };
+        self.slab.client(index).expect("an open connection has client info").user = user;
+        // The initial rooms are complete. Any further ones are added singly.
+        self.slab.at(index).subscriptions.shrink_to_fit();
+        if let Some(replaced) = self.shared.users.add_connection(user, connection, self.now_ms) {
+            self.shared.queues[usize::from(replaced.lot)].push(WorkerCommand::Close { connection: replaced, code: CloseCode::Replaced });
+        }
+        self.go_live(index, events);
+    }
+
+    /// Sends the response to the connection's first message, and then the output that was held for it.
+    pub(super) fn go_live(&mut self, index: u32, response: Vec<EncodedEvent>) {
+        self.slab.at(index).phase = Phase::Live;
+        self.release_unauthenticated(index);
+        self.delivery.send(index, FrameBatch::many(response, Kind::InitialSync));
+        self.resume_reading(index);
+        self.schedule_check(index, self.now.after_ms(self.shared.limits.heartbeat_ms.saturating_mul(2)));
+    }
+
+    pub(super) fn send_encoded(&mut self, index: u32, event: EncodedEvent) {
+        let (is_response, kind) = match event.event() {
+            ServerEvent::Ok(_) | ServerEvent::StateHash(_) | ServerEvent::Pong(_) | ServerEvent::Rpc(_) | ServerEvent::Messages(_) => {
+                (true, Kind::Chunk(Class::Direct))
+            }
+            ServerEvent::Error(refusal) => (refusal.id != 0, Kind::Chunk(Class::Direct)),
+            ServerEvent::Typing(_)
+            | ServerEvent::Presence(_)
+            | ServerEvent::Online(_)
+            | ServerEvent::Signal(_)
+            | ServerEvent::Viewers(_) => (false, Kind::Chunk(Class::Ephemeral)),
+            _ => (false, Kind::Chunk(Class::Direct)),
+        };
+        self.delivery.send(index, FrameBatch::one(event, kind));
+        if is_response {
+            self.on_response(index);
+        }
+    }
+
+    fn send_page(&mut self, index: u32, id: u32, page: &EncodedPage) {
+        let number = self.rooms.number(page.room);
+        // The room's held events are withheld first. Otherwise they would repeat a page that ends pull mode.
+        if let Some(number) = number.filter(|number| self.slab.at(index).outbox.as_ref().is_some_and(|outbox| outbox.is_pulling(*number))) {
+            self.send_held_events(page.room, number, index);
+        }
+        let kind = number.map_or(Kind::Chunk(Class::Direct), |room| Kind::Page { room, to: page.to, head: page.head });
+        let frame = page_frame(id, page, self.slab.at(index).level);
+        self.delivery.send(index, FrameBatch::frame(frame, kind));
+        self.on_response(index);
+    }
+
+    /// Releases a request's in-flight permit.
+    pub(super) fn on_response(&mut self, index: u32) {
+        let entry = self.slab.at(index);
+        if entry.in_flight == 0 {
+            return;
+        }
+        let could_read = may_read(entry, &self.shared.limits);
+        entry.in_flight -= 1;
+        if entry.draining && entry.in_flight == 0 {
+            self.close(index, CloseCode::Drain);
+        } else if !could_read && may_read(entry, &self.shared.limits) {
+            self.resume_reading(index);
+        }
+    }
+}

@@ -1,0 +1,96 @@
+//! `/v1/admin`: accounts, server settings and cluster status.
+
+use axum::Json;
+use axum::extract::State;
+use features::moderation::Moderation;
+use hubbub_admin::observe::ClusterView;
+use schema::UserId;
+use schema::level::FeatureLevel;
+use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
+use serde::Deserialize;
+
+use super::request::{Admin, Body, Caller, Params, QueryParams, page_limit};
+use super::service::Service;
+use super::{Http, Problem};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Filter {
+    q: String,
+    cursor: String,
+    limit: Option<usize>,
+}
+
+pub async fn users(State(http): State<Http>, _: Admin, QueryParams(filter): QueryParams<Filter>) -> Result<Json<AdminUsers>, Problem> {
+    Ok(Json(http.0.auth.accounts_page(&filter.q, &filter.cursor, page_limit(filter.limit)?).await?))
+}
+
+pub async fn update_user(
+    State(http): State<Http>,
+    Admin(admin): Admin,
+    Params(user): Params<UserId>,
+    Body(update): Body<UpdateUser>,
+) -> Result<Json<AdminUser>, Problem> {
+    for (name, value) in [("admin", update.admin), ("disabled", update.disabled)] {
+        if let Some(value) = value {
+            super::moderation::audit::target(name, value);
+        }
+    }
+    Ok(Json(http.0.auth.update_account(admin, user, update).await?))
+}
+
+pub async fn create_password_reset(
+    State(http): State<Http>,
+    Admin(admin): Admin,
+    Params(user): Params<UserId>,
+) -> Result<Json<PasswordResetCode>, Problem> {
+    http.require_upgrade()?;
+    Ok(Json(http.0.auth.create_password_reset(admin, user).await?))
+}
+
+pub async fn cluster(_: Admin, Service(cluster): Service<ClusterView>) -> Result<Json<ClusterStatus>, Problem> {
+    Ok(Json(cluster.status().await.map_err(features::Error::from)?))
+}
+
+pub async fn settings(
+    State(http): State<Http>,
+    _: Admin,
+    Service(moderation): Service<Moderation>,
+) -> Result<Json<ServerSettings>, Problem> {
+    Ok(Json(with_configuration(&http, moderation.settings.server().await?)))
+}
+
+fn with_configuration(http: &Http, stored: ServerSettings) -> ServerSettings {
+    let locked = http.0.auth.locked_signup_mode();
+    ServerSettings { signup: locked.or(stored.signup), signup_locked: locked.is_some(), ..stored }
+}
+
+pub async fn update_settings(
+    State(http): State<Http>,
+    _: Admin,
+    Caller(who): Caller,
+    Service(moderation): Service<Moderation>,
+    Body(update): Body<UpdateServerSettings>,
+) -> Result<Json<ServerSettings>, Problem> {
+    if update.require_two_factor == Some(true) {
+        let own = http.0.auth.account_security(who).await?;
+        if own.password && !own.totp {
+            return Err(Problem::new(schema::ErrorCode::Forbidden, "set up two-factor authentication for your own account first"));
+        }
+    }
+    if let Some(signup) = update.signup {
+        http.require_level(FeatureLevel::APPLICATIONS)?;
+        if http.0.auth.locked_signup_mode().is_some_and(|locked| locked != signup) {
+            return Err(Problem::new(
+                schema::ErrorCode::Forbidden,
+                "`auth.signup` sets the sign-up policy; change it in the configuration",
+            ));
+        }
+        super::moderation::audit::target("signup", format!("{signup:?}").to_lowercase());
+    }
+    let settings = moderation.settings.update_server(update).await?;
+    super::moderation::audit::target("message_requests", settings.message_requests);
+    super::moderation::audit::target("require_recent_sign_in", settings.require_recent_sign_in);
+    super::moderation::audit::target("require_two_factor", settings.require_two_factor);
+    Ok(Json(with_configuration(&http, settings)))
+}

@@ -1,0 +1,185 @@
+//! Passes users' commands through the before-send hook on their way to the rooms.
+//!
+//! Invariant: the commands of one user reach a room in the order in which they arrived. Hook calls overlap, and each command then waits
+//! for its predecessor. Other users and other rooms never wait.
+//!
+//! Invariant: the room checks a rejected request for a duplicate, so a retry of a committed one is acknowledged whatever the hook says.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+
+use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
+use actors::{Destination, Node, Reply, Submission};
+use features::webhooks::{BeforeSend, Verdict};
+use parking_lot::Mutex;
+use schema::client::{RequestHeader, RoomCommand};
+use schema::record::RequestKey;
+use schema::refusal::RequestError;
+use schema::rest::Committed;
+use schema::server::Done;
+use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId, limits};
+use store::RecordsExt;
+use tokio::sync::{Semaphore, oneshot};
+
+/// Commands that wait for the hook on one node.
+const WAITING_MAX: usize = 4_096;
+/// The same for one user in one room.
+const QUEUE_MAX: usize = 64;
+const RETRY_MS: u32 = 1_000;
+const EVENTS_PER_READ: u64 = 500;
+
+pub struct Gate {
+    node: Node,
+    hook: BeforeSend,
+    worker_queues: Vec<WorkerQueue>,
+    permits: Semaphore,
+    queues: Mutex<HashMap<(UserId, RoomId), Queue>>,
+}
+
+#[derive(Default)]
+struct Queue {
+    length: usize,
+    /// Closes when the last command in the queue has been submitted.
+    last: Option<oneshot::Receiver<()>>,
+}
+
+/// A position in a queue. Dropping it lets the next command proceed.
+struct Position {
+    gate: Arc<Gate>,
+    queue: (UserId, RoomId),
+    predecessor: Option<oneshot::Receiver<()>>,
+    _submitted: oneshot::Sender<()>,
+}
+
+impl Drop for Position {
+    fn drop(&mut self) {
+        let mut queues = self.gate.queues.lock();
+        match queues.get_mut(&self.queue) {
+            Some(queue) if queue.length > 1 => queue.length -= 1,
+            _ => _ = queues.remove(&self.queue),
+        }
+        self.gate.permits.add_permits(1);
+    }
+}
+
+impl Gate {
+    pub fn new(node: Node, hook: BeforeSend, worker_queues: Vec<WorkerQueue>) -> Self {
+        Self { node, hook, worker_queues, permits: Semaphore::new(WAITING_MAX), queues: Mutex::default() }
+    }
+
+    /// Like [`Node::submit`], it never blocks and answers each submission once.
+    pub fn submit(self: &Arc<Self>, submissions: impl IntoIterator<Item = Submission>) {
+        let is_enabled = self.hook.is_enabled();
+        if !is_enabled && self.permits.available_permits() == WAITING_MAX {
+            return self.node.submit(submissions);
+        }
+        for submission in submissions {
+            let queue = (submission.user, submission.header.room);
+            let has_content = submission.act.text().is_some() || matches!(submission.act, RoomCommand::EditCustom { .. });
+            let must_wait = (is_enabled && has_content) || self.queues.lock().contains_key(&queue);
+            if !must_wait {
+                self.node.submit([submission]);
+            } else if let Some(position) = self.enqueue(queue) {
+                tokio::spawn(self.clone().process(submission, position));
+            } else {
+                let error = rejection(ErrorCode::Busy, "too many messages await the before-send hook; retry later".into());
+                self.respond(submission.destination, Err(error));
+            }
+        }
+    }
+
+    fn enqueue(self: &Arc<Self>, key: (UserId, RoomId)) -> Option<Position> {
+        let permit = self.permits.try_acquire().ok()?;
+        let mut queues = self.queues.lock();
+        let queue = queues.entry(key).or_default();
+        if queue.length >= QUEUE_MAX {
+            return None;
+        }
+        permit.forget();
+        queue.length += 1;
+        let (submitted, last) = oneshot::channel();
+        Some(Position { gate: self.clone(), queue: key, predecessor: queue.last.replace(last), _submitted: submitted })
+    }
+
+    async fn process(self: Arc<Self>, submission: Submission, mut position: Position) {
+        let Submission { user, header, act, destination } = submission;
+        let edited = if let RoomCommand::Edit { target, .. } | RoomCommand::EditCustom { target, .. } = act { Some(target) } else { None };
+        let (header, act, rejected) = match self.hook.review(user, header, &act).await {
+            Verdict::Allow => (header, act, None),
+            Verdict::Rewrite(rewritten) => (header, rewritten, None),
+            Verdict::Reject(error) => (header.as_duplicate_check(), act, Some(rejection(error.code, error.detail))),
+        };
+        if let Some(predecessor) = position.predecessor.take() {
+            let _ = predecessor.await;
+        }
+        if rejected.is_none() && edited.is_none() {
+            return self.node.submit([Submission { user, header, act, destination }]);
+        }
+        let (submission, response) = Submission::new(user, header, act);
+        self.node.submit([submission]);
+        drop(position);
+        let result = match (response.await, rejected, edited) {
+            (Err(refused), _, Some(target)) if refused.code == ErrorCode::IdConflict => match self.find_committed(user, header).await {
+                Ok(Some(event))
+                    if event.user == user
+                        && matches!(event.body, EventBody::Edit { target: t, .. } | EventBody::EditCustom { target: t, .. } if t == target) =>
+                {
+                    Ok(Committed { room: event.room, cmid: event.cmid, seq: event.seq, ordinal: event.ordinal, at: event.at })
+                }
+                Ok(_) => Err(refused),
+                Err(_) => Err(ErrorCode::Unavailable.into()),
+            },
+            (Err(refused), Some(rejected), _) if refused.code == ErrorCode::OutOfOrder => Err(rejected),
+            (result, ..) => result,
+        };
+        self.respond(destination, result);
+    }
+
+    /// Edits have no `rewritten` flag, so the room reports a retry with other text as a conflict, and its event is looked up here.
+    async fn find_committed(&self, user: UserId, header: RequestHeader) -> Result<Option<Arc<Event>>, store::Error> {
+        let reader = self.node.reader();
+        reader.read_barrier(header.room).await?;
+        let (floor, mut to) = match reader.records.fetch::<RequestKey>(RequestKey::key_of(header.room, user, header.cmid)).await? {
+            Some((key, _)) => (key.seq - 1, key.seq),
+            None => {
+                let head = reader.view(header.room).await?.map_or(0, |view| view.head);
+                (header.after.max(head.saturating_sub(limits::CMID_SCAN_MAX)), head)
+            }
+        };
+        while to > floor {
+            let after = floor.max(to.saturating_sub(EVENTS_PER_READ));
+            let events = reader.events(header.room, after + 1, to).await?;
+            if let Some(event) = events.into_iter().find(|event| event.cmid == header.cmid) {
+                return Ok(Some(event));
+            }
+            to = after;
+        }
+        Ok(None)
+    }
+
+    fn respond(&self, destination: Destination, result: Result<Committed, RequestError>) {
+        match destination {
+            Destination::Reply(Reply::Connection { connection, id }) => {
+                let event = match result {
+                    Ok(Committed { room, seq, ordinal, at, .. }) => EncodedEvent::new(ServerEvent::Ok(Done {
+                        id,
+                        room: Some(room),
+                        seq: Some(seq),
+                        ordinal: Some(ordinal),
+                        at: Some(at),
+                    })),
+                    Err(error) => EncodedEvent::error(id, error),
+                };
+                self.worker_queues[usize::from(connection.lot)].push(WorkerCommand::Send { connection, event });
+            }
+            Destination::Caller(sender) => _ = sender.send(result),
+            Destination::Reply(Reply::Once(sender)) => _ = sender.send(result.map_err(|error| error.into_refusal(0))),
+            Destination::Reply(Reply::Node { .. }) => unreachable!("a forwarded command has passed the gate of its own node"),
+        }
+    }
+}
+
+/// It has no reason, whatever the hook's text.
+fn rejection(code: ErrorCode, message: String) -> RequestError {
+    RequestError { retry_after_ms: code.is_temporary().then_some(RETRY_MS), ..RequestError::new(code, message) }
+}

@@ -1,0 +1,35 @@
+//! Exchanges other systems' JWTs, and publishes the keys of our own.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::header;
+use axum::response::{IntoResponse, Response};
+use features::tenants::{Tenants, issuer_in};
+use hubbub_auth::issuer::JwtIssuers;
+use schema::authz::Denial;
+use schema::refusal::RequestError;
+use schema::rest::{ExchangeToken, SanctionKind, Tokens};
+
+use crate::auth::ClientInfo;
+use crate::request::Body;
+use crate::{Http, Problem, tenants};
+
+pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): Body<ExchangeToken>) -> Result<Json<Tokens>, Problem> {
+    let (mut vouched, claimed) = http.service::<Arc<JwtIssuers>>()?.identify(&body.token).await?;
+    let workspace = if let Some(name) = claimed { Some(http.service::<Tenants>()?.find(&name).await?) } else { None };
+    vouched.user.issuer = issuer_in(workspace, &vouched.user.issuer);
+    let user = super::upsert(&http, &vouched).await?;
+    // A disabled account may be in the middle of its erasure, so it must not join. It gets no token either.
+    if workspace.is_some() && !http.0.auth.is_disabled(user.id).await? && !tenants::join(&http, workspace, user.id).await? {
+        return Err(RequestError::from(Denial::Sanctioned(SanctionKind::Ban)).into());
+    }
+    Ok(Json(http.0.auth.issue_access(user.id, client.origin(body.device.unwrap_or_default(), body.label)).await?))
+}
+
+/// A new key signs at once, so intermediaries must not cache the set.
+pub async fn public_keys(State(http): State<Http>) -> Result<Response, Problem> {
+    let keys = http.0.auth.public_keys().await?;
+    Ok(([(header::CACHE_CONTROL, "no-cache")], Json(keys)).into_response())
+}

@@ -1,0 +1,39 @@
+//! Handlers for external identities and second factors.
+
+pub mod jwt;
+pub mod oidc;
+pub mod totp;
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use features::notify::Notifier;
+use hubbub_auth::issuer::Vouched;
+use schema::UserId;
+use schema::record::User;
+use schema::rest::AccountSecurity;
+
+use super::request::Caller;
+use super::{Http, Problem};
+
+pub async fn security(State(http): State<Http>, Caller(who): Caller) -> Result<Json<AccountSecurity>, Problem> {
+    Ok(Json(http.0.auth.account_security(who).await?))
+}
+
+async fn upsert(http: &Http, vouched: &Vouched) -> Result<User, Problem> {
+    let (user, is_new) = http.0.auth.upsert_external_with(&vouched.user, &vouched.for_new_account()).await?;
+    if is_new {
+        keep_email(http, user.id, vouched).await;
+    }
+    Ok(user)
+}
+
+/// A failure does not stop the sign-in, because the user can still add the address.
+async fn keep_email(http: &Http, user: UserId, vouched: &Vouched) {
+    if let (Some(address), Ok(notifier)) = (&vouched.email, http.service::<Arc<Notifier>>())
+        && let Err(error) = Box::pin(notifier.adopt_email(user, address)).await
+    {
+        tracing::warn!(%user, %error, "cannot store the address from the identity provider");
+    }
+}

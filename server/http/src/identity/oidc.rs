@@ -1,0 +1,99 @@
+//! Single sign-on, and linking it to an existing account. Only the account's signed-in owner can link an identity.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use axum::response::Response;
+use hubbub_auth::issuer::OidcProviders;
+use schema::ErrorCode;
+use schema::record::Ceiling;
+use schema::rest::{FinishOidc, LinkedIdentity, OidcFlow, OidcGrant, Reauthentication, SignInProviders, StartOidc, StartOidcLink};
+use serde::Deserialize;
+
+use crate::auth::{ClientInfo, tokens};
+use crate::request::{Body, Caller, QueryParams};
+use crate::{Http, Problem};
+
+#[derive(Deserialize)]
+pub struct Choice {
+    issuer: Option<String>,
+}
+
+fn providers(http: &Http) -> Result<Arc<OidcProviders>, Problem> {
+    if http.0.auth.sso().is_none() {
+        return Err(Problem::new(ErrorCode::Forbidden, "single sign-on is not configured; set `oidc.issuer`"));
+    }
+    http.service()
+}
+
+pub async fn list(State(http): State<Http>) -> Result<Json<SignInProviders>, Problem> {
+    Ok(Json(SignInProviders { providers: if http.0.auth.sso().is_some() { providers(&http)?.list() } else { Vec::new() } }))
+}
+
+pub async fn start(
+    State(http): State<Http>,
+    QueryParams(choice): QueryParams<Choice>,
+    Body(body): Body<StartOidc>,
+) -> Result<Json<OidcFlow>, Problem> {
+    Ok(Json(providers(&http)?.named(choice.issuer.as_deref())?.start(&body.redirect_uri, body.prompt, None).await?))
+}
+
+pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Body<FinishOidc>) -> Result<Response, Problem> {
+    let (providers, auth, origin) = (providers(&http)?, &http.0.auth, client.origin(body.device, body.label));
+    let provider = providers.of(&body.grant)?;
+    let vouched = auth.limit_failures(origin.address, Box::pin(provider.identify(&body.grant, None))).await?;
+    let known = auth.external_user(&vouched.user.issuer, &vouched.user.subject).await?;
+    let user = match known {
+        Some(user) => user,
+        None if provider.creates_users() => super::upsert(&http, &vouched).await?,
+        None => return Err(Problem::new(ErrorCode::Forbidden, "no account is linked to this identity; contact an administrator")),
+    };
+    let signed_in = auth.start_login(user.id, origin).await?;
+    Ok(tokens(&http, &client, signed_in, !client.is_native))
+}
+
+pub async fn start_link(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    QueryParams(choice): QueryParams<Choice>,
+    Body(body): Body<StartOidcLink>,
+) -> Result<Json<OidcFlow>, Problem> {
+    let flow = providers(&http)?.named(choice.issuer.as_deref())?.start(&body.redirect_uri, true, Some(who.login)).await?;
+    http.0.auth.require_ceiling(who, Ceiling::Full).await?;
+    http.0.auth.reauthenticate(who, &body.proof).await?;
+    Ok(Json(flow))
+}
+
+pub async fn finish_link(State(http): State<Http>, Caller(who): Caller, Body(grant): Body<OidcGrant>) -> Result<StatusCode, Problem> {
+    let vouched = Box::pin(providers(&http)?.of(&grant)?.identify(&grant, Some(who.login))).await?;
+    let identity = LinkedIdentity { issuer: vouched.user.issuer.clone(), subject: vouched.user.subject.clone() };
+    http.0.auth.link_identity(who.user, &identity).await?;
+    super::keep_email(&http, who.user, &vouched).await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn unlink(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    QueryParams(choice): QueryParams<Choice>,
+    Body(proof): Body<Reauthentication>,
+) -> Result<StatusCode, Problem> {
+    let providers = providers(&http)?;
+    let provider = providers.named(choice.issuer.as_deref())?;
+    let mut security = http.0.auth.account_security(who).await?;
+    let is_other = |identity: &LinkedIdentity| !provider.is_issuer(&identity.issuer) && providers.named(Some(&identity.issuer)).is_ok();
+    if !security.password && !security.identities.iter().any(is_other) {
+        return Err(Problem::new(ErrorCode::Forbidden, "this account has no other way to sign in"));
+    }
+    if !security.password {
+        http.0.auth.require_ceiling(who, Ceiling::Full).await?;
+    }
+    http.0.auth.reauthenticate(who, &proof).await?;
+    security.identities.retain(|identity| provider.is_issuer(&identity.issuer));
+    for identity in &security.identities {
+        http.0.auth.unlink_identity(who.user, identity).await?;
+    }
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,106 @@
+//! Resolves `ext:<external id>` to the id of a user or room, within the namespace of the request's API key.
+
+use std::sync::Arc;
+
+use axum::http::Uri;
+use axum::http::request::Parts;
+use features::tenants::{issuer_in, room_id_in};
+use percent_encoding::percent_decode_str;
+use schema::routes::Route;
+use schema::{ErrorCode, RoomId, UserId};
+use serde_json::Value;
+
+use super::{ServerApi, ServerKey};
+use crate::request::ResolvedParams;
+use crate::{Http, Problem};
+
+const PREFIX: &str = "ext:";
+
+pub fn is_in_path(uri: &Uri) -> bool {
+    uri.path().split('/').any(is_external)
+}
+
+/// Most HTTP clients percent-encode the colon too.
+fn is_external(segment: &str) -> bool {
+    percent_decode_str(segment).take(PREFIX.len()).eq(PREFIX.bytes())
+}
+
+fn decode(segment: &str) -> Option<String> {
+    percent_decode_str(segment).decode_utf8().ok().map(String::from)
+}
+
+pub struct Resolver<'a> {
+    http: &'a Http,
+    api: Arc<ServerApi>,
+    workspace: Option<RoomId>,
+}
+
+impl<'a> Resolver<'a> {
+    pub fn new(http: &'a Http, key: &ServerKey) -> Result<Self, Problem> {
+        Ok(Self { http, api: http.service()?, workspace: key.workspace() })
+    }
+
+    /// `None` if `text` is neither an id nor an external id. Errors: `not_found` for an unknown external id.
+    pub async fn user(&self, text: &str) -> Result<Option<UserId>, Problem> {
+        let Some(external_id) = text.strip_prefix(PREFIX) else { return Ok(text.parse().ok()) };
+        match self.http.0.auth.external_user(&issuer_in(self.workspace, &self.api.issuer), external_id).await? {
+            Some(user) => Ok(Some(user.id)),
+            None => Err(Problem::new(ErrorCode::NotFound, "no user has this external id")),
+        }
+    }
+
+    pub async fn user_in_header(&self, value: &str) -> Result<Option<UserId>, Problem> {
+        match decode(value) {
+            Some(text) => self.user(&text).await,
+            None => Ok(None),
+        }
+    }
+
+    /// The id is derived, so the room may not exist.
+    pub fn room(&self, text: &str) -> Option<RoomId> {
+        text.strip_prefix(PREFIX).map_or_else(|| text.parse().ok(), |external_id| Some(room_id_in(self.workspace, external_id)))
+    }
+
+    /// Replaces external ids in the URI and in the parameters that handlers extract.
+    pub async fn rewrite_path(&self, route: &Route, parts: &mut Parts) -> Result<(), Problem> {
+        if !is_in_path(&parts.uri) {
+            return Ok(());
+        }
+        let mut segments: Vec<String> = parts.uri.path().split('/').map(str::to_owned).collect();
+        let mut params = Vec::new();
+        for (index, pattern) in route.path.split('/').enumerate().filter(|(_, pattern)| pattern.starts_with('{')).collect::<Vec<_>>() {
+            let text = segments.get(index).and_then(|segment| decode(segment)).ok_or(ErrorCode::NotFound)?;
+            let id = match pattern {
+                "{user}" | "{bot}" => self.user(&text).await?.map(|user| user.to_string()),
+                "{room}" | "{scope}" => self.room(&text).map(|room| room.to_string()),
+                _ => None,
+            };
+            params.push(match (id, text.parse::<u64>()) {
+                (Some(id), _) => {
+                    segments[index].clone_from(&id);
+                    Value::from(id)
+                }
+                (None, Ok(number)) if pattern != "{emoji}" => Value::from(number),
+                (None, _) => Value::from(text),
+            });
+        }
+        let query = parts.uri.query().map(|query| format!("?{query}")).unwrap_or_default();
+        parts.uri = format!("{}{query}", segments.join("/")).parse().map_err(|_| Problem::from(ErrorCode::NotFound))?;
+        parts.extensions.insert(ResolvedParams(if params.len() == 1 { params.remove(0) } else { Value::Array(params) }));
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_prefix_is_recognised_with_and_without_encoding() {
+        for (path, expected) in
+            [("/v1/rooms/ext:a", true), ("/v1/rooms/ext%3Aa/pins", true), ("/v1/rooms/next:a", false), ("/v1/ext", false)]
+        {
+            assert_eq!(is_in_path(&path.parse().unwrap()), expected, "{path}");
+        }
+    }
+}

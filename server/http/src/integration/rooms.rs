@@ -1,0 +1,105 @@
+//! `/v1/server/rooms`: an application's rooms and their members.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use schema::authz::Action;
+use schema::client::RoomCommand;
+use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom, UpdateRoom};
+use schema::{ErrorCode, RoomId, UserId};
+
+use super::{Api, ServerKey, users};
+use crate::moderation::audit;
+use crate::request::{Body, Caller, Key, List, Params, QueryParams, cursor};
+use crate::service::Service;
+use crate::{Ack, Http, Problem};
+
+const AUDITED_USERS_MAX: usize = 100;
+
+pub async fn ensure(
+    State(http): State<Http>,
+    key: ServerKey,
+    Service(api): Api,
+    Body(body): Body<EnsureRoom>,
+) -> Result<Json<ServerRoom>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    if let Some(owner) = body.owner {
+        users::find(&http, owner).await?;
+    }
+    Ok(Json(api.rooms.ensure_in(key.workspace(), body).await?))
+}
+
+pub async fn show(key: ServerKey, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<ServerRoom>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    Ok(Json(api.rooms.get(room).await?))
+}
+
+pub async fn update(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    Body(body): Body<UpdateRoom>,
+) -> Result<Json<ServerRoom>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    Ok(Json(api.rooms.update(room, body).await?))
+}
+
+pub async fn delete(State(http): State<Http>, key: ServerKey, Params(room): Params<RoomId>, header: Key) -> Result<Ack, Problem> {
+    key.require(ApiScope::Rooms)?;
+    if key.workspace() == Some(room) {
+        return Err(Problem::new(ErrorCode::Forbidden, "a key cannot delete the workspace to which it is limited"));
+    }
+    http.submit(UserId::SYSTEM, room, header, None, RoomCommand::DeleteRoom).await
+}
+
+pub async fn custom(Caller(who): Caller, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<CustomData>, Problem> {
+    api.host.authorize(who.user, room, Action::Read).await?;
+    Ok(Json(CustomData { custom: api.data.room(room).await?.custom.unwrap_or_default() }))
+}
+
+pub async fn set_custom(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    Body(body): Body<CustomData>,
+) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Rooms)?;
+    api.rooms.get(room).await?;
+    api.data.set_room(room, body.custom).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn members(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    QueryParams(list): QueryParams<List>,
+) -> Result<Json<Members>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
+    api.rooms.get(room).await?;
+    let page = api.host.members(room, after, limit).await.map_err(features::Error::from)?;
+    let cursor = cursor(page.last().map(|(user, _)| user.0), page.len(), limit);
+    Ok(Json(Members { members: page.into_iter().map(|(user, role)| MemberEntry { user, role }).collect(), cursor }))
+}
+
+pub async fn change_members(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    body: axum::body::Body,
+) -> Result<Json<BatchResults>, Problem> {
+    key.require(ApiScope::Rooms)?;
+    let changes: ChangeMembers = super::messages::read_batch(body).await?;
+    let (added, removed) = (changes.add.iter().map(|member| member.user).collect::<Vec<_>>(), changes.remove.clone());
+    let done = api.rooms.change_members(room, changes).await?;
+    let mut results = done.results.iter();
+    for (name, count_name, users) in [("added", "added_count", added), ("removed", "removed_count", removed)] {
+        let changed: Vec<UserId> = users.into_iter().zip(&mut results).filter_map(|(user, result)| result.seq.map(|_| user)).collect();
+        if !changed.is_empty() {
+            audit::target(name, changed.iter().take(AUDITED_USERS_MAX).map(UserId::to_string).collect::<Vec<_>>().join(","));
+            audit::target(count_name, changed.len());
+        }
+    }
+    Ok(Json(done))
+}

@@ -1,0 +1,150 @@
+//! `/v1/webhooks`: outgoing webhooks and the before-send hook.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use features::webhooks::{BeforeSend, Webhooks};
+use hubbub_admin::observe::ClusterView;
+use schema::IntegrationId;
+use schema::rest::{
+    self, ApiScope, CreateWebhook, CreatedWebhook, DeadLetterPolicy, DeadLetters, ReplayWebhook, SetBeforeSendHook, SigningSecret,
+    UpdateWebhook, Webhook, WebhookDeliveries, WebhooksWithStatus,
+};
+
+use super::Operator;
+use crate::moderation::audit;
+use crate::request::{Body, Params};
+use crate::service::Service;
+use crate::{Http, Problem};
+
+pub async fn list(
+    State(http): State<Http>,
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+) -> Result<Json<WebhooksWithStatus>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    let backlogs = match http.service::<ClusterView>() {
+        Ok(cluster) => cluster.backlogs().await,
+        Err(_) => Vec::new(),
+    };
+    let backlog =
+        |consumer: &str| backlogs.iter().find(|found| found.name == consumer).map_or((0, 0), |found| (found.failing, found.lag_ms));
+    let (status, rest::Webhooks { webhooks, before_send }) = (webhooks.statuses(backlog).await?, webhooks.list().await?);
+    Ok(Json(WebhooksWithStatus { webhooks, before_send, status }))
+}
+
+pub async fn create(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Body(body): Body<CreateWebhook>,
+) -> Result<Json<CreatedWebhook>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    let created = webhooks.create(body).await?;
+    audit::target("webhook", created.webhook.id);
+    Ok(Json(created))
+}
+
+pub async fn update(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+    Body(body): Body<UpdateWebhook>,
+) -> Result<Json<Webhook>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    Ok(Json(webhooks.update(id, body).await?))
+}
+
+pub async fn delete(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.delete(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn rotate(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<Json<SigningSecret>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    Ok(Json(webhooks.rotate_secret(id).await?))
+}
+
+pub async fn deliveries(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<Json<WebhookDeliveries>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    Ok(Json(WebhookDeliveries { deliveries: webhooks.deliveries(id).await? }))
+}
+
+pub async fn replay(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+    Body(body): Body<ReplayWebhook>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    audit::target("room", body.room);
+    webhooks.replay(id, body).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn set_dead_letter_policy(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+    Body(body): Body<DeadLetterPolicy>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.set_dead_letter_policy(id, body).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn dead_letters(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<Json<DeadLetters>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    Ok(Json(DeadLetters { dead_letters: webhooks.dead_letters(id).await? }))
+}
+
+pub async fn replay_dead_letters(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.replay_dead_letters(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn discard_dead_letters(
+    operator: Operator,
+    Service(webhooks): Service<Webhooks>,
+    Params(id): Params<IntegrationId>,
+) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    webhooks.discard_dead_letters(id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn set_before_send(
+    operator: Operator,
+    Service(hook): Service<BeforeSend>,
+    Body(body): Body<SetBeforeSendHook>,
+) -> Result<Json<SigningSecret>, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    Ok(Json(hook.set(body).await?))
+}
+
+pub async fn delete_before_send(operator: Operator, Service(hook): Service<BeforeSend>) -> Result<StatusCode, Problem> {
+    operator.require(ApiScope::Webhooks)?;
+    hook.delete().await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,133 @@
+//! Using a workspace invitation link: preview, acceptance and sign-up.
+//!
+//! Members are added on behalf of the link's creator, so each room applies its usual permission check. The requests carry
+//! an idempotency key made of link and user: a retry finishes an interrupted join, but never undoes a later removal.
+
+use axum::Json;
+use axum::extract::State;
+use features::Host;
+use features::moderation::{Blocks, waive_request};
+use hubbub_auth::{self as auth, Origin, SignedIn};
+use schema::authz::Action;
+use schema::client::RoomCommand;
+use schema::level::FeatureLevel;
+use schema::record::InviteLink;
+use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
+use schema::{ErrorCode, Role, RoomId, UserId};
+
+use super::invite_links::retain_if_authorized;
+use super::request::{Body, Caller, Key};
+use super::{Http, Problem};
+
+const INVALID: &str = "this invitation link is invalid, expired or used up; ask for a new one";
+
+pub async fn preview(State(http): State<Http>, Body(body): Body<InviteCode>) -> Result<Json<InvitePreview>, Problem> {
+    let (link, workspace_name) = resolve(&http, &body.code).await?;
+    if link.is_used_up() {
+        return Err(Problem::new(ErrorCode::NotFound, INVALID));
+    }
+    Ok(Json(InvitePreview {
+        workspace: link.workspace,
+        workspace_name,
+        inviter: http.0.auth.profile(link.created_by).await?.display,
+        role: link.role,
+        expires_at: link.expires_at,
+        allows_signup: http.0.auth.link_allows_signup(&link).await?,
+    }))
+}
+
+pub async fn accept(State(http): State<Http>, Caller(who): Caller, Body(body): Body<InviteCode>) -> Result<Json<AcceptedInvite>, Problem> {
+    let (link, _) = resolve(&http, &body.code).await?;
+    if link.used_by.contains(&who.user) || !is_member(&http, link.workspace, who.user).await? {
+        if let Ok(blocks) = http.service::<Blocks>()
+            && blocks.has_blocked(who.user, link.created_by).await?
+        {
+            return Err(Problem::new(ErrorCode::Forbidden, "you have blocked the creator of this link; unblock them to use it"));
+        }
+        http.0.auth.use_link(&link, who.user).await.map_err(link_problem)?;
+        join(&http, &link, who.user).await?;
+    }
+    let mut channels = Vec::new();
+    for channel in link.channels {
+        if is_member(&http, channel, who.user).await? {
+            channels.push(channel);
+        }
+    }
+    Ok(Json(AcceptedInvite { workspace: link.workspace, channels }))
+}
+
+/// Creates an account with the link in `request.invite` and adds it to the workspace.
+pub async fn sign_up(http: Http, request: SignUp, origin: Origin) -> Result<SignedIn, Problem> {
+    // A separate task, so that a client that disconnects does not leave a use reserved.
+    let task = features::task::spawn(async move {
+        let (link, _) = resolve(&http, request.invite.as_deref().unwrap_or_default()).await?;
+        let signed_in = http.0.auth.sign_up_by_link(&link, request, origin).await.map_err(link_problem)?;
+        // The account exists, so the client needs its tokens. It completes the join by accepting the link.
+        if let Err(problem) = join(&http, &link, signed_in.identity.user).await {
+            tracing::warn!(workspace = %link.workspace, code = problem.code.text(), "failed to add a new user to their workspace");
+        }
+        Ok(signed_in)
+    });
+    task.await.map_err(|_| ErrorCode::Internal)?.map_err(|problem: Problem| match problem.code {
+        ErrorCode::NotFound | ErrorCode::Archived => Problem { code: ErrorCode::Forbidden, ..problem },
+        _ => problem,
+    })
+}
+
+/// Returns the link, which may be used up, and the name of its workspace.
+async fn resolve(http: &Http, code: &str) -> Result<(InviteLink, String), Problem> {
+    http.require_upgrade()?;
+    let link = http.0.auth.link_by_code(code).await.map_err(link_problem)?;
+    if !retain_if_authorized(http, &link).await? {
+        return Err(Problem::new(ErrorCode::NotFound, INVALID));
+    }
+    let workspace = http.view(link.workspace).await?;
+    if workspace.settings.archived {
+        return Err(Problem::new(ErrorCode::Archived, "this workspace is archived"));
+    }
+    // The reason concerns the link's creator, so the invited user does not learn it.
+    match http.permit(link.created_by, link.workspace, Action::Invite { role: link.role }).await {
+        Err(problem) if problem.code.is_temporary() => Err(problem),
+        Err(_) => Err(Problem::new(ErrorCode::NotFound, "this invitation link is suspended; ask another moderator for one")),
+        Ok(()) => Ok((link, workspace.settings.name.clone())),
+    }
+}
+
+async fn join(http: &Http, link: &InviteLink, user: UserId) -> Result<(), Problem> {
+    waive_request(&Host::new(http.0.node.clone()), user, link.workspace).await?;
+    add_member(http, link, link.workspace, user, link.role).await?;
+    if !is_member(http, link.workspace, user).await? {
+        return Err(Problem::new(ErrorCode::Forbidden, "you have already used this link; ask for a new one to rejoin"));
+    }
+    for channel in &link.channels {
+        // A channel that has since been archived, deleted or closed to the creator is skipped.
+        if let Err(problem) = add_member(http, link, *channel, user, link.role.min(Role::Member)).await
+            && problem.code.is_temporary()
+        {
+            return Err(problem);
+        }
+    }
+    Ok(())
+}
+
+async fn add_member(http: &Http, link: &InviteLink, room: RoomId, user: UserId, role: Role) -> Result<(), Problem> {
+    if is_member(http, room, user).await? {
+        return Ok(());
+    }
+    let act = if role == Role::Member { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
+    let (host, creator) = (Host::new(http.0.node.clone()), link.created_by);
+    let mut cmid = Key::internal(format!("invite {} {user}", link.id)).cmid(creator, room, None);
+    // Release 0.2.0 uses the unmarked id, and a second id for the same join would undo a removal.
+    if host.has_level(FeatureLevel::APPLICATIONS) && !host.has_committed(creator, room, cmid).await? {
+        cmid = cmid.into_link_join();
+    }
+    host.submit(creator, room, cmid, act).await.map(drop).map_err(|rejected| rejected.0.into())
+}
+
+async fn is_member(http: &Http, room: RoomId, user: UserId) -> Result<bool, Problem> {
+    Ok(http.0.node.role(room, user).await?.is_some())
+}
+
+fn link_problem(error: auth::Error) -> Problem {
+    if error == auth::Error::NotFound { Problem::new(ErrorCode::NotFound, INVALID) } else { error.into() }
+}

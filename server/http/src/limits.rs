@@ -1,0 +1,85 @@
+//! Enforces what each route declares: its rate class, and whether it needs a recent sign-in.
+
+use std::collections::HashMap;
+use std::net::IpAddr;
+use std::sync::LazyLock;
+use std::time::Instant;
+
+use axum::extract::{MatchedPath, Request, State};
+use axum::http::request::Parts;
+use axum::middleware::Next;
+use axum::response::Response;
+use hubbub_config::limits::Limits;
+use hubbub_edge::Users;
+use schema::routes::{ROUTES, Rate, Route};
+use schema::{ErrorCode, UserId};
+
+use super::request::bearer;
+use super::{Http, Peer, Problem};
+
+/// The budgets of the classes that have no configuration keys of their own.
+pub struct Rates {
+    classes: HashMap<Rate, Users>,
+    started: Instant,
+}
+
+impl Rates {
+    /// Raising the event rate raises every class in proportion, so that one key lifts all limits for a load test.
+    pub fn new(events_per_minute: u32) -> Self {
+        let defaults = Limits::default();
+        let scale = events_per_minute.div_ceil(defaults.user_events_per_minute).max(1);
+        let budget = |(per_minute, burst): (u32, u32)| {
+            let (user_events_per_minute, user_events_burst) = (per_minute.saturating_mul(scale), burst.saturating_mul(scale));
+            Users::new(&Limits { user_events_per_minute, user_events_burst, ..defaults.clone() })
+        };
+        Self { classes: Rate::ALL.into_iter().filter_map(|rate| Some((rate, budget(rate.limit()?)))).collect(), started: Instant::now() }
+    }
+
+    fn admit(&self, rate: Rate, caller: UserId) -> Result<(), Problem> {
+        let Some(budget) = self.classes.get(&rate) else { return Ok(()) };
+        budget
+            .admit(caller, None, self.started.elapsed().as_millis() as u64)
+            .map_err(|ms| Problem::from(ErrorCode::RateLimited).after_ms(ms))
+    }
+}
+
+/// The router answers `HEAD` with the `GET` handler unless the path has its own.
+pub fn route_of(request: &Request) -> Option<&'static Route> {
+    static BY_PATH: LazyLock<HashMap<&str, Vec<&Route>>> = LazyLock::new(|| {
+        let mut by_path = HashMap::<_, Vec<_>>::new();
+        ROUTES.iter().for_each(|route| by_path.entry(route.path).or_default().push(route));
+        by_path
+    });
+    let routes = BY_PATH.get(request.extensions().get::<MatchedPath>()?.as_str())?;
+    let find = |method: &str| routes.iter().copied().find(|route| route.method.eq_ignore_ascii_case(method));
+    find(request.method().as_str()).or_else(|| find("get").filter(|_| request.method() == "HEAD"))
+}
+
+pub async fn enforce(State(http): State<Http>, request: Request, next: Next) -> Result<Response, Problem> {
+    let Some(route) = route_of(&request) else { return Ok(next.run(request).await) };
+    let (mut parts, body) = request.into_parts();
+    if route.rate == Rate::Public {
+        http.0.rates.admit(route.rate, address_key(&parts, &http))?;
+    } else if let Some(Ok(who)) = bearer(&parts.headers).map(|token| http.0.auth.check(token)) {
+        // Any other credential is refused by the handler, or is an API key, whose extractor applies the key's budget.
+        if route.rate == Rate::Event {
+            http.admit(who.user)?
+        } else {
+            http.0.rates.admit(route.rate, who.user)?
+        }
+        if route.sensitive {
+            Box::pin(http.0.auth.check_sensitive(who)).await?;
+        }
+        parts.extensions.insert(who);
+    }
+    Ok(next.run(Request::from_parts(parts, body)).await)
+}
+
+/// An IPv6 network counts as one address.
+fn address_key(parts: &Parts, http: &Http) -> UserId {
+    let bits = match Peer::of(parts, http).address.to_canonical() {
+        IpAddr::V4(address) => u128::from(address.to_bits()),
+        IpAddr::V6(address) => address.to_bits() >> 64,
+    };
+    UserId::from_bytes(bits.to_be_bytes())
+}

@@ -1,0 +1,15 @@
+//! Daily activity, for administrators.
+
+use std::sync::Arc;
+
+use axum::Json;
+use features::engagement::Engagement;
+use schema::rest::EngagementSummary;
+
+use crate::Problem;
+use crate::request::Admin;
+use crate::service::Service;
+
+pub async fn summary(_: Admin, Service(engagement): Service<Arc<Engagement>>) -> Result<Json<EngagementSummary>, Problem> {
+    Ok(Json(engagement.summary().await?))
+}

@@ -1,0 +1,80 @@
+//! `/v1/push`, and the explanation of a notification.
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use schema::authz::Action;
+use schema::rest::{
+    CreatePushSubscription, NotifyCapabilities, NotifyExplanation, PushSubscriptionInfo, PushSubscriptions, PushTestResult, ReportAttention,
+};
+use schema::{ErrorCode, RoomId, UserId};
+use serde::Deserialize;
+use store::ephemeral::Budget;
+
+use super::Notifications;
+use crate::request::{Body, Caller, Params, QueryParams};
+use crate::service::Service;
+use crate::{Http, Problem};
+
+const TESTS: Budget = Budget { name: "push_test", burst: 20, interval_ms: 5_000 };
+
+pub async fn capabilities(Service(notifier): Notifications) -> Result<Json<NotifyCapabilities>, Problem> {
+    Ok(Json(notifier.capabilities().await?))
+}
+
+pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Result<Json<PushSubscriptions>, Problem> {
+    Ok(Json(PushSubscriptions { subscriptions: notifier.subscriptions(who.user).await? }))
+}
+
+pub async fn subscribe(
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    Body(request): Body<CreatePushSubscription>,
+) -> Result<Json<PushSubscriptionInfo>, Problem> {
+    Ok(Json(notifier.subscribe(who.user, who.login, request).await?))
+}
+
+pub async fn unsubscribe(Caller(who): Caller, Service(notifier): Notifications, Params(id): Params<String>) -> Result<StatusCode, Problem> {
+    notifier.unsubscribe(who.user, &id).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn test(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+) -> Result<Json<PushTestResult>, Problem> {
+    http.0.auth.spend(TESTS, who.user.as_bytes()).await?;
+    Ok(Json(PushTestResult { deliveries: notifier.test(who.user).await? }))
+}
+
+pub async fn attention(
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    Body(report): Body<ReportAttention>,
+) -> Result<StatusCode, Problem> {
+    notifier.report_attention(who.user, who.login, report.active).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Recipient {
+    user: Option<UserId>,
+}
+
+pub async fn explain(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(notifier): Notifications,
+    Params((room, seq)): Params<(RoomId, u64)>,
+    QueryParams(recipient): QueryParams<Recipient>,
+) -> Result<Json<NotifyExplanation>, Problem> {
+    let user = recipient.user.unwrap_or(who.user);
+    if user == who.user {
+        http.0.node.authorize(user, room, Action::Read).await?;
+    } else if !http.0.auth.is_admin_session(who).await? {
+        return Err(Problem::new(ErrorCode::Forbidden, "only an administrator can ask about another user"));
+    }
+    Ok(Json(notifier.explain(user, room, seq).await?))
+}

@@ -1,0 +1,120 @@
+//! `/v1/me` and `/v1/users`: user profiles with presence.
+
+use axum::Json;
+use axum::extract::State;
+use features::moderation::Moderation;
+use features::tenants::Permission;
+use hubbub_auth::{Identity, UserOrder, UserQuery, profile_of};
+use schema::level::FeatureLevel;
+use schema::record::Extended;
+use schema::rest::{Affiliations, FullProfile, FullProfiles, Profile, ProfileChanges, UserProfile};
+use schema::{ErrorCode, RoomId, UserId, limits};
+use serde::Deserialize;
+
+use super::request::{Body, Caller, QueryParams};
+use super::service::Service;
+use super::{Http, Problem, directory, tenants};
+
+const LIMIT_DEFAULT: usize = 20;
+
+pub async fn me(State(http): State<Http>, Caller(who): Caller) -> Result<Json<FullProfile>, Problem> {
+    let profile = http.0.auth.profile(who.user).await?;
+    Ok(Json(with_presence(&http, who, vec![profile]).await?.remove(0)))
+}
+
+pub async fn change_me(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Body(body): Body<ProfileChanges>,
+) -> Result<Json<FullProfile>, Problem> {
+    if body.name.is_some() || body.status_text.is_some() || body.hide_last_seen.is_some() {
+        http.require_upgrade()?;
+    }
+    if body.status_until.is_some() {
+        http.require_level(FeatureLevel::APPLICATIONS)?;
+    }
+    http.0.auth.change_profile(who.user, body).await?;
+    me(State(http), Caller(who)).await
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct UsersQuery {
+    ids: Option<String>,
+    q: Option<String>,
+    limit: Option<usize>,
+    workspace: Option<RoomId>,
+}
+
+/// Look-up by id ignores the directory scope: clients need the names of former members to show their messages.
+pub async fn users(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    QueryParams(query): QueryParams<UsersQuery>,
+) -> Result<Json<FullProfiles>, Problem> {
+    let found = match (query.ids, query.q) {
+        (Some(ids), None) => http.0.auth.profiles(&visible_ids(&http, who, &ids).await?).await?,
+        (None, Some(text)) if text.trim().is_empty() && query.workspace.is_none() => Vec::new(),
+        (None, Some(text)) => {
+            if let Some(tenants) = tenants::tenants_of(&http) {
+                tenants.require(who.user, Permission::SearchDirectory).await?;
+            }
+            let among = directory::visible_users(&http, who, query.workspace).await?;
+            let limit = query.limit.unwrap_or(LIMIT_DEFAULT).min(limits::PAGE_MAX);
+            let users = http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;
+            users.into_iter().map(profile_of).collect()
+        }
+        _ => return Err(Problem::new(ErrorCode::BadRequest, "pass exactly one of `ids` and `q`")),
+    };
+    Ok(Json(FullProfiles { users: with_presence(&http, who, found).await? }))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct IdsQuery {
+    ids: String,
+}
+
+pub async fn affiliations(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(moderation): Service<Moderation>,
+    QueryParams(query): QueryParams<IdsQuery>,
+) -> Result<Json<Affiliations>, Problem> {
+    let ids = visible_ids(&http, who, &query.ids).await?;
+    Ok(Json(Affiliations { users: moderation.affiliations(who.user, &ids).await? }))
+}
+
+async fn visible_ids(http: &Http, who: Identity, ids: &str) -> Result<Vec<UserId>, Problem> {
+    let mut ids = parse_ids(ids)?;
+    let visible = tenants::visible(http, who, &ids).await?;
+    ids.retain(|id| visible.contains(id));
+    Ok(ids)
+}
+
+fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
+    let ids = ids.split(',').filter(|id| !id.is_empty()).map(|id| id.trim().parse());
+    let ids: Result<Vec<UserId>, _> = ids.take(limits::PAGE_MAX + 1).collect();
+    match ids {
+        Ok(ids) if ids.len() <= limits::PAGE_MAX => Ok(ids),
+        Ok(_) => Err(Problem::new(ErrorCode::TooLong, format!("`ids` accepts at most {} ids", limits::PAGE_MAX))),
+        Err(_) => Err(Problem::new(ErrorCode::BadRequest, "`ids` must be comma-separated UUIDs")),
+    }
+}
+
+/// Adds status text and presence. Users who share no room with the caller appear offline.
+async fn with_presence(http: &Http, who: Identity, profiles: Vec<Profile>) -> Result<Vec<FullProfile>, Problem> {
+    let ids: Vec<UserId> = profiles.iter().map(|profile| profile.id).collect();
+    let presence = http.0.node.presence_of(who.user, &ids).await?;
+    let settings = http.0.auth.current_settings(ids).await?;
+    let complete =
+        profiles.into_iter().zip(presence).zip(settings).map(|((profile, seen), Extended { record: settings, extra })| FullProfile {
+            status_until: extra.status_until,
+            user: UserProfile {
+                hide_last_seen: settings.hide_last_seen && profile.id == who.user,
+                profile: Profile { status: seen.status, last_seen: seen.last_seen.filter(|_| !settings.hide_last_seen), ..profile },
+                status_text: settings.status_text,
+            },
+        });
+    Ok(complete.collect())
+}

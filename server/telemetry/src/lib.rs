@@ -1,0 +1,20 @@
+//! Logs, metrics, traces and health probes. Imports no other layer of the server.
+
+#[rustfmt::skip]
+mod deprecated;
+mod exposition;
+pub mod health;
+pub mod logs;
+#[doc(hidden)]
+pub mod memory;
+pub mod metrics;
+mod time;
+pub mod traces;
+
+#[doc(hidden)]
+pub use exposition::by_label;
+pub use exposition::sums;
+pub use time::date_time;
+
+/// The version of this build.
+pub const VERSION: &str = env!("CARGO_PKG_VERSION");
