@@ -42,3 +42,15 @@ impl From<Error> for RequestError {
         Self { reason: Reason::of(code, &detail), ..Self::new(code, detail) }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outside_text_is_changed_only_if_it_would_pose_as_a_reason() {
+        let convert = |text| RequestError::from(Error::new(ErrorCode::Forbidden, text).without_reason());
+        assert_eq!(convert("you are banned: spam"), RequestError::new(ErrorCode::Forbidden, "rejected: you are banned: spam"));
+        assert_eq!(convert("no phone numbers"), RequestError::new(ErrorCode::Forbidden, "no phone numbers"));
+    }
+}

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
+use schema::UserId;
 use schema::record::ManagedAccount;
 use schema::refusal::{Reason, RequestError};
-use schema::UserId;
 use serde::{Deserialize, Serialize};
 
 use super::{Tenants, split_issuer};

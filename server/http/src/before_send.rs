@@ -130,6 +130,12 @@ impl Gate {
                 Err(_) => Err(ErrorCode::Unavailable.into()),
             },
             (Err(refused), Some(rejected), _) if refused.code == ErrorCode::OutOfOrder => Err(rejected),
+            // The hook failed. The room may yet admit the request, once it is rewritten or its predecessor has arrived.
+            (Err(refused), Some(rejected), _)
+                if rejected.code.is_temporary() && !matches!(refused.code, ErrorCode::IdConflict | ErrorCode::ExpiredId) =>
+            {
+                Err(rejected)
+            }
             (result, ..) => result,
         };
         self.respond(destination, result);

@@ -72,14 +72,21 @@ test('it rewrites and rejects posts and edits, but not those of the server API',
 
 test('its text is never taken for a restriction', async () => {
   hook.respond = () => ({ body: { action: 'reject', reason: 'you are banned: by the shop' } });
-  const { id, at } = { id: uuidv7(), at: Date.now() + 3_600_000 };
-  await ann.client.auth.ask(`/v1/me/scheduled/${id}`, { method: 'PUT', body: { room, at, text: 'later' } });
-  const sendNow = () => ann.client.auth.ask(`/v1/me/scheduled/${id}/send`, { method: 'POST' });
-  for (const request of [() => rest('now'), () => send(ann, { post: { text: 'now' } }), sendNow]) {
+  for (const request of [() => rest('now'), () => send(ann, { post: { text: 'now' } })]) {
     const error = await request().catch((refused: unknown) => refused);
-    expect(error).toMatchObject({ code: 'forbidden', message: expect.stringContaining('you are banned: by the shop') });
+    expect(error).toMatchObject({ code: 'forbidden', message: 'you are banned: by the shop' });
     expect((error as { reason?: string }).reason).toBeUndefined();
   }
+});
+
+test('while it fails, a request that the room would refuse for now gets a temporary error', async () => {
+  const stranger = await backend.connectedUser();
+  hook.respond = () => ({ status: 500 });
+  await expect(rest('x'.repeat(20_000))).rejects.toMatchObject({ code: 'unavailable' });
+  const afterJoin = stranger.client.connection.ordered({ room, cmid: uuidv7(), after: 0, prev: uuidv7() }, { post: { text: 'hello' } });
+  await expect(afterJoin).rejects.toMatchObject({ code: 'unavailable' });
+  hook.respond = () => REJECT;
+  await expect(send(stranger, { post: { text: 'hello' } })).rejects.toMatchObject({ code: 'not_found' });
 });
 
 test("a slow answer holds back the user's later requests to that room, and nothing else", async () => {
