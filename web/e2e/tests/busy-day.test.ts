@@ -2,7 +2,7 @@
 
 import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import type { Browser, Locator } from 'playwright-core';
+import type { Browser, Locator, Page, Request } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, type Tab } from '../src/browser';
@@ -18,7 +18,7 @@ const CHANNELS = 300;
 const BURST = 70;
 
 let node: HubbubNode, browser: Browser, api: Api, tab: Tab, ann: Person, ben: Person;
-let general: string, channels: string[], plan: string;
+let general: string, channels: string[], plan: string, started: () => boolean;
 
 const frames = (): Promise<unknown> =>
   tab.page.evaluate(() => new Promise(requestAnimationFrame).then(() => new Promise(requestAnimationFrame)));
@@ -45,6 +45,19 @@ function nextRelease(): string {
   return directory;
 }
 
+/** A cached room is shown before the page connects. Returns whether every answer that follows the next load has arrived. */
+function watchStartUp(page: Page): () => boolean {
+  const awaited = new Set(['ready', 'presence', 'online', 'rpc']);
+  const requests = new Set<Request>();
+  page.on('websocket', (socket) =>
+    socket.on('framereceived', ({ payload }) => awaited.delete(/^\{"(\w+)"/.exec(String(payload))?.[1] ?? '')),
+  );
+  page.on('request', (request) => requests.add(request));
+  page.on('requestfinished', (request) => requests.delete(request));
+  page.on('requestfailed', (request) => requests.delete(request));
+  return () => awaited.size + requests.size === 0;
+}
+
 beforeAll(async () => {
   [node, browser] = await Promise.all([HubbubNode.start(), openBrowser(CALL_FLAGS)]);
   api = new Api(node.url);
@@ -57,6 +70,7 @@ beforeAll(async () => {
   tab = await callTab(browser, node.url, ben, general, { viewport: { width: 1000, height: 600 }, serviceWorkers: 'allow' });
   await tab.context.addInitScript(countRenders);
   await tab.page.mouse.move(0, 0);
+  started = watchStartUp(tab.page);
   await tab.page.reload();
   await tab.message('Good morning').waitFor();
   await tab.page.waitForFunction(() => navigator.serviceWorker.controller);
@@ -75,6 +89,8 @@ test('an idle page loads only the scripts that the budget counts', async () => {
 });
 
 test('messages elsewhere render no part of the open room', async () => {
+  // An answer can lead to another request, so the page must stay idle across two frames.
+  await eventually(async () => started() && (await frames().then(started))).toBe(true);
   await tab.page.evaluate(() => Object.assign(renders, { main: 0, other: 0 }));
   for (const room of channels.slice(0, 5)) {
     await api.post(ann, room, 'Elsewhere');
