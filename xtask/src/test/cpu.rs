@@ -63,6 +63,7 @@ pub fn under_reaper(command: &Command) -> Result<Option<Command>> {
 }
 
 /// The reaper. Takes a directory, a program and its arguments, and exits as a shell would after that program.
+#[expect(clippy::disallowed_methods, reason = "the reaper owns nothing, and must pass on its command's exit code")]
 pub fn reap(arguments: &[OsString]) -> Result<()> {
     let [directory, program, arguments @ ..] = arguments else { bail!("--reap needs a directory and a program") };
     let code = run_and_reap(Command::new(program).args(arguments).current_dir(directory))?;
