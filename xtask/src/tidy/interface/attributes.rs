@@ -1,4 +1,4 @@
-//! Reads the attributes that affect an interface. Conditions are evaluated for a Linux build with every feature and without tests.
+//! Reads the attributes that affect an interface. Conditions are evaluated for a Linux release build with every feature and without tests.
 
 use syn::punctuated::Punctuated;
 use syn::{Attribute, Expr, Lit, Meta, Path, Token};
@@ -54,7 +54,7 @@ fn holds(condition: &Meta) -> bool {
         "any" => arguments(condition).iter().any(holds),
         "not" => !arguments(condition).iter().all(holds),
         "target_os" => text(condition).as_deref() == Some("linux"),
-        "test" | "windows" => false,
+        "debug_assertions" | "test" | "windows" => false,
         _ => true,
     }
 }

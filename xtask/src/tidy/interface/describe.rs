@@ -167,11 +167,12 @@ impl<'a> Describer<'a> {
     fn variants(&mut self, owner: &Subject, item: &ItemEnum, printer: &Printer) {
         self.add(owner, || format!("enum{}", printer.generics(&item.generics)));
         let mut whole = owner.clone();
-        for variant in item.variants.iter().filter(|variant| is_compiled(&variant.attrs)) {
+        for (position, variant) in item.variants.iter().filter(|variant| is_compiled(&variant.attrs)).enumerate() {
             let member = self.listed(owner.member(&format!("::{}", variant.ident), &variant.attrs), owner, Property::AllVariants);
             whole.hidden |= member.hidden;
             let discriminant = variant.discriminant.as_ref().map(|(_, value)| printer.value(value));
-            self.add(&member, || format!("variant{}", enclose(" = ", discriminant, "")));
+            // The position decides casts and derived comparisons.
+            self.add(&member, || discriminant.map_or_else(|| format!("variant #{position}"), |value| format!("variant = {value}")));
             self.fields(&member, &variant.fields, &variant.attrs, printer, true);
         }
         if !Attributes::of(&item.attrs).has("non_exhaustive") {

@@ -49,6 +49,16 @@ fn assert_rejected(source: &str, from: &str, to: &str, expected: &str) {
 }
 
 #[test]
+fn moved_variant_is_a_break() {
+    assert_rejected("#[non_exhaustive] pub enum E { A }", "A", "#[doc(hidden)] B, A", "is now `variant #1`");
+}
+
+#[test]
+fn item_that_only_debug_builds_have_is_missing() {
+    assert_rejected("pub fn f() {}", "pub", "#[cfg(debug_assertions)] pub", "was released and is missing");
+}
+
+#[test]
 fn new_variant_of_an_exhaustive_enum_is_a_break() {
     assert_rejected("pub enum E { A }", "A", "A, B(u8)", "new variant `app::E::B`");
     assert_rejected("pub enum E { A }", "A", "A, #[doc(hidden)] B", "new variant `app::E::B`");
