@@ -48,7 +48,7 @@ describe.each(RELEASES)('the browser storage of %s', (release) => {
     await ben.page.goto(`${node.url}/r/${manifest.rooms.cached}`);
     await reads(ben, QUEUED);
     await eventually(() => ben.texts).toEqual([CACHED, QUEUED]);
-    await ben.page.locator('nav button[aria-haspopup]').click();
+    await button(ben, 'Profile and settings').click();
     await ben.page.getByRole('radio', { name: 'Do not disturb', checked: true }).waitFor();
     await ben.page.keyboard.press('Escape');
   });

@@ -57,8 +57,24 @@ export class HiddenRooms {
 
   /** Hides a room and its channels until the server has removed the user from each. */
   dismiss(room: RoomId): void {
-    for (const [id, { state }] of this.client.rooms.all) if (id === room || state.settings.workspace === room) this.leaving.add(id);
+    for (const id of this.withChannels(room)) this.leaving.add(id);
     this.onChange();
+  }
+
+  /** Dismisses the room first, because its request can leave the list before `decline` resolves. A failure restores it. */
+  async dismissDuring(room: RoomId, decline: () => Promise<void>): Promise<void> {
+    this.dismiss(room);
+    try {
+      await decline();
+    } catch (error) {
+      for (const id of this.withChannels(room)) this.leaving.delete(id);
+      this.onChange();
+      throw error;
+    }
+  }
+
+  private withChannels(room: RoomId): RoomId[] {
+    return [...this.client.rooms.all].flatMap(([id, { state }]) => (id === room || state.settings.workspace === room ? id : []));
   }
 
   /** Never rejects. After a failure the previous list applies until a retry succeeds, so that the chat stays usable. */

@@ -35,12 +35,16 @@ export function RequestAnswer({ room: { room, kind }, request }: { room: RoomSta
     if (kind === 'workspace') selectWorkspace(room);
     await hidden.refresh();
   };
-  const decline = async (): Promise<void> => {
-    await api.declineRequest(room);
+  const decline = async (first?: () => Promise<unknown>): Promise<void> => {
+    const send = async (): Promise<void> => {
+      await first?.();
+      await api.declineRequest(room);
+    };
     // A declined direct room stays in the list of requests. Other rooms leave it before the user is removed from them.
-    if (kind !== 'direct') hidden.dismiss(room);
+    await (kind === 'direct' ? send() : hidden.dismissDuring(room, send));
     await hidden.refresh();
-    go('/requests', { replace: true });
+    // Otherwise the page has left already, and the user may have opened another request.
+    if (kind === 'direct') go('/requests', { replace: true });
   };
   const block = (): void =>
     confirm({
@@ -48,7 +52,7 @@ export function RequestAnswer({ room: { room, kind }, request }: { room: RoomSta
       text: moderationText('block.text'),
       action: moderationText('block'),
       danger: true,
-      onConfirm: () => setBlocked(request.from, true).then(decline),
+      onConfirm: () => decline(() => setBlocked(request.from, true)),
     });
   return (
     <section aria-label={t('request')} className="space-y-3 border-t border-line bg-panel p-4 text-center wrap-anywhere">
@@ -63,7 +67,7 @@ export function RequestAnswer({ room: { room, kind }, request }: { room: RoomSta
         </button>
         {!request.declined && (
           <>
-            <button type="button" className="btn btn-quiet" disabled={busy} onClick={() => void run(decline)}>
+            <button type="button" className="btn btn-quiet" disabled={busy} onClick={() => void run(() => decline())}>
               {t('decline')}
             </button>
             <button type="button" className="btn btn-quiet text-danger" disabled={busy} onClick={block}>
