@@ -27,9 +27,10 @@ pub struct Check {
 }
 
 impl Check {
-    /// Whether the response is a report on one of the user's messages.
+    /// Whether the response shows the user who reported their message, as releases before 0.3.0 did.
     pub fn accuses(&self, user: UserId) -> bool {
-        self.response["report"]["author"] == user.to_string()
+        let report = &self.response["report"];
+        report["author"] == user.to_string() && report["reporters"].as_array().is_some_and(|reporters| !reporters.is_empty())
     }
 }
 
