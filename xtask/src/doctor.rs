@@ -18,7 +18,7 @@ pub struct Tool {
 }
 
 /// The memory that a build needs, in gigabytes of 10^9 bytes. The README states the same figure.
-const BUILD_MEMORY_GB: f64 = 3.0;
+const BUILD_MEMORY_GB: f64 = 5.0;
 
 const BROWSERS: &[&str] = &["chromium", "chromium-browser", "google-chrome"];
 
