@@ -51,6 +51,7 @@ pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use rooms::{ROOMS_PAGE, room_list, rooms_in, with_remaining_rows};
 pub use transcript::{AnnotatedMessages, PageStart};
+pub(crate) use unread::Counted;
 pub use unread::Unread;
 pub use view::View;
 pub(crate) use viewers::{access_after, read_authors};

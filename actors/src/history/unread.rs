@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use schema::server::RoomState;
-use schema::{Event, EventBody, UserId, limits};
+use schema::{Event, EventBody, RoomKind, UserId, limits};
 use store::Error;
 
 use super::Reader;
@@ -16,9 +16,17 @@ pub struct Unread {
     pub uncounted: Vec<u64>,
 }
 
+/// Which of other users' messages an unread count includes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Counted {
+    All,
+    /// Leaves out the replies that were sent only to a thread, except in direct rooms.
+    Timeline,
+}
+
 impl Reader {
     /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events. Older messages above the marker count, whoever wrote them.
-    pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState) -> Result<Unread, Error> {
+    pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState, counted: Counted) -> Result<Unread, Error> {
         if state.unread_from.is_none() && state.ordinal <= state.read_ordinal {
             return Ok(Unread::default());
         }
@@ -28,17 +36,19 @@ impl Reader {
             None => state.read_ordinal,
         };
         let first = after.max(state.head.saturating_sub(limits::UNREAD_EVENTS_MAX));
-        let uncounted = uncounted(user, after, &self.events(state.room, first, state.head).await?);
+        let skips_replies = counted == Counted::Timeline && state.kind != RoomKind::Direct;
+        let uncounted = uncounted(user, after, skips_replies, &self.events(state.room, first, state.head).await?);
         let count = state.ordinal.saturating_sub(read_ordinal).saturating_sub(uncounted.len() as u64);
         // A room that was marked as unread always shows a badge.
         Ok(Unread { count: count.max(u64::from(state.unread_from.is_some())), uncounted })
     }
 }
 
-/// The own and deleted messages above `after`. The first event only supplies an ordinal, which tells an erased message from an erased edit.
-fn uncounted(user: UserId, after: u64, events: &[Arc<Event>]) -> Vec<u64> {
+/// The messages above `after` that do not count. The first event only supplies an ordinal, which tells an erased message from an erased edit.
+fn uncounted(user: UserId, after: u64, skips_replies: bool, events: &[Arc<Event>]) -> Vec<u64> {
     let seqs = events.iter().zip(events.iter().skip(1)).filter_map(|(previous, event)| match event.body {
         EventBody::Message(_) if event.user == user => Some(event.seq),
+        EventBody::Message(ref message) if skips_replies && message.thread.is_some_and(|thread| !thread.broadcast) => Some(event.seq),
         EventBody::Erased if event.ordinal > previous.ordinal => Some(event.seq),
         EventBody::Delete { target, .. } if target > after => Some(target),
         _ => None,

@@ -10,7 +10,7 @@ use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use super::Node;
 use crate::delivery::room_state;
 use crate::error::{Refused, code_of};
-use crate::history::{AnnotatedMessages, PageStart, Unread, View};
+use crate::history::{AnnotatedMessages, Counted, PageStart, Unread, View};
 use crate::limits::shed::Class;
 
 /// The rooms that one request tests against its filters. After that the page is returned short.
@@ -67,6 +67,21 @@ pub struct InboxEntry {
 impl Node {
     /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages.
     pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+        self.inbox_page(user, query, Counted::All).await
+    }
+
+    /// Like `inbox`, but replies that were sent only to a thread are uncounted too, except in direct rooms.
+    #[doc(hidden)]
+    pub async fn timeline_inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+        self.inbox_page(user, query, Counted::Timeline).await
+    }
+
+    async fn inbox_page(
+        &self,
+        user: UserId,
+        query: InboxQuery,
+        counted: Counted,
+    ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
         self.services.shed.check(Class::History)?;
         let mut listed = self.services.sessions.rooms_of(user).await?;
         listed.retain(|entry| query.kind.is_none_or(|kind| (kind == RoomKind::Direct) == entry.room.is_direct()));
@@ -83,7 +98,7 @@ impl Node {
         let (mut page, mut examined, end) = (Vec::new(), 0, candidates.len().min(EXAMINED_MAX));
         while page.len() < query.limit && examined < end {
             let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
-            let reads: Vec<_> = batch.iter().map(|(_, entry)| self.inbox_entry(user, entry, &query)).collect();
+            let reads: Vec<_> = batch.iter().map(|(_, entry)| self.inbox_entry(user, entry, &query, counted)).collect();
             for entry in try_join_all(reads).await? {
                 if page.len() < query.limit {
                     examined += 1;
@@ -95,7 +110,13 @@ impl Node {
         Ok((page, next))
     }
 
-    async fn inbox_entry(&self, user: UserId, entry: &SessionRoom, query: &InboxQuery) -> Result<Option<InboxEntry>, ErrorCode> {
+    async fn inbox_entry(
+        &self,
+        user: UserId,
+        entry: &SessionRoom,
+        query: &InboxQuery,
+        counted: Counted,
+    ) -> Result<Option<InboxEntry>, ErrorCode> {
         let reader = self.reader();
         let Some(view) = self.view(entry.room).await?.filter(|view| query.matches(view)) else { return Ok(None) };
         // The session may not have heard of a removal yet.
@@ -103,7 +124,7 @@ impl Node {
             return Ok(None);
         }
         let state = room_state(user, &reader.with_mentions(user, entry.clone(), &view).await, &view);
-        let Unread { count, uncounted } = reader.count_unread(user, &state).await.map_err(code_of)?;
+        let Unread { count, uncounted } = reader.count_unread(user, &state, counted).await.map_err(code_of)?;
         let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
         Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, view }))
     }
@@ -136,7 +157,7 @@ impl Node {
             if self.services.shed.check(Class::History).is_err() {
                 return;
             }
-            let counts: Vec<_> = batch.iter().map(|state| self.reader().count_unread(user, state)).collect();
+            let counts: Vec<_> = batch.iter().map(|state| self.reader().count_unread(user, state, Counted::All)).collect();
             let counts = join_all(counts).await;
             for (state, unread) in batch.iter_mut().zip(counts) {
                 state.unread = unread.ok().map(|unread| unread.count);

@@ -123,6 +123,15 @@ impl Node {
         Ok(members.into_iter().map(|(user, role)| rest::MemberEntry { user, role }).collect())
     }
 
+    /// Those of `users` who are members, in the same order. `user` must be a member.
+    #[doc(hidden)]
+    pub async fn members_among(&self, user: UserId, room: RoomId, users: &[UserId]) -> Result<Vec<rest::MemberEntry>, ErrorCode> {
+        self.services.shed.check(Class::History).map_err(|refused| refused.code)?;
+        self.check_member(room, user).await?;
+        let roles = self.services.reader.roles(room, users).await.map_err(code_of)?;
+        Ok(users.iter().zip(roles).filter_map(|(user, role)| Some(rest::MemberEntry { user: *user, role: role? })).collect())
+    }
+
     /// The public channels of a workspace, and those private ones that the user is in. Guests see only their own.
     pub async fn channels(
         &self,

@@ -64,7 +64,7 @@ pub fn notifies(reason: Reason) -> bool {
     matches!(reason, Reason::Mention | Reason::ChannelMention | Reason::Reply | Reason::Keyword | Reason::AllMessages)
 }
 
-/// The inbox entry that the message causes. Preferences do not affect the inbox.
+/// The inbox entry that the message causes without regard to keywords. Levels and mutes do not affect the inbox.
 pub fn activity(subject: &Subject, situation: &Situation) -> Option<ActivityKind> {
     check_visible(subject, situation).ok()?;
     match addressed(subject, situation) {
@@ -72,6 +72,11 @@ pub fn activity(subject: &Subject, situation: &Situation) -> Option<ActivityKind
         Some(_) => Some(ActivityKind::Mention),
         None => subject.followers.contains(&situation.user).then_some(ActivityKind::Reply),
     }
+}
+
+/// Whether the user may see the message, and it has one of the keywords.
+pub(super) fn matches_keyword(subject: &Subject, keywords: &[String], situation: &Situation) -> bool {
+    check_visible(subject, situation).is_ok() && keywords::any_in(keywords, &subject.searchable)
 }
 
 /// The room's effective level, never `Default`. Errors: the room is muted.

@@ -68,7 +68,7 @@ impl Notifier {
         let situation = Situation { user, ..Situation::default() };
         for row in self.inbox_rows(user, account.digested.max(account.activity_read), until.to_be_bytes().to_vec()).await? {
             if row.kind == ActivityKind::Mention
-                && let Some(subject) = self.resolve(&row).await?
+                && let Some(subject) = self.resolve(&row, &[]).await?
                 && interest(&subject, &account.preferences, &situation).is_ok()
                 && !self.has_read(&subject, user).await?
             {

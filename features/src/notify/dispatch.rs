@@ -8,7 +8,7 @@ use schema::rest::{ActivityKind, NotifyReason};
 use store::records::decode;
 use store::{Range, Write};
 
-use super::decide::{Subject, activity, decide};
+use super::decide::{Subject, activity, decide, matches_keyword};
 use super::plan::{Stored, plan};
 use super::recipients::Recipient;
 use super::send::{Push, delivery_write};
@@ -54,7 +54,11 @@ impl Effects {
         let is_stored = cause == Cause::FollowUp || stored.reason.is_some() || !stored.deliveries.is_empty() || plan.deliveries.is_empty();
         self.notified.extend(stored.reason.is_none().then_some(user));
         if stored.reason != Some(reason) {
-            self.outcomes.extend(is_stored.then(|| Write::put(&outcome, now)));
+            // This outcome would be final, and an edit that adds a mention must still schedule a digest.
+            let is_only_keyword = reason == NotifyReason::NoDevice
+                && activity(subject, situation).is_none()
+                && matches_keyword(subject, &account.preferences.keywords, situation);
+            self.outcomes.extend((is_stored && !is_only_keyword).then(|| Write::put(&outcome, now)));
             self.add_activity(subject, recipient);
         }
         self.checks.extend(plan.check_at.filter(|_| is_stored).map(|at| (at, user)));
@@ -67,11 +71,14 @@ impl Effects {
 
     fn add_activity(&mut self, subject: &Subject, Recipient { profile, situation, .. }: &Recipient) {
         let account = &profile.account;
-        let Some(kind) = activity(subject, situation) else { return };
+        let addressed = activity(subject, situation);
+        // Released clients know a closed set of kinds, so a keyword match is a mention.
+        let keyword = matches_keyword(subject, &account.preferences.keywords, situation).then_some(ActivityKind::Mention);
+        let Some(kind) = keyword.or(addressed) else { return };
         let (user, at) = (situation.user, subject.at);
         self.inbox
             .push(Write::put(&InboxRow { user, at, kind, room: subject.room, seq: subject.seq, actor: subject.author, emoji: None }, at));
-        if kind == ActivityKind::Mention && account.email.is_some() && account.preferences.email_digest {
+        if addressed == Some(ActivityKind::Mention) && account.email.is_some() && account.preferences.email_digest {
             self.digests.push(user);
         }
         if inbox::is_in_use(account) {

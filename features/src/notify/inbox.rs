@@ -11,7 +11,7 @@ use schema::{Event, EventBody, RoomId, UserId};
 use store::{Range, RecordsExt, Write};
 
 use super::decide::Subject;
-use super::{Notifier, expiry, invalid};
+use super::{Notifier, expiry, invalid, keywords};
 use crate::{Error, now_ms};
 
 pub const SIGNAL: &str = "notify.activity";
@@ -39,16 +39,20 @@ impl Notifier {
     pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<ActivityPage, Error> {
         let before = URL_SAFE_NO_PAD.decode(&query.cursor).ok().filter(|sort| matches!(sort.len(), 0 | 24));
         let before = before.ok_or_else(|| invalid("invalid `cursor`; use the one from the previous page"))?;
-        let read = match self.raise_read(user, 1).await {
-            Ok(account) => account.activity_read,
+        let account = match self.raise_read(user, 1).await {
+            Ok(account) => account,
             // A read-only store can still list.
-            Err(_) => self.account(user).await?.activity_read,
+            Err(_) => self.account(user).await?,
         };
+        if let Err(error) = self.index_earlier_keywords(&account).await {
+            tracing::debug!(%error, %user, "failed to index a user's keywords; retrying at the next listing");
+        }
+        let read = account.activity_read;
         let mut rows = self.inbox_rows(user, if query.unread { read } else { 0 }, before).await?;
         let (mut items, mut found, cursor) = (Vec::new(), 0, rows.get(ROWS_MAX - 1).map(cursor_after));
         rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind));
         for chunk in rows.chunks(CONCURRENT_ROWS) {
-            let loads: Vec<_> = chunk.iter().map(|row| self.item(row, read)).collect();
+            let loads: Vec<_> = chunk.iter().map(|row| self.item(row, &account)).collect();
             let loaded = try_join_all(loads).await?;
             for (row, item) in chunk.iter().zip(loaded) {
                 // Entries that were read in their room count towards the limit, which bounds the work.
@@ -93,8 +97,8 @@ impl Notifier {
         Ok(rows)
     }
 
-    /// The row's message, if the entry still applies and the user may see it.
-    pub(super) async fn resolve(&self, row: &InboxRow) -> Result<Option<Subject>, Error> {
+    /// The row's message, if the entry still applies and the user may see it. A mention also applies if it has one of `words`.
+    pub(super) async fn resolve(&self, row: &InboxRow, words: &[String]) -> Result<Option<Subject>, Error> {
         let Some((subject, _)) = self.message(row.room, row.seq).await? else { return Ok(None) };
         if subject.text.is_none()
             || self.access(&subject, &[row.user]).await? != [true]
@@ -104,7 +108,10 @@ impl Notifier {
         }
         let applies = match (&self.reaction(row).await?, row.kind) {
             (Some(emoji), _) => self.host.last_reaction(row.room, row.seq, row.actor, emoji).await?.is_some_and(|event| event.at == row.at),
-            (None, ActivityKind::Mention) => subject.mentioned.contains(&row.user) || subject.mentions_channel || subject.mentions_here,
+            (None, ActivityKind::Mention) => {
+                let mentions_all = subject.mentions_channel || subject.mentions_here;
+                mentions_all || subject.mentioned.contains(&row.user) || keywords::any_in(words, &subject.searchable)
+            }
             (None, kind) => kind != ActivityKind::Reaction,
         };
         Ok(applies.then_some(subject))
@@ -120,10 +127,10 @@ impl Notifier {
         })
     }
 
-    async fn item(&self, row: &InboxRow, read: u64) -> Result<Option<ActivityItem>, Error> {
-        let Some(subject) = self.resolve(row).await? else { return Ok(None) };
+    async fn item(&self, row: &InboxRow, account: &NotifyAccount) -> Result<Option<ActivityItem>, Error> {
+        let Some(subject) = self.resolve(row, &account.preferences.keywords).await? else { return Ok(None) };
         let preview = self.preview(&subject).await?.text;
-        let unread = row.at > read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
+        let unread = row.at > account.activity_read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
         let (InboxRow { at, kind, room, seq, actor, .. }, emoji) = (row.clone(), self.reaction(row).await?);
         Ok(Some(ActivityItem { kind, room, seq, actor, at, emoji, preview, unread }))
     }

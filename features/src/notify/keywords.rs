@@ -1,10 +1,14 @@
 //! Pure. Matches a user's keywords as whole words, ignoring case.
 
+use std::borrow::Cow;
+
 /// `text` must be in lower case.
 pub fn any_in(keywords: &[String], text: &str) -> bool {
     keywords.iter().any(|keyword| {
-        text.match_indices(&keyword.to_lowercase())
-            .any(|(start, found)| !joins(&text[..start], found) && !joins(found, &text[start + found.len()..]))
+        // It runs for each watcher of each message, and most keywords need no copy.
+        let is_lower_case = keyword.bytes().all(|byte| byte.is_ascii() && !byte.is_ascii_uppercase());
+        let keyword = if is_lower_case { Cow::Borrowed(keyword.as_str()) } else { Cow::Owned(keyword.to_lowercase()) };
+        text.match_indices(&*keyword).any(|(start, found)| !joins(&text[..start], found) && !joins(found, &text[start + found.len()..]))
     })
 }
 

@@ -78,6 +78,8 @@ pub struct Notifier {
     /// The gateway, and the time from which events notify. They need the stored VAPID key.
     ready: OnceCell<(Arc<Gateway>, u64)>,
     watchers: Arc<cache::Cache<watchers::Watchers>>,
+    /// The users whose rows in the index of watchers this node has checked.
+    keywords_checked: Cache<UserId, ()>,
     /// The digests that this node has scheduled, by user and interval.
     digests: Cache<(UserId, u64), ()>,
     /// The weeks whose expiry this node has scheduled, and whether for the sharded index.
@@ -102,6 +104,7 @@ impl Notifier {
             config,
             blocks,
             ready: OnceCell::new(),
+            keywords_checked: Cache::new(CACHE_ENTRIES),
             digests: Cache::new(CACHE_ENTRIES),
             expiries: Cache::new(64),
             indexed: Expiring::new(CACHE_ENTRIES, expiry::REINDEX_AFTER),

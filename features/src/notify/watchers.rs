@@ -31,11 +31,13 @@ pub struct Watcher {
 impl Watcher {
     fn of(account: &NotifyAccount, room: RoomId, kind: RoomKind) -> Option<Self> {
         let preferences = &account.preferences;
-        let all = room_level(preferences, room, kind) == Ok(NotifyLevel::All);
-        let threads: Vec<u64> =
-            preferences.threads.iter().filter(|own| own.room == room && own.level == NotifyLevel::All).map(|own| own.root).collect();
+        // Levels only cause pushes, but a keyword match is also recorded in the inbox.
+        let has_device = !account.devices.is_empty();
+        let all = has_device && room_level(preferences, room, kind) == Ok(NotifyLevel::All);
+        let threads = preferences.threads.iter().filter(|own| has_device && own.room == room && own.level == NotifyLevel::All);
+        let threads: Vec<u64> = threads.map(|own| own.root).collect();
         let wants_any = all || !threads.is_empty() || !preferences.keywords.is_empty();
-        let is_watching = wants_any && kind != RoomKind::Workspace && !account.devices.is_empty();
+        let is_watching = wants_any && kind != RoomKind::Workspace;
         is_watching.then(|| Self { user: account.user, kind, all, keywords: preferences.keywords.clone(), threads })
     }
 
@@ -84,7 +86,7 @@ impl Notifier {
 
     /// Brings the index up to date after a change of the account that concerns one room, or all.
     pub(super) async fn index_account(&self, account: &NotifyAccount, only: Option<RoomId>) -> Result<(), Error> {
-        if account.devices.is_empty() {
+        if account.devices.is_empty() && account.preferences.keywords.is_empty() {
             return Ok(());
         }
         let rooms = match only {
@@ -96,6 +98,27 @@ impl Notifier {
             try_join_all(writes).await?;
         }
         self.host.records().sync().await
+    }
+
+    /// Releases before 0.4 indexed only users with a device. This adds the missing rows of any other user who has keywords.
+    pub(super) async fn index_earlier_keywords(&self, account: &NotifyAccount) -> Result<(), crate::Error> {
+        let user = account.user;
+        if !account.devices.is_empty() || account.preferences.keywords.is_empty() || self.keywords_checked.get(&user).is_some() {
+            return Ok(());
+        }
+        for rooms in self.host.joined_rooms(user).await?.chunks(CONCURRENT_ROOMS) {
+            let keys = rooms.iter().map(|&room| RoomWatcher { room, user }.key()).collect();
+            let stored = rows::get_all::<RoomWatcher>(&self.host, keys).await?;
+            let mut writes = Vec::new();
+            for (room, row) in rooms.iter().zip(stored) {
+                if row.is_none() {
+                    writes.push(self.index_room(*room, std::slice::from_ref(account)));
+                }
+            }
+            try_join_all(writes).await?;
+        }
+        self.keywords_checked.insert(user, ());
+        Ok(())
     }
 
     pub(super) async fn index_members(&self, room: RoomId, joined: &[UserId]) -> Result<(), Error> {

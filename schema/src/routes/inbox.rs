@@ -28,7 +28,12 @@ macro_rules! with_inbox_routes {
                 .description("Rooms are ordered by `at`, the time of their latest event. Workspaces are not listed. Continue until a page \
 has no `cursor`.");
             get "/v1/me/unread" => inbox::unread, operation("unreadCounts", "reading", Rate::Read, "List your unread counts")
-                .query(&[CURSOR, LIMIT]).response::<UnreadCounts>()
+                .query(&[
+                    CURSOR,
+                    LIMIT,
+                    optional("timeline", "boolean", "Also leave out replies that were sent only to a thread, except in direct rooms."),
+                ])
+                .response::<UnreadCounts>()
                 .description("A room whose newer messages are all your own or deleted is listed with `unread` 0.");
             get "/v1/rooms/{room}/transcript" => inbox::transcript,
                 operation("transcript", "messages", Rate::Read, "Get a page of finished messages")

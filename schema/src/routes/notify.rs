@@ -57,7 +57,8 @@ macro_rules! with_notify_routes {
                 optional("limit", "integer", "Page size: 50 by default, at most 200."),
             ])
             .response::<ActivityPage>()
-            .description("Covers the last four weeks. After your first call, the signal `notify.activity` announces changes.");
+            .description("Covers the last four weeks. A match of one of your keywords is listed as a `mention`. After your first call, \
+                the signal `notify.activity` announces changes.");
         put "/v1/activity/read" => notify::activity::mark_read,
             operation("markActivityRead", "notifications", Rate::Write, "Mark inbox entries as read")
             .request::<MarkActivityRead>().errors(&[ReadOnly]);

@@ -178,7 +178,10 @@ macro_rules! with_routes {
             .ordered().errors(&[LastOwner]);
 
         get "/v1/rooms/{room}/members" => members::list, operation("members", "rooms", Rate::Read, "List a room's members")
-            .query(&[CURSOR, LIMIT]).response::<Members>().errors(&[NotFound]);
+            .query(&[CURSOR, LIMIT, SEARCH, optional("ids", "string", "Up to 200 comma-separated user ids. Non-members are skipped.")])
+            .response::<Members>().errors(&[NotFound, TooLong])
+            .description("Pass at most one of `cursor`, `q` and `ids`. `q` returns the best `limit` matches, and `ids` ignores `limit`. \
+                In a room of 5,000 or more members, `q` considers only the server's 200 best matches.");
         put "/v1/rooms/{room}/members/{user}" => members::invite_or_promote,
             operation("putMember", "rooms", Rate::Event, "Add a member or set a role")
             .ordered().request::<PutMember>().errors(&[LastOwner])

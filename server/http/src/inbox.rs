@@ -18,7 +18,7 @@ use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::integration::ServerKey;
-use super::request::{Caller, List, Params, QueryParams, bearer, page_limit};
+use super::request::{Caller, Params, QueryParams, bearer, page_limit};
 use super::service::Service;
 use super::{Http, Problem, ServerApi};
 
@@ -85,14 +85,23 @@ async fn describe(
     Ok(rooms.collect())
 }
 
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct UnreadParams {
+    cursor: String,
+    limit: Option<usize>,
+    timeline: bool,
+}
+
 pub async fn unread(
     State(http): State<Http>,
     Caller(who): Caller,
-    QueryParams(list): QueryParams<List>,
+    QueryParams(params): QueryParams<UnreadParams>,
 ) -> Result<Json<UnreadCounts>, Problem> {
-    let (after, limit) = (parse_cursor(&list.cursor)?, list.limit()?);
+    let (after, limit) = (parse_cursor(&params.cursor)?, page_limit(params.limit)?);
     let query = InboxQuery { after, limit, unread: UnreadFilter::AboveMarker, ..InboxQuery::default() };
-    let (entries, next) = http.0.node.inbox(who.user, query).await?;
+    let node = &http.0.node;
+    let (entries, next) = if params.timeline { node.timeline_inbox(who.user, query).await? } else { node.inbox(who.user, query).await? };
     let rooms = entries.into_iter().map(|entry| UnreadCount {
         room: entry.state.room,
         head: entry.state.head,

@@ -34,6 +34,7 @@ mod invites;
 mod json;
 mod later;
 mod limits;
+mod member_search;
 mod members;
 mod messages;
 mod middleware;

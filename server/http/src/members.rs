@@ -1,24 +1,45 @@
-//! `/v1/rooms/{room}/members`: lists, invites, promotes and removes members.
+//! `/v1/rooms/{room}/members`: lists, searches, invites, promotes and removes members.
 
 use axum::Json;
 use axum::extract::State;
 use schema::client::RoomCommand;
 use schema::rest::{Members, PutMember};
-use schema::{RoomId, UserId};
+use schema::{ErrorCode, RoomId, UserId};
+use serde::Deserialize;
 
 use super::request::{Body, Caller, Key, List, Params, QueryParams, cursor};
-use super::{Ack, Http, Problem};
+use super::{Ack, Http, Problem, member_search, users};
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct MemberParams {
+    cursor: String,
+    limit: Option<usize>,
+    q: Option<String>,
+    ids: Option<String>,
+}
 
 pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
     Params(room): Params<RoomId>,
-    QueryParams(list): QueryParams<List>,
+    QueryParams(params): QueryParams<MemberParams>,
 ) -> Result<Json<Members>, Problem> {
-    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
-    let members = http.0.node.members(who.user, room, after, limit).await?;
-    let cursor = cursor(members.last().map(|member| member.user.0), members.len(), limit);
-    Ok(Json(Members { members, cursor }))
+    let list = List { cursor: params.cursor, limit: params.limit };
+    let limit = list.limit()?;
+    let page = match (params.q, params.ids, list.after()?) {
+        (None, None, after) => {
+            let members = http.0.node.members(who.user, room, after.map(UserId), limit).await?;
+            Members { cursor: cursor(members.last().map(|member| member.user.0), members.len(), limit), members }
+        }
+        (Some(text), None, None) => Members { members: member_search::find(&http, who, room, text, limit).await?, cursor: None },
+        (None, Some(ids), None) => {
+            let ids = users::parse_ids(&ids)?;
+            Members { members: http.0.node.members_among(who.user, room, &ids).await?, cursor: None }
+        }
+        _ => return Err(Problem::new(ErrorCode::BadRequest, "pass at most one of `cursor`, `q` and `ids`")),
+    };
+    Ok(Json(page))
 }
 
 pub async fn invite_or_promote(

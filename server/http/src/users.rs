@@ -92,7 +92,7 @@ async fn visible_ids(http: &Http, who: Identity, ids: &str) -> Result<Vec<UserId
     Ok(ids)
 }
 
-fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
+pub(super) fn parse_ids(ids: &str) -> Result<Vec<UserId>, Problem> {
     let ids = ids.split(',').filter(|id| !id.is_empty()).map(|id| id.trim().parse());
     let ids: Result<Vec<UserId>, _> = ids.take(limits::PAGE_MAX + 1).collect();
     match ids {

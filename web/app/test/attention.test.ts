@@ -2,7 +2,7 @@
 
 import { EMPTY_LOG, type Room, type RoomState } from '@hubbub/sdk';
 import { expect, test } from 'vitest';
-import { attentionOf, totalAttention, waitingRooms, workspaceAttention } from '../src/model/attention';
+import { attentionOf, totalAttention, waitingRooms, withActivityMentions, workspaceAttention } from '../src/model/attention';
 
 /** Seqs 2 to 4 are above the read marker. */
 function room(id: string, fields: Partial<RoomState> = {}, uncounted: number[] = []): Room {
@@ -16,9 +16,14 @@ const direct = room('direct', { kind: 'direct', settings: {} });
 const mentioned = room('mentioned', { mentions: [3] });
 const muted = { mentioned: { room: 'mentioned', level: 'default', muted: true, favourite: false } } as const;
 
-test('thread replies count only if they mention the user', () => {
+test('thread replies count only if they mention the user or match a keyword', () => {
   expect(attentionOf(replies, {})).toEqual({ unread: 0, mentions: 0 });
-  expect(attentionOf(room('replies', { mentions: [3] }, [2, 3, 4]), {})).toEqual({ unread: 1, mentions: 1 });
+  expect(attentionOf(withActivityMentions(replies, [3]), {})).toEqual({ unread: 1, mentions: 1 });
+});
+
+test('an Activity entry counts once, and not after the room is read', () => {
+  expect(attentionOf(withActivityMentions(mentioned, [4, 3, 1]), {})).toEqual({ unread: 3, mentions: 2 });
+  expect(withActivityMentions(plain, [1])).toBe(plain);
 });
 
 test('a muted room shows its mentions, and adds nothing to totals', () => {

@@ -46,6 +46,23 @@ test("a row has the room's data, its last message and its participants, with ext
   await eventually(() => [...ann.client.rooms.all.values()].map(unreadCount).toSorted((a, b) => a - b)).toEqual([0, 1]);
 });
 
+test('timeline counts leave out replies that were sent only to a thread, except in a direct room', async () => {
+  const [ann, bob] = [await backend.user(), await backend.user()];
+  const { id: group } = await backend.server.ensureRoom({ external_id: 'threads', members: [ann.id, bob.id] });
+  const direct = (await bob.client.rest.createRoom({ kind: 'direct', settings: {}, members: [ann.id] }, crypto.randomUUID())).room;
+  for (const room of [group, direct]) {
+    const root = await post(room, bob, 'root');
+    for (const broadcast of [false, true, false])
+      await bob.client.auth.ask(`/v1/rooms/${room}/messages`, { method: 'POST', body: { text: 'reply', thread: { root, broadcast } } });
+  }
+  const counts = async (timeline: boolean) => {
+    const { rooms } = await new InboxApi(ann.client.auth.ask).unread({ timeline });
+    return Object.fromEntries(rooms.map(({ room, unread, uncounted }) => [room, [unread, uncounted.length]]));
+  };
+  expect(await counts(false)).toEqual({ [group]: [4, 0], [direct]: [4, 0] });
+  expect(await counts(true)).toEqual({ [group]: [2, 2], [direct]: [4, 0] });
+});
+
 test('members and keys page through finished messages', async () => {
   const [ann, stranger] = [await backend.user(), await backend.user()];
   const room = await backend.room(ann);

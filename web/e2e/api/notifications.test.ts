@@ -194,6 +194,25 @@ test.concurrent('Retry-After is honoured, a rejection is final, and a gone subsc
   await until(async () => expect(await ben.notify.subscriptions()).toEqual({ subscriptions: [] }));
 });
 
+test.concurrent('the inbox lists keyword matches as mentions, also in threads and without a device', async () => {
+  const cy = await api.person('Cy');
+  const notify = notificationsOf(node.url, cy);
+  const room = await api.room(ann, 'group', { name: 'Operations' }, [cy]);
+  const messages = `/v1/rooms/${room}/messages`;
+  const listed = async () => (await notify.activity()).items.map(({ kind, preview }) => `${kind}: ${preview}`);
+  await notify.updatePreferences({ keywords: ['outage'] });
+  await api.post(cy, room, 'my own outage');
+  const ordinary = (await api.post(ann, room, 'no outages')).seq;
+  const { seq } = await api.post(ann, room, 'An outage!');
+  await api.ask('POST', messages, ann, { text: 'another outage', thread: { root: ordinary } });
+  await until(async () => expect((await listed()).toSorted()).toEqual(['mention: An outage!', 'mention: another outage']));
+  expect(await notify.explain(room, ordinary)).toMatchObject({ recorded: false });
+  await api.ask('PATCH', `${messages}/${seq}`, ann, { text: 'A false alarm' });
+  expect(await listed()).toEqual(['mention: another outage']);
+  await notify.updatePreferences({ keywords: [] });
+  expect(await listed()).toEqual([]);
+});
+
 test.concurrent('the inbox lists current mentions, replies and reactions that the user may see', async () => {
   const { ben, room, messages, mention, post, read } = await setUp();
   const listed = async (query = {}) => (await ben.notify.activity(query)).items.map(({ kind, preview }) => `${kind}: ${preview}`);

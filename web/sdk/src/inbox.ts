@@ -40,9 +40,9 @@ export class InboxApi {
     return this.ask('/v1/inbox', { query: { ...rest, archived: archived?.toString(), unread: unread?.toString() } });
   }
 
-  /** A page of the rooms with messages above the read marker, with their unread counts. */
-  unread(paging: { cursor?: string; limit?: number } = {}): Promise<UnreadCounts> {
-    return this.ask('/v1/me/unread', { query: paging });
+  /** A page of the rooms with messages above the read marker, with their unread counts. `timeline` leaves out thread replies. */
+  unread({ timeline, ...paging }: { cursor?: string; limit?: number; timeline?: boolean } = {}): Promise<UnreadCounts> {
+    return this.ask('/v1/me/unread', { query: { ...paging, timeline: timeline ? 'true' : undefined } });
   }
 
   /** A page of messages with edits, deletions, reactions and pins applied, oldest first. */

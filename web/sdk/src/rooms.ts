@@ -22,7 +22,7 @@ export interface Room {
   readonly readCounts: ReadonlyMap<number, { read: number; delivered: number }>;
   /** How many connections view the room. Current only while `Client.show` names the room. */
   readonly viewers: number;
-  /** The seqs of own and deleted messages that `trackUnread` has found. */
+  /** The seqs of the messages that `trackUnread` leaves out of the unread count. */
   readonly uncounted?: readonly number[];
 }
 

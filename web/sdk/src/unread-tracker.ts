@@ -27,8 +27,9 @@ export function unreadCount({ state, log, uncounted = [] }: Room): number {
 /**
  * Keeps `unreadCount` exact, and returns a function that stops. The React hooks call it themselves.
  * It makes one request when rooms have unread events that the client did not receive, such as after the first connection.
+ * With `timeline`, the count also leaves out replies that were sent only to a thread, except in direct rooms.
  */
-export function trackUnread(client: Client): () => void {
+export function trackUnread(client: Client, { timeline = false }: { timeline?: boolean } = {}): () => void {
   const { rooms } = client;
   /** By room, the seqs in `(after, head]` whose own and deleted messages are known or requested. */
   const covered = new Map<RoomId, { after: number; head: number }>();
@@ -55,7 +56,9 @@ export function trackUnread(client: Client): () => void {
     const { room, seq, user, body } = event;
     const range = covered.get(room);
     if (range?.head === seq - 1) range.head = seq;
-    if (user === rooms.me && messageOf(event)) add(room, [seq]);
+    const message = messageOf(event);
+    const isThreadOnly = message?.thread && !message.thread.broadcast && rooms.all.get(room)?.state.kind !== 'direct';
+    if (message && (user === rooms.me || (timeline && isThreadOnly))) add(room, [seq]);
     else if (typeof body !== 'string' && 'delete' in body) add(room, [body.delete.target]);
   }
 
@@ -69,6 +72,16 @@ export function trackUnread(client: Client): () => void {
     return true;
   }
 
+  async function fetchCounts(ofTimeline: boolean): Promise<UnreadCounts> {
+    try {
+      return await client.auth.ask('/v1/me/unread', { query: { limit: FETCHED_ROOMS_MAX, timeline: ofTimeline ? 'true' : undefined } });
+    } catch (error) {
+      // Servers before 0.4 refuse the parameter.
+      if (ofTimeline && (error as Partial<RequestError>).code === 'bad_request') return fetchCounts(false);
+      throw error;
+    }
+  }
+
   function fetchMissing(): void {
     timer = undefined;
     // The next `ready` changes every room, which starts the timer again.
@@ -76,7 +89,7 @@ export function trackUnread(client: Client): () => void {
     const missing = [...changed].filter(claimMissing);
     changed.clear();
     if (missing.length === 0) return;
-    client.auth.ask<UnreadCounts>('/v1/me/unread', { query: { limit: FETCHED_ROOMS_MAX } }).then(
+    fetchCounts(timeline).then(
       (counts) => {
         failures = 0;
         for (const { room, uncounted } of counts.rooms) add(room, uncounted);

@@ -19,11 +19,11 @@ async function publish(body: Parameters<FakeServer['append']>[1], user: string):
   await advance(1_000);
 }
 
-async function tracked() {
+async function tracked(timeline = false) {
   const fetch = vi.fn(async () => counts([]));
   vi.stubGlobal('fetch', fetch);
   const client = newClient(server);
-  trackUnread(client);
+  trackUnread(client, { timeline });
   client.start();
   return { client, fetch };
 }
@@ -50,6 +50,16 @@ test('the server names the uncounted messages that the client missed, also after
   expect([countOf(client), fetch.mock.calls.length]).toEqual([2, 2]);
   await publish({ delete: { target: 2 } }, ME);
   expect([countOf(client), fetch.mock.calls.length]).toEqual([2, 2]);
+});
+
+test('a timeline count leaves out thread replies, and falls back to the plain count of an older server', async () => {
+  server.append('a', { message: { text: 'own' } }, ME);
+  const { client, fetch } = await tracked(true);
+  fetch.mockResolvedValueOnce(Response.json({ code: 'bad_request' }, { status: 400 })).mockResolvedValueOnce(counts([2]));
+  await advance(1_000);
+  expect(fetch.mock.calls.map((call: unknown[]) => String(call[0]).includes('timeline=true'))).toEqual([true, false]);
+  for (const broadcast of [false, true, false]) await publish({ message: { text: 'reply', thread: { root: 2, broadcast } } }, OTHER);
+  expect(countOf(client)).toBe(1);
 });
 
 test('a room that is marked as unread counts at least one message', async () => {

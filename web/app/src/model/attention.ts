@@ -9,7 +9,7 @@ import { timelineUnread } from './threads';
 export interface Attention {
   /** The unread messages of the timeline, and mentions in its threads. A muted room has none. */
   unread: number;
-  /** The unread mentions, or all unread messages of a direct conversation. */
+  /** The unread mentions and keyword matches, or all unread messages of a direct conversation. */
   mentions: number;
 }
 
@@ -55,4 +55,12 @@ export function waitingRooms(rooms: readonly Room[], preferences: RoomPreference
     if (unread + mentions > 0) groups[isDirectMessage(room.state) ? 0 : mentions > 0 ? 1 : 2].push(room);
   }
   return groups.flat();
+}
+
+/** Adds the unread ones among the messages that Activity lists as mentions. Only Activity knows of keyword matches. */
+export function withActivityMentions(room: Room, seqs: readonly number[] = []): Room {
+  const known = room.state.mentions ?? [];
+  const added = seqs.filter((seq) => seq > room.state.read_seq && !known.includes(seq));
+  if (added.length === 0) return room;
+  return { ...room, state: { ...room.state, mentions: [...known, ...added].sort((a, b) => a - b) } };
 }

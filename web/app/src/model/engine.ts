@@ -2,6 +2,7 @@
 // The only file that knows both sides.
 
 import { Client, ReadBatcher, RequestError, trackUnread, uuidv7, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
@@ -34,6 +35,8 @@ export class Engine {
   readonly hidden: HiddenRooms;
   /** The room whose draft is being written here: its composer decides about drafts from elsewhere. */
   writing: RoomId | null = null;
+  /** The seqs that Activity lists as mentions, by room. */
+  activityMentions: ReadonlyMap<RoomId, readonly number[]> = new Map();
   private readonly cache = cache;
   private readonly tabs = new Tabs();
   private readonly signOut = new SignOut(() => this.client.auth.revoke(), this.tabs.alone);
@@ -61,7 +64,7 @@ export class Engine {
     // Until `show` is called, the server sends the typing and online counts of every room.
     this.client.show([]);
     this.reads = new ReadBatcher(this.client.auth);
-    trackUnread(this.client);
+    trackUnread(this.client, { timeline: true });
     this.people = new People(this.client, this.cache);
     this.members = new RoomMembers(this.client, this.people);
     this.watch = new Watch((users) => this.client.watch(users));
@@ -150,6 +153,7 @@ export class Engine {
     this.tabs.release();
     for (const room of [...this.client.rooms.all.keys()]) this.client.rooms.all.delete(room);
     this.hidden.clear();
+    this.activityMentions = new Map();
     this.dirty.clear();
     this.unkept.clear();
     await this.cache.clear();
@@ -248,6 +252,14 @@ export class Engine {
     if (many > 0) this.typingTimers.set(room, setTimeout(() => this.typing(room, [], 0), TYPING_MS));
   }
 
+  setActivityMentions(found: ReadonlyMap<RoomId, readonly number[]>): void {
+    for (const room of [...this.activityMentions.keys(), ...found.keys()]) {
+      if (this.activityMentions.get(room)?.join() !== found.get(room)?.join()) this.dirty.add(room);
+    }
+    this.activityMentions = found;
+    this.flush();
+  }
+
   /** Keeps what is typed here; other devices hear of it a little later (the composer decides when). */
   setDraft(room: RoomId, text: string): void {
     setApp((was) => ({ drafts: { ...was.drafts, [room]: text } }));
@@ -274,7 +286,7 @@ export class Engine {
     const rooms: Record<RoomId, Room> = { ...getApp().rooms };
     for (const id of this.dirty) {
       const room = this.client.rooms.all.get(id);
-      if (room && !this.hidden.has(id)) rooms[id] = room;
+      if (room && !this.hidden.has(id)) rooms[id] = withActivityMentions(room, this.activityMentions.get(id));
       else delete rooms[id];
     }
     this.dirty.clear();
@@ -288,7 +300,10 @@ export class Engine {
   }
 
   async freshen(room: RoomId): Promise<void> {
+    const wasEmpty = !this.client.rooms.all.get(room)?.log.spans.length;
     await this.client.rooms.freshen(room);
+    // A browser may drop a write that begins as the page is closed.
+    if (wasEmpty) void this.keep();
     this.flush();
   }
 

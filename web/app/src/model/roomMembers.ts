@@ -1,7 +1,7 @@
 // Loads as many of a room's members as the screens need into `State.members`, and applies joins and departures to them.
 // A small room is loaded whole, with its profiles. Of a large one, the store has the first page and what was paged or looked up since.
 
-import type { Client, MemberEntry, Role, RoomId, UserId } from '@hubbub/sdk';
+import { PeopleApi, RequestError, type Client, type MemberEntry, type Role, type RoomId, type UserId } from '@hubbub/sdk';
 import { SCATTERED, score } from './compose';
 import { withMember } from './members';
 import { roleIn } from './membership';
@@ -13,14 +13,23 @@ import { getApp, setApp } from './state';
 /** A role, or `null` for a user who is not a member. */
 type Change = readonly [user: UserId, role: Role | null];
 
+const LOOKUP_MAX = 200;
+const MATCHES_MAX = 50;
 /** Enough to name an unnamed group without the user. */
 const NAMED_MAX = 5;
 
 const changesOf = (members: readonly MemberEntry[]): Change[] => members.map(({ user, role }) => [user, role]);
 
+/** During a rolling upgrade, a node before 0.4 refuses to filter members. The caller then loads them all. */
+function ifUnsupported(error: unknown): undefined {
+  if (error instanceof RequestError && error.code === 'bad_request') return undefined;
+  throw error;
+}
+
 export class RoomMembers {
   private readonly client: Client;
   private readonly people: People;
+  private readonly api: PeopleApi;
   /** Where each partly loaded list continues. */
   private readonly cursors = new Map<RoomId, string | undefined>();
   private readonly pageLoads = new Map<RoomId, Promise<void>>();
@@ -30,6 +39,7 @@ export class RoomMembers {
   constructor(client: Client, people: People) {
     this.client = client;
     this.people = people;
+    this.api = new PeopleApi(client.auth.ask);
   }
 
   /** Replaces what is known with the first page. */
@@ -45,27 +55,36 @@ export class RoomMembers {
     if (this.hasMore(room)) await this.loadPage(room, this.cursors.get(room));
   }
 
-  /** Loads every member and profile. */
+  /** Loads every member and profile, for an encrypted room, where names cannot be searched for on the server. */
   async loadAll(room: RoomId): Promise<void> {
-    await this.loadPages(room);
+    await this.ensure(room);
+    while (this.hasMore(room)) await this.loadMore(room);
     await this.people.load((getApp().members[room] ?? []).map(({ user }) => user));
   }
 
-  /** The members whose names match, best first. The server cannot filter members, so this loads them all. */
-  async search(room: RoomId, name: string): Promise<UserId[]> {
+  /** The members whose names match, best first. Their profiles are in the store when this resolves. */
+  async search(room: RoomId, name: string, limit: number = MATCHES_MAX): Promise<UserId[]> {
+    await this.ensure(room);
+    const found = await this.request(room, async () => changesOf(await this.api.searchMembers(room, name, limit))).catch(ifUnsupported);
+    if (found) return this.people.load(found).then(() => found);
     await this.loadAll(room);
     const { members, people } = getApp();
-    return (members[room] ?? [])
-      .map(({ user }) => ({ user, rank: people[user] ? score(name, people[user].name, people[user].display) : 0 }))
-      .filter(({ rank }) => rank > SCATTERED)
-      .sort((a, b) => b.rank - a.rank)
-      .map(({ user }) => user);
+    const profiles = (members[room] ?? []).flatMap(({ user }) => people[user] ?? []);
+    return profiles.filter((each) => score(name, each.name, each.display) > SCATTERED).map(({ id }) => id);
   }
 
-  /** Loads pages until it is known which of the users are members. */
+  /** Finds out which of the users are members, unless that is known. */
   async lookUp(room: RoomId, users: readonly UserId[]): Promise<void> {
     await this.ensure(room);
-    while (this.hasMore(room) && users.some((user) => roleIn(getApp(), room, user) === undefined)) await this.loadMore(room);
+    const unknown = users.filter((user) => roleIn(getApp(), room, user) === undefined);
+    for (let start = 0; start < unknown.length; start += LOOKUP_MAX) {
+      const batch = unknown.slice(start, start + LOOKUP_MAX);
+      const found = await this.request(room, async () => {
+        const roles = new Map(changesOf(await this.api.membersAmong(room, batch)));
+        return batch.map((user) => [user, roles.get(user) ?? null]);
+      }).catch(ifUnsupported);
+      if (!found) return this.loadAll(room);
+    }
   }
 
   onEvent(room: RoomId, user: UserId, role: Role | null): void {
@@ -75,11 +94,6 @@ export class RoomMembers {
 
   private async ensure(room: RoomId): Promise<void> {
     if (!getApp().members[room]) await this.load(room);
-  }
-
-  private async loadPages(room: RoomId): Promise<void> {
-    await this.ensure(room);
-    while (this.hasMore(room)) await this.loadMore(room);
   }
 
   private loadPage(room: RoomId, cursor: string | undefined): Promise<void> {
@@ -96,11 +110,12 @@ export class RoomMembers {
     return loading;
   }
 
-  private async request(room: RoomId, fetch: () => Promise<Change[]>, replaces: boolean): Promise<void> {
+  private async request(room: RoomId, fetch: () => Promise<Change[]>, replaces = false): Promise<UserId[]> {
     const missed: Change[] = [];
     this.missed.set(missed, room);
     const found = await fetch().finally(() => this.missed.delete(missed));
     if (getApp().phase === 'in') this.store(room, [...found, ...missed], replaces);
+    return found.map(([user]) => user);
   }
 
   private store(room: RoomId, changes: readonly Change[], replaces: boolean): void {

@@ -36,7 +36,10 @@ export function isHiddenReply(event: Event, events: readonly Event[]): boolean {
 
 const counted = new WeakMap<Room, number>();
 
-/** The room's unread count without the loaded thread replies. In a direct room every message counts. */
+/**
+ * The room's unread count without thread replies. In a direct room every message counts.
+ * The server names the replies; the cached ones are subtracted here, so that the count is right before it responds.
+ */
 export function timelineUnread(room: Room): number {
   const { state, log } = room;
   const all = unreadCount(room);

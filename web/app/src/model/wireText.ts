@@ -39,8 +39,9 @@ export function lookUpNames(engine: Engine, room: RoomId, wire: string): Promise
   const names = unresolved(wire).slice(0, LOOKUPS_MAX);
   if (names.length === 0 || getApp().connection !== 'open') return null;
   // The text of an encrypted room must not reach the server.
-  const searches = isEncrypted(room) ? [] : names.map((name) => engine.people.search(name));
-  const lookups = [engine.members.loadAll(room), ...searches];
+  const lookups = isEncrypted(room)
+    ? [engine.members.loadAll(room)]
+    : names.flatMap((name) => [engine.people.search(name), engine.members.search(room, name)]);
   return Promise.race([Promise.allSettled(lookups), new Promise((resolve) => setTimeout(resolve, LOOKUP_MS))]);
 }
 

@@ -19,6 +19,8 @@ import { ResultPage } from '../search/results';
 import { say } from '../words';
 import { t } from '../words/features/notify';
 import { translateNodes } from '../words/translateNodes';
+import { keywordIn } from './interest';
+import { useKeywords } from './preferences';
 
 const PAGE_SIZE = 50;
 const KINDS = ['mention', 'reply', 'reaction'] as const;
@@ -99,6 +101,12 @@ function Entry({ item }: { item: ActivityItem }): ReactNode {
   const name = <ProfileTrigger user={item.actor} nested />;
   const place = useApp((state) => state.rooms[item.room]?.state.kind !== 'direct' && roomLabel(state, item.room));
   const shortcodes = useShortcodes(mayHaveShortcode(item.preview));
+  const keywords = useKeywords();
+  // The server lists a keyword match as a mention.
+  const keyword = item.kind === 'mention' && keywordIn(item.preview, keywords);
+  const title = keyword
+    ? translateNodes(t, 'entry.keyword', { name, keyword: <bdi>{keyword}</bdi> })
+    : translateNodes(t, `entry.${item.kind}`, { name, emoji: item.emoji });
   return (
     <li className="p-1">
       <Link href={`/r/${item.room}/${item.seq}`} className="flex items-start gap-3 rounded-lg p-2 hover:bg-hover">
@@ -107,7 +115,7 @@ function Entry({ item }: { item: ActivityItem }): ReactNode {
         </ProfileTrigger>
         <div className="min-w-0 flex-1">
           <div className="flex flex-wrap items-center gap-x-2 text-sm">
-            <span className="font-semibold wrap-anywhere">{translateNodes(t, `entry.${item.kind}`, { name, emoji: item.emoji })}</span>
+            <span className="font-semibold wrap-anywhere">{title}</span>
             <bdi className="truncate text-xs text-ink-2">{place}</bdi>
             {item.unread && <Badge warning>{t('entry.new')}</Badge>}
             <time className="ms-auto text-xs text-ink-2">{briefOf(item.at)}</time>

@@ -8,19 +8,22 @@ import { useEngine, useMarks } from '../model/use';
 import { optional } from '../shell/lazy';
 import { reportAttention } from './attention';
 import { isUndecided, usePush } from './browserPush';
+import { syncKeywordMatches } from './keywordMatches';
 import { startSync } from './sync';
 import { useAlerts } from './useAlerts';
 
 const Offer = optional(() => import('./Offer'));
 
 export function Notifications(): ReactNode {
-  const { client } = useEngine();
+  const engine = useEngine();
+  const { client } = engine;
   const api = useApi(NotificationsApi);
   const [, go] = useLocation();
   const hasDevices = usePush(({ devices }) => devices > 0);
 
   useAlerts();
   useEffect(() => startSync(client, api), [client, api]);
+  useEffect(() => syncKeywordMatches(engine, api), [engine, api]);
   useEffect(() => (hasDevices ? reportAttention(api) : undefined), [api, hasDevices]);
   useEffect(() => {
     const open = ({ data }: MessageEvent<{ open?: string }>): void => {

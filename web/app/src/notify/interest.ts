@@ -24,6 +24,12 @@ function hasKeyword(text: string, keyword: string): boolean {
   return false;
 }
 
+/** The first of the keywords that occurs in the text as whole words. */
+export function keywordIn(text: string, keywords: readonly string[]): string | undefined {
+  const searchable = text.replace(TOKEN, ' ').toLowerCase();
+  return keywords.find((keyword) => hasKeyword(searchable, keyword.toLowerCase()));
+}
+
 export function interestIn({ room, kind, message, quotedAuthor }: Subject, preferences: NotifyPreferences, me: UserId): Interest {
   const { thread } = message;
   const own = preferences.rooms.find((each) => each.room === room);
@@ -33,8 +39,7 @@ export function interestIn({ room, kind, message, quotedAuthor }: Subject, prefe
   if (level === 'nothing' || message.origin) return 'no';
   const text = message.encrypted ? '' : message.text;
   if (mentionsUser(text, me) || quotedAuthor === me || threadLevel === 'all') return 'yes';
-  const searchable = text.replace(TOKEN, ' ').toLowerCase();
-  if (preferences.keywords.some((keyword) => hasKeyword(searchable, keyword.toLowerCase()))) return 'yes';
+  if (keywordIn(text, preferences.keywords)) return 'yes';
   if (level === 'all' && (!thread || thread.broadcast || kind === 'direct')) return 'yes';
   return thread && threadLevel !== 'mentions' ? 'ifFollowing' : 'no';
 }

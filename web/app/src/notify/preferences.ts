@@ -19,6 +19,14 @@ let waiting = 0;
 
 export const currentPreferences = (): NotifyPreferences | undefined => useStore.getState().preferences;
 
+export const useKeywords = (): readonly string[] => useStore(({ preferences }) => preferences?.keywords) ?? [];
+
+/** Returns a function that stops the calls. */
+export const onKeywordsChange = (listener: () => void): (() => void) =>
+  useStore.subscribe((now, before) => {
+    if (now.preferences?.keywords.join() !== before.preferences?.keywords.join()) listener();
+  });
+
 export function setPreferences(preferences: NotifyPreferences | undefined): void {
   const rooms = Object.fromEntries(preferences?.rooms.map((each) => [each.room, each]) ?? []);
   useStore.setState({ preferences });
