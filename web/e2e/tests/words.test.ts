@@ -4,6 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { isRoomCached } from '../src/cached';
 import { furnish } from '../src/furnish';
 import { misfits, picture, serious } from '../src/look';
 import { HubbubNode } from '../src/node';
@@ -98,6 +99,7 @@ test('without a network the page opens in its language', async () => {
   await tab.enter(room);
   await tab.message('Shall we').first().waitFor();
   await eventually(() => tab.page.evaluate(async () => (await navigator.serviceWorker.getRegistration())?.active?.state)).toBe('activated');
+  await eventually(() => isRoomCached(tab, room)).toBe(true);
   await tab.context.setOffline(true);
   await tab.page.reload();
   await tab.message('Shall we').first().waitFor();
