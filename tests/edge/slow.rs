@@ -250,3 +250,15 @@ fn more_rooms_than_the_outbox_holds_frames_can_fall_behind_during_the_initial_sy
         }
     }
 }
+
+#[test]
+fn inbox_overflow_does_not_keep_a_removed_member_subscribed() {
+    let edge = TestEdge::with(Limits { lot_inbox_bytes_max: 2_000, ..Limits::default() });
+    let (mut client, _) = edge.member(user(1), &[room(1), room(2)]);
+    let events = (1..=10).map(|seq| message(room(1), seq, "much")).collect();
+    edge.send_command(WorkerCommand::Batch { room: room(1), events, removed: Some(user(1)) });
+    assert!((1..=10).all(|seq| next_seq(&mut client) == seq));
+    edge.broadcast(room(1), vec![message(room(1), 11, "secret")]);
+    edge.broadcast(room(2), vec![message(room(2), 1, "next")]);
+    assert_eq!(next_seq(&mut client), 1);
+}

@@ -5,7 +5,9 @@
 
 use std::borrow::Cow;
 use std::fmt;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -215,6 +217,7 @@ pub struct WorkerQueue {
 struct Inbox {
     queue: Mutex<Queue>,
     bytes_max: usize,
+    delay_ms: AtomicU32,
 }
 
 #[derive(Default)]
@@ -222,17 +225,20 @@ struct Queue {
     items: Vec<WorkerCommand>,
     bytes: usize,
     overflowed: bool,
+    /// When the oldest command was queued.
+    since: Option<Instant>,
 }
 
 impl WorkerQueue {
     /// `wake` is called when the queue becomes non-empty, so at most once per iteration of the worker's event loop.
     pub fn new(worker: u16, bytes_max: usize, wake: impl Fn() + Send + Sync + 'static) -> Self {
-        let inbox = Inbox { queue: Mutex::default(), bytes_max };
+        let inbox = Inbox { queue: Mutex::default(), bytes_max, delay_ms: AtomicU32::new(0) };
         Self { lot: worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
     }
 
     /// Queues a command. Over the limit, ephemeral events and durable batches are dropped. After a dropped batch `take` returns true, and
     /// the worker sends `behind` to the members of all its rooms. Other commands are always queued, because their senders are bounded.
+    /// So is a batch that removes a member, whose subscription would otherwise continue.
     pub fn push(&self, command: WorkerCommand) {
         self.push_all([command]);
     }
@@ -243,7 +249,10 @@ impl WorkerQueue {
         let was_empty = queue.items.is_empty();
         for command in commands {
             let weight = command.weight();
-            let droppable = matches!(command, WorkerCommand::Batch { .. } | WorkerCommand::Ephemeral { .. } | WorkerCommand::Receipts(_));
+            let droppable = matches!(
+                command,
+                WorkerCommand::Batch { removed: None, .. } | WorkerCommand::Ephemeral { .. } | WorkerCommand::Receipts(_)
+            );
             if droppable && queue.bytes + weight > self.inbox.bytes_max {
                 queue.overflowed |= matches!(command, WorkerCommand::Batch { .. });
                 continue;
@@ -251,20 +260,42 @@ impl WorkerQueue {
             queue.bytes += weight;
             queue.items.push(command);
         }
-        let is_empty = queue.items.is_empty();
-        drop(queue);
-        if was_empty && !is_empty {
+        if was_empty && !queue.items.is_empty() {
+            queue.since = Some(Instant::now());
+            drop(queue);
             (self.wake)();
         }
     }
 
     /// Takes all commands by swapping buffers, so neither side allocates. Returns whether a batch was dropped since the last call.
     pub fn take(&self, into: &mut Vec<WorkerCommand>) -> bool {
+        self.take_with_time(into).0
+    }
+
+    /// Like `take`, and also returns when the oldest command was queued.
+    #[doc(hidden)]
+    pub fn take_with_time(&self, into: &mut Vec<WorkerCommand>) -> (bool, Option<Instant>) {
         into.clear();
         let mut queue = self.inbox.queue.lock();
         std::mem::swap(&mut queue.items, into);
         queue.bytes = 0;
-        std::mem::take(&mut queue.overflowed)
+        (std::mem::take(&mut queue.overflowed), queue.since.take())
+    }
+
+    #[doc(hidden)]
+    pub fn is_empty(&self) -> bool {
+        self.inbox.queue.lock().items.is_empty()
+    }
+
+    /// Called by the worker with the time that its backlog has waited. Admission control reads it.
+    #[doc(hidden)]
+    pub fn set_delay(&self, delay: Duration) {
+        self.inbox.delay_ms.store(u32::try_from(delay.as_millis()).unwrap_or(u32::MAX), Ordering::Relaxed);
+    }
+
+    #[doc(hidden)]
+    pub fn delay_ms(&self) -> u32 {
+        self.inbox.delay_ms.load(Ordering::Relaxed)
     }
 }
 

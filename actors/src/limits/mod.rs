@@ -1,10 +1,17 @@
 //! Admission control and load shedding.
 
 pub mod admission;
+pub(crate) mod commit_queue;
 pub(crate) mod full_disk;
+pub(crate) mod overload;
 pub mod shed;
 
+use schema::ErrorCode;
 use schema::client::RoomCommand;
+
+use crate::error::Refused;
+
+pub(crate) const OVERLOADED: Refused = Refused { code: ErrorCode::Busy, why: "node is overloaded; retry after the delay" };
 
 /// The retry delay suggested to a client after a temporary rejection.
 pub const RETRY_MS: u32 = 250;
@@ -14,4 +21,10 @@ pub const RETRY_NODE_MS: u32 = 1_000;
 /// Returns the bytes that a pending request counts for, which are at least those of the resulting event.
 pub(crate) fn weight(command: &RoomCommand) -> usize {
     command.size_bound()
+}
+
+/// Whether overload may refuse the command. Membership changes and moderation must work during a flood.
+pub(crate) fn may_give_way(command: &RoomCommand) -> bool {
+    use RoomCommand::{Edit, EditCustom, EditEncrypted, Post, PostMessage, React};
+    matches!(command, Post { .. } | PostMessage(_) | Edit { .. } | EditEncrypted { .. } | EditCustom { .. } | React { on: true, .. })
 }

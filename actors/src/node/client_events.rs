@@ -9,8 +9,8 @@ use super::Node;
 use crate::delivery::subscribers::Subscribers;
 use crate::error::{Refused, code_of};
 use crate::history::View;
-use crate::limits::RETRY_NODE_MS;
 use crate::limits::shed::Class;
+use crate::limits::{OVERLOADED, RETRY_NODE_MS};
 use crate::session::core::BEYOND_HEAD;
 use crate::session::unsaved::Unsaved;
 use crate::telemetry::metrics::metrics;
@@ -18,7 +18,6 @@ use crate::telemetry::metrics::metrics;
 impl Node {
     /// Handles a client event other than a room request or a page request. An event with an ID gets its response through its I/O worker.
     pub fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent) {
-        let shed = &self.services.shed;
         let mut is_beyond_head = false;
         let event = match event {
             ClientEvent::Read(e) => match self.check_marker(e.room, e.seq, e.ordinal) {
@@ -38,15 +37,15 @@ impl Node {
             ClientEvent::Draft(e) if self.services.subscribers.view(e.room).is_some_and(|view| view.encrypted_since.is_some()) => {
                 ClientEvent::Draft(client::Draft { text: String::new(), ..e })
             }
-            ClientEvent::Presence(e) => match shed.check(Class::Presence) {
+            ClientEvent::Presence(e) => match self.admit_ephemeral() {
                 Ok(()) => ClientEvent::Presence(e),
                 Err(code) => return self.refuse(connection, e.id, code),
             },
-            ClientEvent::Watch(e) => match shed.check(Class::Presence) {
+            ClientEvent::Watch(e) => match self.admit_ephemeral() {
                 Ok(()) => return self.watch(user, connection, e.id, e.users),
                 Err(code) => return self.refuse(connection, e.id, code),
             },
-            ClientEvent::Typing(_) | ClientEvent::Signal(_) if shed.check(Class::Presence).is_err() => return,
+            ClientEvent::Typing(_) | ClientEvent::Signal(_) if self.admit_ephemeral().is_err() => return,
             ClientEvent::Typing(e) => return self.typing(user, e.room, e.on),
             ClientEvent::Signal(e) => return self.signal(user, connection, e),
             // The I/O worker has applied it, and lists only the newly shown rooms that the user is a member of.
@@ -71,6 +70,15 @@ impl Node {
                 self.services.delivery.forward_to_session_owner(owner, id.map(|id| (connection, id)), &message);
             }
         }
+    }
+
+    /// Presence, typing and signals give way first, to overload and to memory pressure.
+    fn admit_ephemeral(&self) -> Result<(), Refused> {
+        if self.is_overloaded() {
+            metrics().shed(Class::Presence as usize).increment(1);
+            return Err(OVERLOADED);
+        }
+        self.services.shed.check(Class::Presence)
     }
 
     fn check_marker(&self, room: RoomId, seq: u64, ordinal: u64) -> Option<(u64, u64)> {

@@ -1,4 +1,8 @@
-//! Queue and cache utilisation, and load shedding under memory pressure.
+//! Queue and cache utilisation, overload, and load shedding under memory pressure.
+
+use std::sync::Weak;
+
+use schema::RoomId;
 
 use super::Node;
 use crate::telemetry::metrics::metrics;
@@ -40,6 +44,7 @@ impl Node {
         metrics.tail_slot_bytes.set(load.tail_slot_bytes as f64);
         metrics.page_cache_bytes.set(load.pages_kept_bytes as f64);
         metrics.appends_waiting.set(load.appends_waiting as f64);
+        metrics.pressure.set(self.services.subscribers.local_pressure());
         let config = &self.services.config;
         metrics.set_queue_usage([
             (load.waiting_slot_bytes, config.slot_bytes_max),
@@ -47,6 +52,18 @@ impl Node {
             (load.tail_slot_bytes, config.tail_bytes_max),
             (load.tail_bytes, config.node_tail_bytes_max),
         ]);
+    }
+
+    /// Whether the node's queues have been long within the last second. Work that can wait should.
+    #[doc(hidden)]
+    pub fn is_overloaded(&self) -> bool {
+        self.services.subscribers.is_overloaded()
+    }
+
+    /// Sets how overload control finds a room's tenant. It must not block. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn set_tenant_lookup(&self, tenant_of: Weak<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync>) {
+        let _ = self.services.subscribers.pressure.tenant_of.set(tenant_of);
     }
 
     /// Makes the first `classes` entries of `Class::ALL` fail with `busy`.

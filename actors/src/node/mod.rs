@@ -31,9 +31,8 @@ use crate::delivery::worker_queue::{Drain, WorkerCommand, WorkerQueue};
 use crate::error::{Error, Refused};
 use crate::history::project::Projector;
 use crate::journal::SlotMessage;
-use crate::limits::admission::QueueFull;
+use crate::limits::RETRY_NODE_MS;
 use crate::limits::shed::Class;
-use crate::limits::{RETRY_MS, RETRY_NODE_MS, weight};
 use crate::node::services::Services;
 use crate::node::supervisor::Supervisor;
 use crate::room::Request;
@@ -41,7 +40,6 @@ use crate::room::reactions::canonical_emoji;
 use crate::room::reply::{Destination, Reply, Responder};
 use crate::routing::Peers;
 use crate::session::SessionMessage;
-use crate::telemetry::metrics::metrics;
 
 pub use crate::connect::ConnectRequest;
 pub use crate::deprecated::node::*;
@@ -168,7 +166,7 @@ impl Node {
         Ok(())
     }
 
-    /// Never blocks. The command gets exactly one response, which is `busy` if the queue of the room, its slot or the node is full.
+    /// Never blocks. The command gets exactly one response, which is `busy` under overload or if a queue is full.
     pub fn command(&self, command: Command) {
         self.commands([command]);
     }
@@ -211,7 +209,7 @@ impl Node {
         let services = &self.services;
         services.subscribers.tracer.record_received(user, &order);
         let is_client = matches!(destination, Destination::Reply(Reply::Connection { .. }));
-        let mut responder = Responder::to(destination, order.room, order.cmid, services.subscribers.clone());
+        let responder = Responder::to(destination, order.room, order.cmid, services.subscribers.clone());
         if matches!(act, RoomCommand::Create { kind, .. } if kind != schema::RoomKind::Direct)
             && is_client
             && !order.room.is_client_generated()
@@ -232,14 +230,7 @@ impl Node {
             responder.refuse(why, Some(RETRY_NODE_MS));
             return None;
         }
-        match services.rooms.admission.try_acquire(order.room, services.reader.slot(order.room), weight(&act)) {
-            Ok(permit) => responder.hold(permit),
-            Err(full) => {
-                metrics().busy(full as usize).increment(1);
-                responder.refuse(full, Some(if full == QueueFull::Node { RETRY_NODE_MS } else { RETRY_MS }));
-                return None;
-            }
-        }
+        let responder = services.rooms.admit(order.room, &act, responder)?;
         Some(Request { user, order, act, answering: responder })
     }
 

@@ -9,13 +9,10 @@ use schema::server::UserStatus;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 
 use super::resync;
-use crate::delivery::subscribers::SubscribeRequest;
-use crate::limits::admission::QueueFull;
-use crate::limits::{RETRY_MS, RETRY_NODE_MS, weight};
+use crate::delivery::subscribers::{PRESSURE_NOTICE, SubscribeRequest};
 use crate::remote::Inbound;
 use crate::room::Request;
 use crate::room::reply::{Reply, Responder};
-use crate::telemetry::metrics::metrics;
 
 /// How long a subscribe request waits for this node to start serving the room's slot.
 const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -90,7 +87,9 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
         PeerMessage::Send { .. } => {}
         PeerMessage::Enter { user, room, connections } => handle_enter(ctx.clone(), user, room, connections),
-        PeerMessage::Exit { user, room, connections } => handle_exit(ctx, user, room, connections),
+        // The removal event ends the subscriptions, and may still be on its way.
+        PeerMessage::Exit { user, room, .. } => ctx.delivery.update_online_counts(ctx.presence.remove_room(subscribers, user, room)),
+        PeerMessage::Notice { kind, data, .. } if kind == PRESSURE_NOTICE => subscribers.record_remote_pressure(from, &data),
         PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
         PeerMessage::Receipts { room, batch } => subscribers.handle_remote_receipts(room, batch),
         PeerMessage::ReadCounts { room, user, connection } => {
@@ -111,16 +110,9 @@ fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec
     }
     let mut permitted = Vec::with_capacity(requests.len());
     for Forwarded { token, user, order, act } in requests {
-        let mut responder = Responder::new(Reply::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
-        match ctx.rooms.admission.try_acquire(room, slot, weight(&act)) {
-            Ok(permit) => {
-                responder.hold(permit);
-                permitted.push(Request { user, order, act, answering: responder });
-            }
-            Err(full) => {
-                metrics().busy(full as usize).increment(1);
-                responder.refuse(full, Some(if full == QueueFull::Node { RETRY_NODE_MS } else { RETRY_MS }));
-            }
+        let responder = Responder::new(Reply::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
+        if let Some(responder) = ctx.rooms.admit(room, &act, responder) {
+            permitted.push(Request { user, order, act, answering: responder });
         }
     }
     ctx.rooms.submit_local(room, permitted);
@@ -163,9 +155,4 @@ fn handle_enter(ctx: Arc<Inbound>, user: UserId, session_room: schema::peer::Ses
         ctx.delivery.update_online_counts(ctx.presence.add_room(&ctx.subscribers, user, session_room.room));
         ctx.delivery.add_room_to_connections(user, &session_room, connections).await;
     });
-}
-
-fn handle_exit(ctx: &Arc<Inbound>, user: UserId, room: RoomId, connections: Vec<ConnectionId>) {
-    ctx.delivery.update_online_counts(ctx.presence.remove_room(&ctx.subscribers, user, room));
-    connections.into_iter().for_each(|connection| ctx.subscribers.part(room, connection));
 }

@@ -251,9 +251,6 @@ async fn reattach(ctx: &Arc<Inbound>, user: UserId) {
     }
     let mut current_rooms: HashSet<RoomId> = rooms.iter().map(|session_room| session_room.room).collect();
     let departed = ctx.reader.departed_rooms(user, subscribed.difference(&current_rooms).copied()).await;
-    for Attachment { connection, .. } in &attachments {
-        departed.iter().for_each(|room| ctx.subscribers.part(*room, *connection));
-    }
     current_rooms.extend(subscribed.into_iter().filter(|room| !departed.contains(room)));
     // For a local session, the session actor updates the presence rooms itself.
     if ctx.router.session_owner(user).is_some() {

@@ -47,6 +47,8 @@ pub struct Responder {
     cmid: Cmid,
     subscribers: Arc<Subscribers>,
     permit: Option<Permit>,
+    /// Whether the request counts towards the backlog of this node's rooms.
+    is_committing: bool,
     received_at: Instant,
     denial: Option<Box<RequestError>>,
 }
@@ -56,10 +58,29 @@ impl Responder {
         Self::to(Destination::Reply(reply), room, cmid, subscribers)
     }
     pub(crate) fn to(destination: Destination, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
-        Self { destination: Some(destination), room, cmid, subscribers, permit: None, received_at: Instant::now(), denial: None }
+        Self {
+            destination: Some(destination),
+            room,
+            cmid,
+            subscribers,
+            permit: None,
+            is_committing: false,
+            received_at: Instant::now(),
+            denial: None,
+        }
     }
     pub fn hold(&mut self, permit: Permit) {
         self.permit = Some(permit);
+    }
+    pub(super) fn start_commit(&mut self) {
+        if !std::mem::replace(&mut self.is_committing, true) {
+            self.subscribers.commit_started();
+        }
+    }
+    fn end_commit(&mut self) {
+        if std::mem::take(&mut self.is_committing) {
+            self.subscribers.commit_ended(self.received_at.elapsed());
+        }
     }
     /// Whether the request entered at this node, so that no other node has a copy.
     pub fn is_local(&self) -> bool {
@@ -108,6 +129,7 @@ impl Responder {
 
     /// For a moved room, whose next owner decides: responds `Moved` to a forwarded request, and returns a local one for rerouting.
     pub fn keep_if_local(mut self) -> Option<Self> {
+        self.end_commit();
         let Some(Destination::Reply(Reply::Node { node, token })) = self.destination else { return Some(self) };
         self.destination = None;
         self.subscribers.respond(vec![AddressedResponse::Node(node, token, peer::Outcome::Moved)]);
@@ -131,6 +153,7 @@ impl Responder {
     fn take_destination(&mut self, refused: Option<ErrorCode>) -> Option<Destination> {
         // The permit is released before the response, so that an immediate next request finds room in the queue.
         self.permit = None;
+        self.end_commit();
         // A forwarded request is counted by its entry node.
         if self.is_local() {
             metrics().record_request(refused, self.received_at.elapsed());

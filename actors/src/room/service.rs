@@ -3,6 +3,7 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use cluster::Ring;
+use schema::client::RoomCommand;
 use schema::{ErrorCode, RoomId};
 
 use crate::config::Config;
@@ -10,14 +11,17 @@ use crate::delivery::subscribers::Subscribers;
 use crate::error::Refused;
 use crate::history::Reader;
 use crate::journal::SlotMessage;
-use crate::limits::admission::Admission;
+use crate::limits::admission::{Admission, QueueFull};
 use crate::limits::full_disk::{FullDisk, is_removal};
+use crate::limits::{OVERLOADED, RETRY_MS, RETRY_NODE_MS, may_give_way, weight};
 use crate::room::forward::Forwards;
 use crate::room::policy::Policy;
+use crate::room::reply::Responder;
 use crate::room::{Request, RoomMessage};
 use crate::routing::directory::{Directory, SendOutcome};
 use crate::routing::{Peers, Router};
 use crate::session::Sessions;
+use crate::telemetry::metrics::metrics;
 
 /// This node's rooms. Each room actor holds one pointer to it.
 pub struct Rooms {
@@ -37,6 +41,28 @@ pub struct Rooms {
 }
 
 impl Rooms {
+    /// Admission control, on the entry node and on the owner. Gives the responder its permit, or responds `busy` and returns `None`.
+    pub(crate) fn admit(&self, room: RoomId, command: &RoomCommand, mut responder: Responder) -> Option<Responder> {
+        if may_give_way(command)
+            && let Err(retry_ms) = self.subscribers.admit(room)
+        {
+            metrics().overload_refusals.increment(1);
+            responder.refuse(OVERLOADED, Some(retry_ms));
+            return None;
+        }
+        match self.admission.try_acquire(room, self.reader.slot(room), weight(command)) {
+            Ok(permit) => {
+                responder.hold(permit);
+                Some(responder)
+            }
+            Err(full) => {
+                metrics().busy(full as usize).increment(1);
+                responder.refuse(full, Some(if full == QueueFull::Node { RETRY_NODE_MS } else { RETRY_MS }));
+                None
+            }
+        }
+    }
+
     /// Sends a message to the room's local actor. For a passive room, the directory queues the message and the slot actor starts the room.
     pub fn send_to_room(&self, room: RoomId, message: RoomMessage) {
         if self.directory.send(room, message) == SendOutcome::Wake {
@@ -64,6 +90,7 @@ impl Rooms {
                 return;
             }
         }
+        requests.iter_mut().for_each(|request| request.answering.start_commit());
         self.send_to_room(room, RoomMessage::Requests(requests));
     }
     /// Reroutes the requests that were queued for a room that has moved.

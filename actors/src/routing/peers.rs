@@ -41,7 +41,7 @@ pub struct Peers {
     transport: OnceLock<Arc<dyn PeerTransport>>,
     receiver: Mutex<ReceiverState>,
     remote_connections: RemoteConnections,
-    pub(super) uptime: Uptime,
+    pub(crate) uptime: Uptime,
     pub(crate) session_requests: Mutex<PendingSessionRequests>,
     pub(crate) forwarded_markers: Mutex<ForwardedMarkers>,
     pub(crate) outages: Mutex<PeerOutages>,

@@ -317,8 +317,8 @@ impl State {
             Effect::Enter { room, connections } => Box::pin(self.enter_room(room, connections)).await,
             Effect::Exit { room, connections } => {
                 ctx.delivery.update_online_counts(ctx.presence.remove_room(&ctx.subscribers, user, room));
-                let (local, remote) = self.split_by_node(connections);
-                local.into_iter().for_each(|connection| ctx.subscribers.part(room, connection));
+                // The removal event ends the subscriptions. It takes another path, and unsubscribing here could overtake it.
+                let (_, remote) = self.split_by_node(connections);
                 for (node, connections) in remote {
                     ctx.subscribers.send_to_node(node, &PeerMessage::Exit { user, room, connections });
                 }

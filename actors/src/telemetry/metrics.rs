@@ -29,6 +29,8 @@ pub struct Metrics {
     pub messages: Counter,
     pub append_seconds: Histogram,
     pub append_unknown: Counter,
+    pub overload_refusals: Counter,
+    pub pressure: Gauge,
     pub slot_stops: Counter,
     pub block_events: Histogram,
     pub project_seconds: Histogram,
@@ -115,6 +117,14 @@ pub fn metrics() -> &'static Metrics {
                 "hubbub_actors_requests_busy_total", "full" => full
             )
         }),
+        overload_refusals: counter!(
+            description: "Posts, edits and reactions rejected as busy because the node, or a node that receives the room, is overloaded.",
+            "hubbub_actors_overload_refusals_total"
+        ),
+        pressure: gauge!(
+            description: "The node's longest queueing delay, in units of 100 ms. Refusals begin between 0.4 and 2.5, busiest rooms first.",
+            "hubbub_actors_pressure"
+        ),
         waiting_bytes: gauge!(
             description: "Bytes of requests waiting for the journal. Near the limit, the store is not keeping up.",
             "hubbub_actors_waiting_bytes"
@@ -134,7 +144,7 @@ pub fn metrics() -> &'static Metrics {
         shared_page_hits: counter!(description: "History pages served from Redis.", "hubbub_actors_pages_recalled_total"),
         shed: ["presence", "history", "send"].map(|class| {
             counter!(
-                description: "Requests shed under memory pressure.",
+                description: "Requests shed under memory pressure. Overload also sheds `presence`.",
                 "hubbub_actors_shed_total", "class" => class
             )
         }),

@@ -8,6 +8,7 @@ mod mentions;
 mod moves;
 mod notices;
 mod orphans;
+mod overload;
 mod peer_messages;
 mod presence;
 mod reasons;

@@ -1,7 +1,10 @@
 //! A room behaves the same for its members whichever node owns it.
 
+use actors::worker_queue::WorkerCommand;
 use actors::{Command, Reply};
 use cluster::{Kind, slot_of};
+use schema::client::RoomCommand;
+use schema::peer::{PeerMessage, UserChange};
 use schema::record::{RoomRow, Watermark};
 use schema::{ErrorCode, ServerEvent};
 use store::{Records, RecordsExt, Write};
@@ -93,4 +96,24 @@ async fn events_missed_during_a_link_break_are_delivered_afterwards() {
         cluster.node(1).post(ada, room, 2 + n, "meanwhile").await.unwrap();
     }
     assert_eq!(cluster.node(2).wait_for_broadcast(room, 22).await.len(), 21);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn removed_member_stays_subscribed_until_the_removal_arrives() {
+    // The session learns of the removal first, on the connection's node or on a third one.
+    for session_owner in [2, 3] {
+        let cluster = TestCluster::new(3).await;
+        let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(session_owner));
+        let (room, entry) = (cluster.create_group(1, 1, ada, &[bob]).await, cluster.node(3));
+        entry.attach(bob, 1, Vec::new()).await;
+        let left = PeerMessage::Changed { user: bob, room, seq: 2, change: UserChange::Left };
+        cluster.node(1).send(session_owner, &left);
+        // The session handles this after the removal.
+        let next = cluster.create_group(1, 1, ada, &[bob]).await;
+        entry.wait_for_event(1, |event| matches!(event, ServerEvent::Room(state) if state.room == next).then_some(())).await;
+        assert_eq!(entry.count_commands(|command| matches!(command, WorkerCommand::Part { .. })), 0);
+
+        cluster.node(1).execute(ada, header(room, 1), RoomCommand::Kick { user: bob }).await.unwrap();
+        entry.wait_for(|command| matches!(command, WorkerCommand::Batch { removed: Some(user), .. } if *user == bob).then_some(())).await;
+    }
 }

@@ -41,7 +41,6 @@ fn worker_log(fixture: &TestNode, room: RoomId) -> Vec<String> {
             Some(events.iter().map(frame).collect())
         }
         WorkerCommand::Join { connection, room: target, .. } if *target == room => Some(vec![format!("join {}", connection.index)]),
-        WorkerCommand::Part { connection, room: target } if *target == room => Some(vec![format!("part {}", connection.index)]),
         _ => None,
     });
     entries.into_iter().flatten().skip_while(|entry: &String| entry != "event 2..=2").skip(1).collect()
@@ -89,8 +88,8 @@ async fn joins_and_leaves_flush_the_buffered_reactions() {
     assert!(matches!(&missed[..], [ServerEvent::Event(event)] if event.seq == 4), "earlier events are resumed: {missed:?}");
     fixture.execute(user(3), header(room, 2), react(2)).await.unwrap();
     fixture.execute(user(5), header(room, 2), RoomCommand::Leave).await.unwrap();
-    fixture.wait_for(|command| matches!(command, WorkerCommand::Part { room: target, .. } if *target == room).then_some(())).await;
-    assert_eq!(worker_log(&fixture, room), ["events 3..=4", "join 200", "event 5..=5", "event 6..=6", "part 5"]);
+    fixture.wait_for(|command| matches!(command, WorkerCommand::Batch { removed: Some(_), .. }).then_some(())).await;
+    assert_eq!(worker_log(&fixture, room), ["events 3..=4", "join 200", "event 5..=5", "event 6..=6"]);
 }
 
 #[tokio::test(start_paused = true)]

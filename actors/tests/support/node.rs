@@ -79,6 +79,11 @@ impl TestNode {
         Self { node, store, worker, received: Mutex::default() }
     }
 
+    /// Reports a backlog of the I/O worker.
+    pub fn set_output_delay(&self, delay: std::time::Duration) {
+        self.worker.queue.get().unwrap().set_delay(delay);
+    }
+
     pub fn submit(&self, user: UserId, order: RequestHeader, act: RoomCommand) -> oneshot::Receiver<Result<rest::Committed, Refusal>> {
         let (reply, response) = oneshot::channel();
         self.node.command(Command { user, order, act, reply: Reply::Once(reply) });

@@ -38,6 +38,8 @@ pub struct Limits {
     /// Headers per request. Beyond it: 431.
     pub head_fields_max: usize,
     /// Timeout for request headers and for a TLS handshake. Beyond it: closed.
+    ///
+    /// Between requests a connection may be idle for 75 s, or for 620 s if it comes from one of `edge.trusted_proxies`.
     pub head_ms: u32,
     /// Timeout for a valid hello. Beyond it: close 4004.
     pub hello_ms: u32,
@@ -70,6 +72,8 @@ pub struct Limits {
     /// Time without write progress. Beyond it: close 4001.
     pub slow_ms: u32,
     /// Bytes queued per I/O worker. Beyond it, ephemeral events are dropped, then rooms are `behind`.
+    ///
+    /// This is a last resort. A worker that is late makes the node refuse posts long before the default is reached.
     pub lot_inbox_bytes_max: usize,
     /// Bytes of a room's frames coalesced into one write.
     pub joined_bytes_max: usize,
@@ -120,7 +124,7 @@ impl Default for Limits {
             outbox_bytes_max: 1024 * 1024,
             outbox_frames_max: 1_000,
             slow_ms: 10_000,
-            lot_inbox_bytes_max: 4 * 1024 * 1024,
+            lot_inbox_bytes_max: 64 * 1024 * 1024,
             joined_bytes_max: 16 * 1024,
             slice_members: 512,
             tick_ms: 250,

@@ -8,6 +8,7 @@
 mod audience;
 pub mod idle;
 mod join;
+mod pressure;
 mod reaction_buffer;
 mod reactions;
 mod receipt_log;
@@ -37,6 +38,8 @@ use crate::telemetry::trace::Tracer;
 use audience::Audience;
 pub(super) use audience::NodeInfo;
 use idle::IdleRooms;
+pub(crate) use pressure::PRESSURE_NOTICE;
+pub(crate) use pressure::Pressure;
 use reactions::{BufferTotals, TrackedBuffer};
 pub(super) use receipt_log::LARGE_MESSAGES_MAX;
 use receipts::Receipts;
@@ -55,6 +58,7 @@ pub struct Subscribers {
     shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
+    pub(crate) pressure: Pressure,
 }
 
 /// A response, addressed to a local connection or to the node that forwarded the request.
@@ -141,8 +145,16 @@ impl Entry {
 
 impl Subscribers {
     pub fn new(queues: Vec<WorkerQueue>, peers: Arc<Peers>) -> Self {
-        let (tracer, shards) = (Arc::default(), (0..SHARDS).map(|_| Mutex::default()).collect());
-        Self { queues, peers, last_request_id: AtomicU64::new(0), tracer, shards, buffered: Arc::default(), idle: IdleRooms::default() }
+        Self {
+            queues,
+            peers,
+            last_request_id: AtomicU64::new(0),
+            tracer: Arc::default(),
+            shards: (0..SHARDS).map(|_| Mutex::default()).collect(),
+            buffered: Arc::default(),
+            idle: IdleRooms::default(),
+            pressure: Pressure::default(),
+        }
     }
     pub fn with_tracer(self, tracer: Tracer) -> Self {
         Self { tracer: Arc::new(tracer), ..self }
@@ -191,7 +203,7 @@ impl Subscribers {
         self.shard(room).lock().get(&room).map_or(0, |entry| entry.workers.iter().map(|(_, n)| n).sum())
     }
 
-    /// Unsubscribes a connection that stays open.
+    /// Unsubscribes a connection that stays open, at once. A removed member needs no such call: the removal event ends its subscriptions.
     pub fn part(&self, room: RoomId, connection: ConnectionId) {
         let mut shard = self.shard(room).lock();
         shard.get_mut(&room).into_iter().for_each(|entry| self.flush_reactions(room, entry));

@@ -245,7 +245,10 @@ impl Subscribers {
                 _ = self.peers.send(owner, &PeerMessage::Follow { room, known: Some(known), ask: request_id, view: None })
             }
             // One task receives an owner's messages, so no other broadcast of this room can intervene.
-            EventsAction::Show => self.broadcast(room, &events),
+            EventsAction::Show => {
+                self.broadcast(room, &events);
+                self.report_pressure();
+            }
         }
     }
 

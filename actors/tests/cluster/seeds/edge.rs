@@ -103,9 +103,13 @@ impl Edge {
                     }
                 }
             }
-            WorkerCommand::Batch { room, events, removed: _ } => {
+            WorkerCommand::Batch { room, events, removed } => {
                 for (index, socket) in self.connections.iter_mut().filter(|(_, socket)| socket.rooms.contains(&room)) {
                     socket.deliver(events.iter().map(EncodedEvent::event)).map_err(|error| format!("connection {index}: {error}"))?;
+                    if removed == Some(socket.client.user) {
+                        socket.rooms.remove(&room);
+                        node.node.unsubscribe(room, 0, 1);
+                    }
                 }
             }
             WorkerCommand::Ephemeral { room, event, except } => {

@@ -9,6 +9,7 @@
 
 mod attention;
 mod background;
+mod backlog;
 mod batch;
 mod close;
 mod deadlines;
@@ -45,6 +46,7 @@ use super::wake::WAKE;
 use super::workers::{NewConnection, Shared, WorkerHandle, WorkerMode};
 use super::{WorkerEvent, outbox};
 use attention::Attention;
+use backlog::Backlog;
 use batch::PendingWrites;
 use drain::StaggeredDrain;
 use fan_out::FanOut;
@@ -85,6 +87,7 @@ pub(super) struct IoWorker {
     inbox_unchecked: bool,
     /// Commands that were taken from the inbox and are not fully processed yet.
     work_queue: VecDeque<Work>,
+    backlog: Backlog,
     background: Option<FanOut>,
     /// The output that `flush_writes` writes to the sockets.
     delivery: PendingWrites,
@@ -142,6 +145,7 @@ impl IoWorker {
             inbox: Vec::new(),
             inbox_unchecked: false,
             work_queue: VecDeque::new(),
+            backlog: Backlog::default(),
             background: None,
             delivery: PendingWrites::default(),
             pending_events: VecDeque::new(),
@@ -173,6 +177,7 @@ impl IoWorker {
             }
         }
         self.drop_all();
+        self.commands.set_delay(Duration::ZERO);
     }
 
     /// Returns when there is work. During a read window, only the actors' commands count as work, and `events` is empty.
@@ -220,6 +225,7 @@ impl IoWorker {
         self.check_deadlines();
         self.drain_due();
         self.flush_writes();
+        self.report_backlog();
         self.record_delivery_latency();
         self.reap();
         self.report_viewers();
@@ -252,7 +258,6 @@ impl IoWorker {
         let index = self.slab.insert(socket, format, client, self.now);
         let entry = self.slab.at(index);
         (entry.tls, entry.level) = (tls, level);
-        self.shared.connections.fetch_add(1, Ordering::Relaxed);
         let interest = Interest::READABLE | Interest::WRITABLE;
         if let Err(error) = self.poll.registry().register(&mut SourceFd(&fd), Token(index as usize), interest) {
             tracing::warn!(connection = %self.id(index), %error, "failed to register a socket for polling");

@@ -17,6 +17,8 @@ use crate::slab::{Phase, Slab};
 
 /// The capacity that the inbox and the work queue retain when they are empty.
 const RETAINED_CAPACITY: usize = 1024;
+/// Each message that an iteration reads lengthens its slice by this much, so that reading cannot starve the output that it causes.
+const WORK_PER_MESSAGE: usize = 4;
 
 pub(super) enum Work {
     Command(WorkerCommand),
@@ -46,7 +48,8 @@ impl IoWorker {
     pub(super) fn take_inbox(&mut self) {
         self.work_queue.shrink_to(RETAINED_CAPACITY);
         let mut inbox = std::mem::take(&mut self.inbox);
-        let overflowed = self.commands.take(&mut inbox);
+        let (overflowed, since) = self.commands.take_with_time(&mut inbox);
+        self.backlog.since = since;
         let mut open: FastMap<RoomId, usize> = FastMap::default();
         for command in inbox.drain(..) {
             match command {
@@ -95,12 +98,18 @@ impl IoWorker {
     /// Processes one slice of the work queue.
     pub(super) fn process_work(&mut self) {
         self.continue_background();
-        let mut budget = self.shared.limits.slice_members.max(1);
+        let slice = self.shared.limits.slice_members.max(1) + WORK_PER_MESSAGE * self.tally.messages_in as usize;
+        self.backlog.work += slice - self.process_slice(slice);
+    }
+
+    /// Returns the unused part of `budget`.
+    fn process_slice(&mut self, mut budget: usize) -> usize {
         while budget > 0
             && let Some(work) = self.work_queue.pop_front()
         {
             if self.must_follow_background(&work) {
-                return self.work_queue.push_front(work);
+                self.work_queue.push_front(work);
+                break;
             }
             let fan_out = match work {
                 Work::Command(WorkerCommand::Batch { room, events, removed }) => self.accept_events(room, events, removed),
@@ -134,6 +143,7 @@ impl IoWorker {
                 self.run_fan_out(fan_out, &mut budget);
             }
         }
+        budget
     }
 
     fn overflow_slice(&mut self, next: &mut u32, budget: &mut usize) -> bool {

@@ -1,0 +1,115 @@
+//! Connects the output queues to admission control. A request meets the highest of three pressures: that of this node's I/O workers, that of
+//! its rooms, and that of the I/O workers of the nodes that subscribe to the request's room. `limits::overload` decides.
+
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::{OnceLock, Weak};
+use std::time::Duration;
+
+use cluster::NodeId;
+use parking_lot::Mutex;
+use schema::RoomId;
+use schema::hash::FastMap;
+use schema::peer::{Audience, PeerMessage};
+
+use super::Subscribers;
+use crate::limits::commit_queue::CommitQueue;
+use crate::limits::overload::{Overload, PRESSURE_MIN, Request, TARGET_DELAY_MS};
+
+/// A notice whose data is the delay of the sender's I/O workers, in milliseconds. Earlier releases ignore it.
+pub(crate) const PRESSURE_NOTICE: &str = "node.pressure";
+const REPORT_INTERVAL_MS: u64 = 50;
+/// Short, so that a node that has stopped or recovered holds nobody back.
+const REPORT_LIFETIME_MS: u64 = 150;
+
+#[derive(Default)]
+pub(crate) struct Pressure {
+    commits: CommitQueue,
+    overload: Mutex<Overload>,
+    /// A copy of `Overload::until_ms`.
+    overloaded_until_ms: AtomicU64,
+    /// The last reported delay of each node, and when that report expires.
+    remote: Mutex<FastMap<NodeId, (u32, u64)>>,
+    remote_until_ms: AtomicU64,
+    next_report_ms: AtomicU64,
+    /// Weak, because it holds the node.
+    pub tenant_of: OnceLock<Weak<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync>>,
+}
+
+impl Subscribers {
+    /// Decides on a request that may be refused under overload. Errors: the retry delay in milliseconds.
+    pub(crate) fn admit(&self, room: RoomId) -> Result<(), u32> {
+        let now_ms = self.peers.uptime.elapsed_ms();
+        let pressure = self.local_pressure_at(now_ms).max(self.remote_pressure(room, now_ms));
+        if pressure < PRESSURE_MIN {
+            return Ok(());
+        }
+        let tenant = self.pressure.tenant_of.get().and_then(Weak::upgrade).and_then(|tenant_of| tenant_of(room));
+        let request = Request { room, tenant, audience: self.audience(room) };
+        let mut overload = self.pressure.overload.lock();
+        let decision = overload.admit(request, pressure, now_ms);
+        self.pressure.overloaded_until_ms.store(overload.until_ms(), Relaxed);
+        decision
+    }
+
+    pub(crate) fn is_overloaded(&self) -> bool {
+        self.peers.uptime.elapsed_ms() < self.pressure.overloaded_until_ms.load(Relaxed)
+    }
+
+    pub(crate) fn local_pressure(&self) -> f32 {
+        self.local_pressure_at(self.peers.uptime.elapsed_ms())
+    }
+
+    /// Counts a request that was sent to a room on this node.
+    pub(crate) fn commit_started(&self) {
+        self.pressure.commits.enter();
+    }
+
+    pub(crate) fn commit_ended(&self, waited: Duration) {
+        self.pressure.commits.leave(waited, self.peers.uptime.elapsed_ms());
+    }
+
+    /// Tells the other nodes if this node is late with their rooms' events.
+    pub(super) fn report_pressure(&self) {
+        let delay_ms = self.output_delay_ms();
+        if pressure_of(delay_ms) < PRESSURE_MIN {
+            return;
+        }
+        let now_ms = self.peers.uptime.elapsed_ms();
+        let claim = |due_ms| (now_ms >= due_ms).then_some(now_ms + REPORT_INTERVAL_MS);
+        if self.pressure.next_report_ms.fetch_update(Relaxed, Relaxed, claim).is_ok() {
+            let notice = PeerMessage::Notice { to: Audience::Nodes, kind: PRESSURE_NOTICE.to_owned(), data: delay_ms.to_string() };
+            self.peers.reachable_nodes().into_iter().for_each(|node| _ = self.peers.send(node, &notice));
+        }
+    }
+
+    pub(crate) fn record_remote_pressure(&self, from: NodeId, data: &str) {
+        let Ok(delay_ms) = data.parse() else { return };
+        let until_ms = self.peers.uptime.elapsed_ms() + REPORT_LIFETIME_MS;
+        self.pressure.remote.lock().insert(from, (delay_ms, until_ms));
+        self.pressure.remote_until_ms.fetch_max(until_ms, Relaxed);
+    }
+
+    fn output_delay_ms(&self) -> u32 {
+        self.queues.iter().map(|queue| queue.delay_ms()).max().unwrap_or(0)
+    }
+
+    fn local_pressure_at(&self, now_ms: u64) -> f32 {
+        pressure_of(self.output_delay_ms()).max(self.pressure.commits.pressure(now_ms))
+    }
+
+    fn remote_pressure(&self, room: RoomId, now_ms: u64) -> f32 {
+        if now_ms >= self.pressure.remote_until_ms.load(Relaxed) {
+            return 0.0;
+        }
+        let shard = self.shard(room).lock();
+        let Some(remote) = shard.get(&room).and_then(|entry| entry.remote.as_ref()) else { return 0.0 };
+        let reports = self.pressure.remote.lock();
+        let current = remote.subscriptions.followers.iter().filter_map(|node| reports.get(node)).filter(|(_, until_ms)| now_ms < *until_ms);
+        pressure_of(current.map(|(delay_ms, _)| *delay_ms).max().unwrap_or(0))
+    }
+}
+
+fn pressure_of(delay_ms: u32) -> f32 {
+    delay_ms as f32 / TARGET_DELAY_MS as f32
+}

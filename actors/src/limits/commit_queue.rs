@@ -1,0 +1,82 @@
+//! Measures the backlog of this node's own rooms: their pending requests, relative to the number that they answer within the target delay.
+
+use std::sync::atomic::Ordering::Relaxed;
+use std::sync::atomic::{AtomicU64, AtomicUsize};
+use std::time::Duration;
+
+use super::overload::TARGET_DELAY_MS;
+
+const WINDOW_MS: u64 = 100;
+/// A backlog counts only if most responses take this long. Requests that wait for one slot then do not hold up the other slots.
+const SLOW: Duration = Duration::from_millis(25);
+/// How long it counts after such a window.
+const SLOW_HOLD_MS: u64 = 1_000;
+/// Keeps a store with a long round trip from being throttled to nothing.
+const LIMIT_MIN: usize = 1_024;
+
+#[derive(Debug, Default)]
+pub struct CommitQueue {
+    pending: AtomicUsize,
+    window_start_ms: AtomicU64,
+    answered: AtomicUsize,
+    answered_slowly: AtomicUsize,
+    limit: AtomicUsize,
+    slow_until_ms: AtomicU64,
+}
+
+impl CommitQueue {
+    pub fn enter(&self) {
+        self.pending.fetch_add(1, Relaxed);
+    }
+
+    /// Must follow each `enter` once.
+    pub fn leave(&self, waited: Duration, now_ms: u64) {
+        self.pending.fetch_sub(1, Relaxed);
+        self.answered.fetch_add(1, Relaxed);
+        if waited >= SLOW {
+            self.answered_slowly.fetch_add(1, Relaxed);
+        }
+        let start_ms = self.window_start_ms.load(Relaxed);
+        if now_ms < start_ms + WINDOW_MS || self.window_start_ms.compare_exchange(start_ms, now_ms, Relaxed, Relaxed).is_err() {
+            return;
+        }
+        let answered = self.answered.swap(0, Relaxed);
+        self.limit.store(answered * TARGET_DELAY_MS as usize / (now_ms - start_ms) as usize, Relaxed);
+        if self.answered_slowly.swap(0, Relaxed) * 4 >= answered * 3 {
+            self.slow_until_ms.store(now_ms + SLOW_HOLD_MS, Relaxed);
+        }
+    }
+
+    /// 1 means that a new request would wait for the target delay.
+    pub fn pressure(&self, now_ms: u64) -> f32 {
+        if now_ms >= self.slow_until_ms.load(Relaxed) {
+            return 0.0;
+        }
+        self.pending.load(Relaxed) as f32 / self.limit.load(Relaxed).max(LIMIT_MIN) as f32
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// `pending` requests remain after `answered` others were answered in the first window.
+    fn queue(pending: usize, answered: usize, waited_ms: u64) -> CommitQueue {
+        let queue = CommitQueue::default();
+        (0..pending + answered).for_each(|_| queue.enter());
+        (1..=answered).for_each(|n| queue.leave(Duration::from_millis(waited_ms), if n == answered { WINDOW_MS } else { 0 }));
+        queue
+    }
+
+    #[test]
+    fn pressure_is_the_expected_wait_over_the_target() {
+        assert_eq!(queue(6_000, 2_000, 80).pressure(WINDOW_MS), 3.0);
+        assert_eq!(queue(512, 10, 80).pressure(WINDOW_MS), 0.5, "a slow store keeps the minimum limit");
+    }
+
+    #[test]
+    fn requests_that_wait_for_one_slot_or_a_stopped_store_are_no_pressure() {
+        assert_eq!(queue(6_000, 2_000, 2).pressure(WINDOW_MS), 0.0);
+        assert_eq!(queue(6_000, 2_000, 80).pressure(WINDOW_MS + SLOW_HOLD_MS), 0.0);
+    }
+}

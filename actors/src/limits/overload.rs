@@ -1,0 +1,187 @@
+//! Pure. Decides which requests an overloaded node refuses.
+//!
+//! *Pressure* is the longest queueing delay in the node, divided by the target delay. A burst is absorbed: refusals begin only when pressure
+//! has lasted, or is extreme. Each room then has its own threshold, which is lower the more it and its tenant ask for compared with the
+//! others. The queues stay near the target, and the busiest rooms get the refusals.
+
+use schema::RoomId;
+use schema::hash::FastMap;
+
+pub const TARGET_DELAY_MS: u32 = 100;
+/// Below this pressure every request is admitted, and none needs to be recorded.
+pub const PRESSURE_MIN: f32 = 0.25;
+const PRESSURE_EXTREME: f32 = 3.0;
+/// Pressure has lasted if it was seen for this long, without a longer gap than `GAP_MS`.
+const LASTING_MS: u64 = 200;
+const GAP_MS: u64 = 100;
+/// How long the node then counts as overloaded.
+const HOLD_MS: u64 = 1_000;
+/// Committing a request costs about as much as this many deliveries.
+const COMMIT_COST: u64 = 8;
+/// With less recent demand than this, the pressure has another cause, and refusals would not lower it.
+const DEMAND_MIN: u64 = 2_048;
+const HALF_LIFE_MS: u64 = 500;
+const THRESHOLD_MIN: f32 = 0.5;
+const THRESHOLD_MAX: f32 = 2.0;
+const RETRY_MIN_MS: f32 = 500.0;
+
+#[derive(Clone, Copy, Debug)]
+pub struct Request {
+    pub room: RoomId,
+    pub tenant: Option<RoomId>,
+    /// The connections that would receive its event.
+    pub audience: u32,
+}
+
+#[derive(Debug, Default)]
+pub struct Overload {
+    /// The first and the last time at which the current pressure was seen.
+    seen_ms: Option<(u64, u64)>,
+    /// Requests may be refused before this time.
+    serious_until_ms: u64,
+    until_ms: u64,
+    halved_at_ms: u64,
+    rooms: Demand,
+    tenants: Demand,
+}
+
+impl Overload {
+    /// The node is overloaded before this time, and work that can wait should.
+    pub fn until_ms(&self) -> u64 {
+        self.until_ms
+    }
+
+    /// `pressure` must be at least `PRESSURE_MIN`. Errors: the retry delay in milliseconds.
+    pub fn admit(&mut self, request: Request, pressure: f32, now_ms: u64) -> Result<(), u32> {
+        let halvings = now_ms.saturating_sub(self.halved_at_ms) / HALF_LIFE_MS;
+        if halvings > 0 {
+            self.halved_at_ms = now_ms;
+            self.rooms.halve(halvings);
+            self.tenants.halve(halvings);
+        }
+        let cost = COMMIT_COST + u64::from(request.audience);
+        let weight = self.rooms.add(request.room, cost) * self.tenants.add(request.tenant.unwrap_or_default(), cost);
+
+        let first_ms = self.seen_ms.filter(|(_, last_ms)| now_ms <= last_ms + GAP_MS).map_or(now_ms, |(first_ms, _)| first_ms);
+        self.seen_ms = Some((first_ms, now_ms));
+        let has_lasted = now_ms >= first_ms + LASTING_MS;
+        if (has_lasted || pressure >= PRESSURE_EXTREME) && self.rooms.total >= DEMAND_MIN {
+            self.serious_until_ms = now_ms + HOLD_MS;
+        }
+
+        // Requests that a client sends together get the same jitter, because each one fails if its predecessor is refused.
+        let jitter = fraction(request.room, now_ms / GAP_MS);
+        let threshold = weight.clamp(THRESHOLD_MIN, THRESHOLD_MAX) * (0.75 + jitter / 2.0);
+        let is_serious = now_ms < self.serious_until_ms;
+        if is_serious && pressure >= threshold.min(THRESHOLD_MIN) {
+            self.until_ms = now_ms + HOLD_MS;
+        }
+        if !is_serious || pressure < threshold {
+            return Ok(());
+        }
+        Err((RETRY_MIN_MS * (1.0 + fraction(request.room, !now_ms))) as u32)
+    }
+}
+
+/// The recent cost of each room's or tenant's requests, whether admitted or not.
+#[derive(Debug, Default)]
+struct Demand {
+    costs: FastMap<RoomId, u64>,
+    total: u64,
+}
+
+impl Demand {
+    /// Returns the mean demand of the others, divided by that of `key`.
+    fn add(&mut self, key: RoomId, cost: u64) -> f32 {
+        let own = *self.costs.entry(key).and_modify(|own| *own += cost).or_insert(cost);
+        self.total += cost;
+        match self.costs.len() - 1 {
+            0 => 1.0,
+            others => (self.total - own) as f32 / others as f32 / own as f32,
+        }
+    }
+
+    fn halve(&mut self, times: u64) {
+        self.costs.values_mut().for_each(|cost| *cost >>= times.min(63));
+        self.costs.retain(|_, cost| *cost > 0);
+        self.costs.shrink_to(2 * self.costs.len());
+        self.total = self.costs.values().sum();
+    }
+}
+
+/// A number from 0 to 1 that depends on both arguments.
+fn fraction(room: RoomId, salt: u64) -> f32 {
+    const ODD: u64 = 0x9e37_79b9_7f4a_7c15;
+    let mixed = (room.0.as_u64_pair().1 ^ salt.wrapping_mul(ODD)).wrapping_mul(ODD);
+    (mixed >> 48) as f32 / 65_536.0
+}
+
+#[cfg(test)]
+mod tests {
+    use uuid::Uuid;
+
+    use super::*;
+
+    fn request(room: u64, tenant: u8) -> Request {
+        Request { room: RoomId(Uuid::from_u64_pair(0, room)), tenant: Some(RoomId::from_bytes([tenant; 16])), audience: 2 }
+    }
+
+    /// Offers ten requests in each of these milliseconds. Returns the refused ones with their times.
+    fn offer(overload: &mut Overload, pressure: f32, times: std::ops::Range<u64>, make: impl Fn(u64) -> Request) -> Vec<(u64, Request)> {
+        let offered = (times.start * 10..times.end * 10).map(|n| (n / 10, make(n)));
+        offered.filter(|(now_ms, request)| overload.admit(*request, pressure, *now_ms).is_err()).collect()
+    }
+
+    #[test]
+    fn bursts_are_absorbed_and_lasting_pressure_is_refused() {
+        let (mut overload, even) = (Overload::default(), |n| request(n % 100, 1));
+        assert!(offer(&mut overload, 2.0, 0..150, even).is_empty());
+        assert!(offer(&mut overload, 2.0, 300..450, even).is_empty(), "the gap ended the first burst");
+        let refused = offer(&mut overload, 2.0, 450..700, even);
+        assert_eq!((refused[0].0, refused.len()), (300 + LASTING_MS, 2_000));
+        assert!(offer(&mut overload, 0.3, 700..800, even).is_empty(), "refusals end with the pressure");
+    }
+
+    #[test]
+    fn extreme_pressure_is_refused_at_once_with_a_spread_of_delays() {
+        let mut overload = Overload::default();
+        let delays: Vec<u32> = (0..1_000).filter_map(|room| overload.admit(request(room, 1), PRESSURE_EXTREME, 0).err()).collect();
+        assert!(delays.len() > 700 && delays.iter().all(|ms| (500..=1_000).contains(ms)), "{delays:?}");
+        assert!(delays.iter().any(|ms| *ms < 550) && delays.iter().any(|ms| *ms > 950));
+    }
+
+    #[test]
+    fn steady_low_pressure_is_not_overload() {
+        let mut overload = Overload::default();
+        assert!(offer(&mut overload, 0.3, 0..1_000, |n| request(n % 100, 1)).is_empty() && overload.until_ms() == 0);
+        assert!(offer(&mut overload, 0.55, 1_000..1_001, |n| request(n % 100, 1)).is_empty());
+        assert_eq!(overload.until_ms(), 1_000 + HOLD_MS, "deferred work gives way before posts do");
+    }
+
+    #[test]
+    fn a_few_requests_are_admitted_at_any_pressure() {
+        let mut overload = Overload::default();
+        assert!((0..500).all(|n| overload.admit(request(n % 3, 1), 50.0, n * 20).is_ok()));
+    }
+
+    #[test]
+    fn only_the_busy_room_is_refused() {
+        let refused = offer(&mut Overload::default(), 0.7, 0..2_000, |n| request(if n % 10 == 0 { n % 70 + 1 } else { 0 }, 1));
+        assert!(refused.len() > 15_000 && refused.iter().all(|(_, refused)| refused.room == request(0, 1).room));
+    }
+
+    #[test]
+    fn only_the_busy_tenant_is_refused_although_its_rooms_are_like_the_others() {
+        let make = |n: u64| request(n % 200, if n % 200 < 10 { 2 } else { 1 });
+        let refused = offer(&mut Overload::default(), 0.7, 0..2_000, make);
+        assert!(refused.len() > 15_000 && refused.iter().all(|(_, refused)| refused.tenant == request(0, 1).tenant));
+    }
+
+    #[test]
+    fn idle_rooms_are_forgotten() {
+        let mut overload = Overload::default();
+        offer(&mut overload, 1.0, 0..500, |n| request(n, 1));
+        overload.admit(request(0, 1), 1.0, 60_000).unwrap();
+        assert_eq!((overload.rooms.costs.len(), overload.rooms.total), (1, COMMIT_COST + 2));
+    }
+}

@@ -1,0 +1,75 @@
+//! A backlog in one node's output slows down the inputs that feed it, on every node.
+
+use std::time::Duration;
+
+use schema::client::{ClientEvent, RoomCommand, Typing};
+use schema::peer::PeerMessage;
+use schema::server::Refusal;
+use schema::{ErrorCode, RoomId, UserId};
+
+use crate::support::{TestCluster, connection_id, header, post};
+
+const LATE: Duration = Duration::from_secs(1);
+
+/// Posts through node `entry` until a post is refused.
+async fn flood(cluster: &TestCluster, entry: u64, user: UserId, room: RoomId) -> Refusal {
+    let mut head = 1;
+    for _ in 0..2_000 {
+        match cluster.node(entry).submit(user, header(room, head), post("flood")).await.unwrap() {
+            Ok(committed) => head = committed.seq,
+            Err(refusal) => return refusal,
+        }
+    }
+    panic!("no post was refused");
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_output_refuses_posts_on_the_entry_node_the_owner_and_a_subscriber() {
+    for late in 1..=3 {
+        let cluster = TestCluster::new(3).await;
+        let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(3));
+        let room = cluster.create_group(1, 2, ada, &[bob]).await;
+        cluster.node(3).attach(bob, 1, Vec::new()).await;
+        cluster.node(late).set_output_delay(LATE);
+        let refusal = flood(&cluster, 1, ada, room).await;
+        assert_eq!(refusal.code, ErrorCode::Busy, "node {late}");
+        assert!(refusal.retry_after_ms.is_some_and(|ms| ms >= 500), "{refusal:?}");
+
+        cluster.node(1).execute(ada, header(room, 1), RoomCommand::Delete { target: 2, reason: None }).await.unwrap();
+        let removal = cluster.node(1).execute(ada, header(room, 1), RoomCommand::Kick { user: bob }).await.unwrap();
+        cluster.node(3).wait_for_broadcast(room, removal.seq).await;
+
+        cluster.node(late).set_output_delay(Duration::ZERO);
+        tokio::time::sleep(Duration::from_millis(200)).await; // poll: paused time, during which the last report expires
+        cluster.node(1).post(ada, room, removal.seq, "again").await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_subscriber_does_not_slow_down_other_rooms() {
+    let cluster = TestCluster::new(2).await;
+    let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+    let (shared, own) = (cluster.create_group(1, 1, ada, &[bob]).await, cluster.create_group(1, 1, ada, &[]).await);
+    cluster.node(2).attach(bob, 1, Vec::new()).await;
+    cluster.node(2).set_output_delay(LATE);
+    flood(&cluster, 1, ada, shared).await;
+    for after in 1..300 {
+        cluster.node(1).post(ada, own, after, "unaffected").await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn typing_gives_way_until_the_overload_ends() {
+    let cluster = TestCluster::new(2).await;
+    let (ada, node) = (cluster.user_owned_by(1), cluster.node(1));
+    let room = cluster.create_group(1, 2, ada, &[]).await;
+    let is_typing_forwarded = || {
+        node.node.handle_client_event(ada, connection_id(1), ClientEvent::Typing(Typing { room, on: true }));
+        node.take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Typing { .. }))
+    };
+    node.set_output_delay(LATE);
+    flood(&cluster, 1, ada, room).await;
+    assert!(!is_typing_forwarded());
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time
+    assert!(is_typing_forwarded());
+}
