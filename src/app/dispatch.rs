@@ -3,9 +3,10 @@
 //! Dispatch runs on an I/O worker thread or in a runtime task, in both cases under the lock on that worker's pending events. It must not
 //! block; slow work is spawned. Every request with an ID gets exactly one response.
 
+mod hellos;
 mod viewers;
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::VecDeque;
 use std::future::Future;
 use std::ops::Range;
 use std::sync::Arc;
@@ -20,18 +21,19 @@ use schema::client::{Hello, History, Rpc, StateHash};
 use schema::peer::RoomRpc;
 use schema::server::{self, Refusal};
 use schema::wire::Format;
-use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, ServerEvent, UserId};
+use schema::{ClientEvent, CloseCode, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId};
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 
+use self::hellos::{HelloQueue, Missed};
 use crate::app::active::ActiveUserTracker;
 use crate::auth::{Auth, Identity};
 use crate::config::limits::Limits;
 use crate::edge::{Users, WorkerEvent, WorkerEventSink};
 use crate::telemetry::logs::LogContext;
 
-/// Maximum concurrent initial syncs. Others wait for as long as their connection stays open.
-const INITIAL_SYNCS_MAX: usize = 256;
+/// The range of retry delays for a `hello` that has waited too long.
+const HELLO_RETRY_MS: Range<u32> = 1_000..5_000;
 /// Maximum concurrent reads of history pages and state hashes.
 const READS_MAX: usize = 256;
 /// Includes the time spent waiting for a permit.
@@ -55,16 +57,16 @@ struct Dispatcher {
     runtime: Handle,
     /// Per I/O worker. Invariant: a queue is dispatched under its lock, which keeps its order; a non-empty queue has a task scheduled.
     pending: Vec<Mutex<VecDeque<WorkerEvent>>>,
-    initial_syncs: Arc<Semaphore>,
-    /// Open connections whose initial sync has not started.
-    waiting: Mutex<HashSet<ConnectionId>>,
+    hellos: Arc<HelloQueue>,
     reads: Arc<Semaphore>,
     rpc_rate: Users,
     tenants: features::tenants::Tenants,
+    /// The node holds only a weak reference.
+    _tenant_of: Arc<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync>,
     started: Instant,
 }
 
-/// Creates the event sink that all of a node's I/O workers share.
+/// Creates the event sink that all of a node's I/O workers share, and the queue in which its hellos wait.
 pub fn event_sink(
     node: Node,
     gate: Arc<Gate>,
@@ -73,10 +75,15 @@ pub fn event_sink(
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
     runtime: Handle,
-) -> WorkerEventSink {
+) -> (WorkerEventSink, Arc<HelloQueue>) {
+    let (hellos, tenants) = (Arc::new(HelloQueue::new()), features::tenants::Tenants::new(features::Host::new(node.clone())));
+    let known = tenants.clone();
+    let tenant_of: Arc<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync> = Arc::new(move |room| known.peek_room(room));
+    node.set_tenant_lookup(Arc::downgrade(&tenant_of));
     let dispatcher = Arc::new(Dispatcher {
         pending: queues.iter().map(|_| Mutex::default()).collect(),
-        tenants: features::tenants::Tenants::new(features::Host::new(node.clone())),
+        tenants,
+        _tenant_of: tenant_of,
         node,
         gate,
         streams,
@@ -84,17 +91,17 @@ pub fn event_sink(
         active,
         queues,
         runtime,
-        initial_syncs: Arc::new(Semaphore::new(INITIAL_SYNCS_MAX)),
-        waiting: Mutex::default(),
+        hellos: hellos.clone(),
         reads: Arc::new(Semaphore::new(READS_MAX)),
         rpc_rate: Users::new(&Limits { user_events_per_minute: RPCS_PER_MINUTE, user_events_burst: RPC_BURST, ..Limits::default() }),
         started: Instant::now(),
     });
-    Arc::new(move |events| {
+    let sink: WorkerEventSink = Arc::new(move |events| {
         // An I/O worker is a plain thread, so the node needs the runtime context to spawn tasks.
         let _runtime_guard = dispatcher.runtime.enter();
         dispatcher.enqueue(events);
-    })
+    });
+    (sink, hellos)
 }
 
 impl Dispatcher {
@@ -147,20 +154,25 @@ impl Dispatcher {
             },
             WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),
             WorkerEvent::Closed { connection, user: Some(user) } => self.node.detach(user, connection),
-            WorkerEvent::Closed { connection, user: None } => _ = self.remove_waiting(connection),
+            WorkerEvent::Closed { connection, user: None } => _ = self.hellos.remove(connection),
             WorkerEvent::Viewer(event) => self.dispatch_viewer_event(event),
         }
     }
 
     fn handle_hello(self: &Arc<Self>, connection: ConnectionId, hello: Hello) {
         let this = self.clone();
-        self.waiting.lock().insert(connection);
+        self.hellos.add(connection);
         self.spawn_for(connection, async move {
-            let _permit = this.initial_syncs.acquire().await;
-            // During a reconnect storm, some clients have given up by now and will reconnect.
-            if !this.remove_waiting(connection) {
-                return;
-            }
+            let _permit = match this.hellos.acquire(connection).await {
+                Ok(permit) => permit,
+                Err(Missed::Closed) => return,
+                Err(Missed::TimedOut) => {
+                    metrics::counter!("hubbub_edge_refused_total", "why" => "hellos").increment(1);
+                    let message = "too many clients are connecting; reconnect after the delay".to_owned();
+                    let retry_after_ms = Some(rand::random_range(HELLO_RETRY_MS));
+                    return this.reject_hello(connection, Refusal { message, retry_after_ms, ..Refusal::new(0, ErrorCode::Busy) });
+                }
+            };
             let Hello { token, ticket, device: _, resume } = hello;
             let identity = match (token, ticket) {
                 (Some(token), None) => this.auth.check(&token),
@@ -180,16 +192,6 @@ impl Dispatcher {
                 Err(refusal) => this.reject_hello(connection, refusal),
             }
         });
-    }
-
-    /// Returns whether the connection was still waiting.
-    fn remove_waiting(&self, connection: ConnectionId) -> bool {
-        let mut waiting = self.waiting.lock();
-        let was_waiting = waiting.remove(&connection);
-        if waiting.is_empty() {
-            waiting.shrink_to(INITIAL_SYNCS_MAX);
-        }
-        was_waiting
     }
 
     /// Spawns a task whose log lines name the connection.

@@ -58,7 +58,8 @@ impl Assistant {
     }
 
     async fn query_model(&self, live: &LiveAnswer, context: &Context, generated: &mut Generated) -> Outcome {
-        let Ok(_permit) = timeout(self.settings.queue_timeout, self.permits.acquire()).await else { return Outcome::Busy };
+        let tenant = crate::tenants::share_of(&self.host, live.user).await;
+        let Ok(_permit) = timeout(self.settings.queue_timeout, self.permits.acquire(tenant)).await else { return Outcome::Busy };
         let mut budget = self.settings.context_tokens;
         for _ in 0..PROMPT_ATTEMPTS {
             let Some(prompt) = context.prompt(budget) else { break };

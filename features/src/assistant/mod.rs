@@ -26,7 +26,6 @@ use std::time::Duration;
 use schema::UserId;
 use schema::rest::{AssistantAnswer, AssistantInfo};
 use store::Ephemeral;
-use tokio::sync::Semaphore;
 
 pub use self::model::{Model, Reasoning};
 pub use self::rooms::PersonalInstructions;
@@ -34,6 +33,7 @@ pub use self::summary::Summarize;
 pub use self::telemetry::register as register_metrics;
 use crate::moderation::Moderation;
 use crate::platform::fault::Fault;
+use crate::platform::shares::FairSemaphore;
 use crate::search::Search;
 use crate::streams::live::LiveSet;
 use crate::{Error, Host, feed};
@@ -63,7 +63,7 @@ pub struct Assistant {
     search: Search,
     moderation: Moderation,
     ephemeral: Arc<dyn Ephemeral>,
-    permits: Semaphore,
+    permits: FairSemaphore,
     answers: LiveSet<AssistantAnswer>,
 }
 
@@ -88,7 +88,7 @@ impl Assistant {
         moderation: Moderation,
         ephemeral: Arc<dyn Ephemeral>,
     ) -> Arc<Self> {
-        let (permits, answers) = (Semaphore::new(settings.concurrency), LiveSet::default());
+        let (permits, answers) = (FairSemaphore::new("assistant", settings.concurrency), LiveSet::default());
         let assistant = Arc::new(Self {
             host,
             settings,

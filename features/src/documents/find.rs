@@ -12,12 +12,12 @@ use schema::record::{DocumentEntry, DocumentLog};
 use schema::rest::{DocumentHit, DocumentHits, SnippetPart};
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use search::Expression;
-use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::catalog;
 use super::storage::{Stored, blocking};
 use crate::platform::rows;
+use crate::platform::shares::FairSemaphore;
 use crate::{Error, Host};
 
 const HITS_MAX: usize = 20;
@@ -42,12 +42,16 @@ impl Weighter<DocumentId, Cached> for BySize {
 pub struct Finder {
     host: Host,
     texts: Cache<DocumentId, Cached, BySize>,
-    permits: Semaphore,
+    permits: FairSemaphore,
 }
 
 impl Finder {
     pub(super) fn new(host: Host) -> Self {
-        Self { host, texts: Cache::with_weighter(1_024, CACHE_BYTES, BySize), permits: Semaphore::new(SEARCHES_AT_ONCE) }
+        Self {
+            host,
+            texts: Cache::with_weighter(1_024, CACHE_BYTES, BySize),
+            permits: FairSemaphore::new("document_searches", SEARCHES_AT_ONCE),
+        }
     }
 
     /// `creators` and `rooms` are the query's `from:` and `in:` filters, resolved.
@@ -64,7 +68,7 @@ impl Finder {
         if !self.host.is_upgraded() || !query.has.is_empty() || (query.words.is_empty() && !query.has_filters()) {
             return Ok(found);
         }
-        let _permit = self.permits.acquire().await;
+        let _permit = self.permits.acquire(crate::tenants::share_of(&self.host, user).await).await;
         let mut candidates: Vec<(RoomId, DocumentEntry)> = Vec::new();
         for chunk in rooms.chunks(ROOMS_AT_ONCE) {
             let reads: Vec<_> = chunk.iter().map(|room| self.readable(user, *room)).collect();

@@ -34,7 +34,7 @@ impl Files {
     pub(super) async fn finish_with_vips(&self, file: &FileRecord, header: Header) -> Result<Option<FileRecord>, Error> {
         let mut ready = FileRecord { state: FileState::Ready, content_type: header.content_type.into(), ..file.clone() };
         (ready.dimensions, ready.animated) = (Some((header.width, header.height)), header.animated);
-        let _permit = self.0.images.acquire().await;
+        let _permit = self.0.images.acquire(crate::tenants::share_of(&self.0.host, file.owner).await).await;
         self.add_converted(&mut ready, header).await?;
         if ready.preview.is_none() && header.content_type != "image/avif" {
             return Ok(None);

@@ -77,7 +77,7 @@ impl Files {
             Some(AssetScope::Emoji(_)) => |input| picture::process(input, Fit::Within(320)),
             Some(AssetScope::UserPicture(_) | AssetScope::RoomPicture(_)) => |input| picture::process(input, Fit::Square(256)),
         };
-        let permit = self.0.images.clone().acquire_owned().await.map_err(|_| ErrorCode::Internal)?;
+        let permit = self.0.images.acquire(crate::tenants::share_of(&self.0.host, file.owner).await).await;
         let input = self.read_to_vec(file, 0..file.size()).await?;
         // The thread owns the permit, because it keeps running if the request is cancelled.
         let decoded = tokio::task::spawn_blocking(move || (process(input), permit)).await;

@@ -35,7 +35,7 @@ pub use media::picture::Vips;
 pub use media::storage::{Bucket, ByteStream, PartName, Storage};
 pub use media::video::Ffmpeg;
 use schema::{ErrorCode, FileId};
-use tokio::sync::{Mutex, Semaphore};
+use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
 pub use check::{Defects, StorageCheck, check_storage, confirm_defect, defect, lasting_parts};
@@ -46,6 +46,7 @@ pub use links::{Content, Variant};
 pub use upload::{Destination, NewUpload, is_archive};
 
 use crate::platform::fault::Fault;
+use crate::platform::shares::FairSemaphore;
 use crate::{Error, Host, feed, jobs};
 
 pub struct Settings {
@@ -73,7 +74,7 @@ struct Inner {
     link_key: hmac::Key,
     fault: Fault,
     uploads: permits::UploadPermits,
-    images: Arc<Semaphore>,
+    images: FairSemaphore,
     vips: Option<Vips>,
     location_locks: [Arc<Mutex<()>>; location::LOCKS],
     expiry_jobs: jobs::Queue,
@@ -92,7 +93,7 @@ impl Files {
             link_key: hmac::Key::new(hmac::HMAC_SHA256, &settings.link_secret),
             fault: Fault::default(),
             uploads: permits::UploadPermits::default(),
-            images: Arc::new(Semaphore::new(settings.images_parallel)),
+            images: FairSemaphore::new("images", settings.images_parallel),
             expiry_jobs: jobs::Queue::new(host.clone(), "file_expiry"),
             video_jobs: jobs::Queue::new(host.clone(), "videos"),
             host: host.clone(),

@@ -4,35 +4,47 @@ use parking_lot::Mutex;
 use schema::{ErrorCode, UserId};
 
 use crate::Error;
+use crate::platform::shares::{Share, Shares, Tenant};
 
-const NODE_MAX: usize = 128;
+const TENANT_MAX: usize = 128;
 const USER_MAX: usize = 10;
 
-/// The owner of each upload in flight.
-#[derive(Default)]
-pub struct UploadPermits(Mutex<Vec<UserId>>);
+pub struct UploadPermits {
+    /// The owner of each upload in flight.
+    owners: Mutex<Vec<UserId>>,
+    shares: Shares,
+}
 
-pub struct Permit<'a>(&'a UploadPermits, UserId);
+pub struct Permit<'a> {
+    permits: &'a UploadPermits,
+    owner: UserId,
+    _share: Share,
+}
+
+impl Default for UploadPermits {
+    fn default() -> Self {
+        Self { owners: Mutex::default(), shares: Shares::new("uploads", TENANT_MAX) }
+    }
+}
 
 impl UploadPermits {
-    pub fn acquire(&self, user: UserId) -> Result<Permit<'_>, Error> {
-        let mut active = self.0.lock();
-        if active.iter().filter(|owner| **owner == user).count() >= USER_MAX {
+    pub fn acquire(&self, user: UserId, tenant: Tenant) -> Result<Permit<'_>, Error> {
+        let mut owners = self.owners.lock();
+        if owners.iter().filter(|owner| **owner == user).count() >= USER_MAX {
             return Err(Error::new(ErrorCode::RateLimited, format!("at most {USER_MAX} of your uploads can run at once; retry later")));
         }
-        if active.len() >= NODE_MAX {
-            return Err(Error::new(ErrorCode::Busy, "too many uploads are in flight; retry later"));
-        }
-        active.push(user);
-        Ok(Permit(self, user))
+        let full = || Error::new(ErrorCode::Busy, "too many uploads are in flight; retry later");
+        let share = self.shares.try_acquire(tenant).ok_or_else(full)?;
+        owners.push(user);
+        Ok(Permit { permits: self, owner: user, _share: share })
     }
 }
 
 impl Drop for Permit<'_> {
     fn drop(&mut self) {
-        let mut active = self.0.0.lock();
-        if let Some(index) = active.iter().position(|owner| *owner == self.1) {
-            active.swap_remove(index);
+        let mut owners = self.permits.owners.lock();
+        if let Some(index) = owners.iter().position(|owner| *owner == self.owner) {
+            owners.swap_remove(index);
         }
     }
 }

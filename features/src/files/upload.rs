@@ -114,7 +114,7 @@ impl Files {
         if offset != Self::offset(&file) {
             return Err(offset_mismatch(&file));
         }
-        let _permit = self.0.uploads.acquire(file.owner)?;
+        let _permit = self.0.uploads.acquire(file.owner, crate::tenants::share_of(&self.0.host, file.owner).await)?;
         self.own_storage().await?;
         let (mut buffer, mut flushed) = (Vec::new(), Instant::now());
         let is_interrupted = loop {

@@ -22,6 +22,7 @@ mod requests;
 mod restrictions;
 pub mod rules;
 mod scope;
+mod scope_items;
 mod settings;
 mod streamed;
 mod telemetry;

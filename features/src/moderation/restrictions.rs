@@ -11,7 +11,8 @@ use schema::{RoomId, UserId};
 use super::SERVER;
 use super::blocks::Lists;
 use super::enforce::{Enforcer, Scopes, load};
-use super::scope::{Scope, ends_at};
+use super::scope::Scope;
+use super::scope_items::ends_at;
 use crate::now_ms;
 use crate::platform::host::access::{Concealed, Explanation, Load, RestrictionSource, Subject};
 
@@ -28,9 +29,9 @@ impl RestrictionSource for Enforcer {
         let is_banned = |id: RoomId, scope: &Scope, user: UserId| {
             // A server ban disables the account, so a backend that lists it as a member gives it no access.
             if is_system && id == SERVER {
-                return scope.bans_from_room(user, subject.room);
+                return scope.items.bans_from_room(user, subject.room, now);
             }
-            scope.sanction(user, subject.room, now).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
+            scope.items.sanction(user, subject.room, now).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
         };
         let target_banned = scopes.iter().flatten().any(|(id, scope)| subject.added.iter().any(|user| is_banned(*id, scope, *user)));
         if is_system {
@@ -38,7 +39,7 @@ impl RestrictionSource for Enforcer {
         }
         let posting = match limits(&scopes, subject.room, subject.user) {
             Some(limits) if limits.announcement_only => PostingMode::AnnouncementOnly,
-            Some(limits) if self.wait_ms(subject, limits, now) > 0 => PostingMode::Waiting,
+            Some(limits) if self.wait_ms(subject, &limits, now) > 0 => PostingMode::Waiting,
             _ => PostingMode::Open,
         };
         let sanction = sanction(&scopes, subject, now).map(|sanction| sanction.kind);
@@ -51,7 +52,7 @@ impl RestrictionSource for Enforcer {
         let (cause, detail, wait_ms) = match denial {
             Denial::Sanctioned(kind) => {
                 let sanction = sanction(&scopes, subject, now);
-                let reason = sanction.map(|sanction| sanction.reason.clone()).unwrap_or_default();
+                let reason = sanction.as_ref().map(|sanction| sanction.reason.clone()).unwrap_or_default();
                 (
                     if kind == SanctionKind::Ban { "ban" } else { "timeout" },
                     reason,
@@ -59,7 +60,7 @@ impl RestrictionSource for Enforcer {
                 )
             }
             Denial::SlowMode => {
-                let wait_ms = limits(&scopes, subject.room, subject.user).map_or(0, |limits| self.wait_ms(subject, limits, now)).max(1);
+                let wait_ms = limits(&scopes, subject.room, subject.user).map_or(0, |limits| self.wait_ms(subject, &limits, now)).max(1);
                 ("slow_mode", format!("wait {} s", wait_ms.div_ceil(1000)), Some(wait_ms))
             }
             Denial::AnnouncementOnly => ("announcement_only", String::new(), None),
@@ -132,10 +133,10 @@ impl Enforcer {
 }
 
 /// The assistant only answers posts that have passed the limits themselves.
-pub(super) fn limits(scopes: &Scopes, room: RoomId, user: UserId) -> Option<&PostingLimits> {
-    scopes.iter().flatten().next()?.1.limits.get(&room).filter(|_| user != UserId::ASSISTANT)
+pub(super) fn limits(scopes: &Scopes, room: RoomId, user: UserId) -> Option<PostingLimits> {
+    scopes.iter().flatten().next()?.1.items.limits(room).filter(|_| user != UserId::ASSISTANT)
 }
 
-fn sanction<'a>(scopes: &'a Scopes, subject: &Subject<'_>, now: u64) -> Option<&'a Sanction> {
-    scopes.iter().flatten().filter_map(|(_, scope)| scope.sanction(subject.user, subject.room, now)).max_by_key(|each| ends_at(each))
+fn sanction(scopes: &Scopes, subject: &Subject<'_>, now: u64) -> Option<Sanction> {
+    scopes.iter().flatten().filter_map(|(_, scope)| scope.items.sanction(subject.user, subject.room, now)).max_by_key(ends_at)
 }

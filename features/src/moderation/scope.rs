@@ -1,16 +1,18 @@
 //! Loads a scope's settings in the form that enforcement needs.
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 
+use parking_lot::Mutex;
+use schema::RoomId;
 use schema::record::{ModerationItem, ModerationRow, Record};
-use schema::rest::{PostingLimits, Sanction, SanctionKind, ServerSettings};
-use schema::{RoomId, UserId};
+use schema::rest::ServerSettings;
 use store::{Range, RecordsExt};
 use uuid::Uuid;
 
 use super::SERVER;
 use super::rules::RuleSet;
+use super::scope_items::{ScopeItems, ends_at, is_limiting};
 use crate::platform::cache::Source;
 use crate::platform::rows;
 use crate::{Error, Host, now_ms};
@@ -21,38 +23,38 @@ const PAGE: usize = 500;
 pub struct Scope {
     /// `None` if no rule is enabled.
     pub rules: Option<Arc<RuleSet>>,
-    pub limits: HashMap<RoomId, PostingLimits>,
-    /// By user and by channel or group.
-    pub sanctions: HashMap<(UserId, Option<RoomId>), Sanction>,
+    pub items: Arc<ScopeItems>,
     /// Set only in the server scope.
     pub message_requests: bool,
-}
-
-impl Scope {
-    /// Whether the user is banned from this room in particular, rather than from the whole scope.
-    pub fn bans_from_room(&self, user: UserId, room: RoomId) -> bool {
-        self.sanctions.get(&(user, Some(room))).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
-    }
-
-    /// The longest of the sanctions that apply to the user in the room.
-    pub fn sanction(&self, user: UserId, room: RoomId, now: u64) -> Option<&Sanction> {
-        let applicable = [None, Some(room)].into_iter().filter_map(|channel| self.sanctions.get(&(user, channel)));
-        applicable.filter(|sanction| ends_at(sanction) > now).max_by_key(|sanction| ends_at(sanction))
-    }
-}
-
-pub fn ends_at(sanction: &Sanction) -> u64 {
-    sanction.until.unwrap_or(u64::MAX)
 }
 
 pub struct Scopes {
     /// With the version of their row, so that a reload compiles only rules that changed.
     compiled: quick_cache::sync::Cache<Uuid, (u64, Arc<RuleSet>)>,
+    /// Every copy of a scope's items, whether it is cached or still being loaded.
+    copies: Mutex<HashMap<Uuid, Vec<Weak<ScopeItems>>>>,
+}
+
+impl Scopes {
+    /// The argument of `Cache::update` for a stored sanction or posting limit.
+    pub fn change(row: &ModerationRow, version: u64) -> Option<String> {
+        serde_json::to_string(&(row, version)).ok()
+    }
+
+    fn track(&self, id: Uuid, items: &Arc<ScopeItems>) {
+        let mut copies = self.copies.lock();
+        if copies.len() >= copies.capacity() {
+            copies.retain(|_, copies| copies.iter().any(|copy| copy.strong_count() > 0));
+        }
+        let copies = copies.entry(id).or_default();
+        copies.retain(|copy| copy.strong_count() > 0);
+        copies.push(Arc::downgrade(items));
+    }
 }
 
 impl Default for Scopes {
     fn default() -> Self {
-        Self { compiled: quick_cache::sync::Cache::new(Self::CAPACITY) }
+        Self { compiled: quick_cache::sync::Cache::new(Self::CAPACITY), copies: Mutex::default() }
     }
 }
 
@@ -62,8 +64,17 @@ impl Source for Scopes {
     const CAPACITY: usize = 50_000;
     const RELOAD_AFTER_MS: u64 = 60_000;
 
+    fn apply(&self, change: &str) -> bool {
+        let Ok((row, version)) = serde_json::from_str::<(ModerationRow, u64)>(change) else { return false };
+        let copies = self.copies.lock();
+        copies.get(&row.scope.0).into_iter().flatten().filter_map(Weak::upgrade).for_each(|items| items.set(row.item.clone(), version));
+        true
+    }
+
     async fn load(&self, host: &Host, id: Uuid) -> Result<Scope, Error> {
         let (mut scope, mut next) = (Scope::default(), Some(Vec::new()));
+        // Before the first read, so that each change is either read or applied.
+        self.track(id, &scope.items);
         scope.message_requests = id == SERVER.0 && rows::load(host, ServerSettings::default()).await?.message_requests;
         while let Some(from) = next {
             let rows = host.records().list::<ModerationRow>(Range::all(ModerationRow::rules_key(RoomId(id)), PAGE).from(from)).await?;
@@ -79,12 +90,8 @@ impl Source for Scopes {
                         self.compiled.insert(id, (version, compiled.clone()));
                         scope.rules = Some(compiled);
                     }
-                    ModerationItem::Posting { channel, limits } if limits.announcement_only || limits.slow_mode_seconds > 0 => {
-                        scope.limits.insert(channel, limits);
-                    }
-                    ModerationItem::Sanction(sanction) if ends_at(&sanction) > now_ms() => {
-                        scope.sanctions.insert((sanction.user, sanction.channel), sanction);
-                    }
+                    ModerationItem::Posting { ref limits, .. } if is_limiting(limits) => scope.items.set(row.item, version),
+                    ModerationItem::Sanction(ref sanction) if ends_at(sanction) > now_ms() => scope.items.set(row.item, version),
                     ModerationItem::Rules(_) | ModerationItem::Posting { .. } | ModerationItem::Sanction(_) => {}
                 }
             }

@@ -7,7 +7,7 @@ use schema::authz::Action;
 use schema::id::RuleId;
 use schema::level::FeatureLevel;
 use schema::limits::REASON_BYTES_MAX;
-use schema::record::{ModerationItem, ModerationRow, SanctionedIn};
+use schema::record::{ModerationItem, ModerationRow, Record, SanctionedIn};
 use schema::rest::{
     ModerationRule, PostingLimits, PostingStatus, PutSanction, Sanction, SanctionKind, ServerSettings, UpdateServerSettings,
 };
@@ -17,7 +17,8 @@ use uuid::Uuid;
 
 use super::SERVER;
 use super::rules::{RuleSet, TIMEOUT_SECONDS_MAX};
-use super::scope::{Scopes, ends_at};
+use super::scope::Scopes;
+use super::scope_items::{ends_at, is_limiting};
 use crate::platform::cache::Cache;
 use crate::platform::rows;
 use crate::{Error, Host, now_ms};
@@ -94,7 +95,7 @@ impl Settings {
 
     /// The sanctions in force, newest first.
     pub async fn sanctions(&self, scope: RoomId) -> Result<Vec<Sanction>, Error> {
-        let mut sanctions: Vec<Sanction> = self.cache.read(scope.0).await?.sanctions.into_values().collect();
+        let mut sanctions = self.cache.read(scope.0).await?.items.active_sanctions(now_ms());
         sanctions.sort_unstable_by_key(|sanction| Reverse(sanction.at));
         Ok(sanctions)
     }
@@ -106,7 +107,7 @@ impl Settings {
 
     /// Checks that the moderator may add a sanction or a posting limit to the room. Only a group can be refused.
     ///
-    /// Any user can create a group, and each change makes all nodes reload the server scope. Users can therefore restrict only the groups
+    /// Any user can create a group, and every node keeps the whole server scope in memory. Users can therefore restrict only the groups
     /// that an administrator or an API key has opened.
     pub async fn check_restrictable(&self, room: RoomId, moderator: UserId) -> Result<(), Error> {
         if self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.kind != RoomKind::Group {
@@ -146,8 +147,8 @@ impl Settings {
             _ => Ok(ModerationRow { scope, item: ModerationItem::Sanction(sanction.clone()) }),
         };
         self.index_sanction(user, scope).await?;
-        rows::update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
-        self.cache.invalidate(scope.0);
+        let row = rows::update(&self.host, ModerationRow::sanction_key(scope, user, channel), change).await?;
+        self.announce(&row).await;
         self.host.signal_user(user, SIGNAL, "");
         // A server ban closes the user's connections instead.
         let room = channel.unwrap_or(scope);
@@ -178,7 +179,7 @@ impl Settings {
             return Err(invalid(format!("`slow_mode_seconds` must be at most {SLOW_MODE_SECONDS_MAX}")));
         }
         // Any group's moderator may turn limits off, which must not write to the server scope unless there are some.
-        let is_off = limits.slow_mode_seconds == 0 && !limits.announcement_only;
+        let is_off = !is_limiting(&limits);
         let row = ModerationRow { scope, item: ModerationItem::Posting { channel, limits } };
         if is_off && scope == SERVER && rows::load(&self.host, row.clone()).await? == row {
             return Ok(());
@@ -194,8 +195,8 @@ impl Settings {
         let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
         for id in workspace.into_iter().chain([SERVER]) {
             let scope = self.cache.get(id.0).await?;
-            limits = limits.or(scope.limits.get(&room).cloned());
-            sanctions.extend(scope.sanction(user, room, now_ms()).cloned());
+            limits = limits.or(scope.items.limits(room));
+            sanctions.extend(scope.items.sanction(user, room, now_ms()));
         }
         let exempt = limits.is_some() && self.host.authorize(user, room, Action::ReviewModeration).await.is_ok();
         let limits = limits.unwrap_or(PostingLimits { slow_mode_seconds: 0, announcement_only: false });
@@ -226,9 +227,20 @@ impl Settings {
     }
 
     pub(super) async fn store(&self, scope: RoomId, item: ModerationItem) -> Result<(), Error> {
-        self.host.records().store(&ModerationRow { scope, item }, Expect::Any).await?;
-        self.cache.invalidate(scope.0);
+        let row = ModerationRow { scope, item };
+        self.host.records().store(&row, Expect::Any).await?;
+        self.announce(&row).await;
         Ok(())
+    }
+
+    /// Brings every node's cache up to date with a row that was just written. It is read again for its version.
+    async fn announce(&self, row: &ModerationRow) {
+        let stored = self.host.records().fetch::<ModerationRow>(row.key()).await.ok().flatten();
+        let single = stored.filter(|(row, _)| !matches!(row.item, ModerationItem::Rules(_)));
+        match single.and_then(|(row, version)| Scopes::change(&row, version)) {
+            Some(change) => self.cache.update(change),
+            None => self.cache.invalidate(row.scope.0),
+        }
     }
 }
 

@@ -26,6 +26,11 @@ pub trait Source: Send + Sync + 'static {
 
     /// Runs on every node after a change has evicted the key, and after [`Cache::peek_or_load`] has loaded it.
     fn changed(&self, _host: &Host, _key: Uuid) {}
+
+    /// Applies a change from [`Cache::update`] to the cached values. Returns false if it cannot, which evicts all of them.
+    fn apply(&self, _change: &str) -> bool {
+        false
+    }
 }
 
 struct Entry<V> {
@@ -105,15 +110,22 @@ impl<S: Source> Cache<S> {
         self.host.broadcast(S::TOPIC, key.to_string());
     }
 
+    /// Makes every node apply the change in place, so that nobody waits for a reload. Releases before 0.4 evict all entries instead.
+    pub fn update(&self, change: String) {
+        self.source.apply(&change);
+        self.host.broadcast(S::TOPIC, change);
+    }
+
     async fn evict_changed(cache: Weak<Self>, mut changes: Receiver<String>) {
         loop {
             let change = changes.recv().await;
             let Some(cache) = cache.upgrade() else { return };
-            match change.map(|key| Uuid::try_parse(&key)) {
+            match change.map(|text| Uuid::try_parse(&text).map_err(|_| text)) {
                 Ok(Ok(key)) => {
                     cache.entries.remove(&key);
                     cache.source.changed(&cache.host, key);
                 }
+                Ok(Err(change)) if cache.source.apply(&change) => {}
                 Ok(Err(_)) | Err(RecvError::Lagged(_)) => cache.entries.clear(),
                 Err(RecvError::Closed) => return,
             }

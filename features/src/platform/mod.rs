@@ -18,6 +18,8 @@ pub(crate) mod quota;
 pub(crate) mod retry;
 pub mod rows;
 pub(crate) mod shard;
+#[doc(hidden)]
+pub mod shares;
 pub mod task;
 pub mod text;
 pub(crate) mod zip;

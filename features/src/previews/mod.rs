@@ -11,11 +11,11 @@ use schema::{ErrorCode, UserId};
 use sha2::{Digest, Sha256};
 use store::Ephemeral;
 use store::ephemeral::Budget;
-use tokio::sync::Semaphore;
 
 use crate::Error;
 use crate::outbound::Outbound;
 use crate::platform::host::now_ms;
+use crate::platform::shares::{FairSemaphore, Tenant};
 
 const CACHE_ENTRIES: usize = 256;
 const CACHE_MS: u64 = 30 * 60 * 1000;
@@ -34,7 +34,7 @@ struct Inner {
     ephemeral: Arc<dyn Ephemeral>,
     /// By the hash of the URL.
     cache: Cache<[u8; 32], Arc<Cached>>,
-    fetches: Semaphore,
+    fetches: FairSemaphore,
 }
 
 struct Cached {
@@ -44,11 +44,22 @@ struct Cached {
 
 impl Previews {
     pub fn new(outbound: Option<Outbound>, ephemeral: Arc<dyn Ephemeral>) -> Self {
-        Self(Arc::new(Inner { outbound, ephemeral, cache: Cache::new(CACHE_ENTRIES), fetches: Semaphore::new(FETCHES_MAX) }))
+        Self(Arc::new(Inner {
+            outbound,
+            ephemeral,
+            cache: Cache::new(CACHE_ENTRIES),
+            fetches: FairSemaphore::new("link_previews", FETCHES_MAX),
+        }))
     }
 
     /// Concurrent requests for one URL share a fetch. Errors: `RateLimited`, `Busy`.
     pub async fn get(&self, user: UserId, url: &str) -> Result<LinkPreviewResult, Error> {
+        self.get_for_tenant(None, user, url).await
+    }
+
+    /// Like `get`. A fetch waits for its tenant's turn.
+    #[doc(hidden)]
+    pub async fn get_for_tenant(&self, tenant: Tenant, user: UserId, url: &str) -> Result<LinkPreviewResult, Error> {
         let none = |reason: &str| LinkPreviewResult { preview: None, reason: Some(reason.to_owned()) };
         let Some(outbound) = &self.0.outbound else { return Ok(none("link previews are turned off")) };
         if let Err(refused) = outbound.parse(url) {
@@ -58,15 +69,15 @@ impl Previews {
         if self.0.cache.peek(&key).is_some_and(|cached| cached.expires_at < now_ms()) {
             self.0.cache.remove(&key);
         }
-        Ok(match &self.0.cache.get_or_insert_async(&key, self.load(outbound, user, url)).await?.outcome {
+        Ok(match &self.0.cache.get_or_insert_async(&key, self.load(outbound, tenant, user, url)).await?.outcome {
             Ok(preview) => LinkPreviewResult { preview: Some(preview.clone()), reason: None },
             Err(error) => none(&error.detail),
         })
     }
 
-    async fn load(&self, outbound: &Outbound, user: UserId, url: &str) -> Result<Arc<Cached>, Error> {
+    async fn load(&self, outbound: &Outbound, tenant: Tenant, user: UserId, url: &str) -> Result<Arc<Cached>, Error> {
         self.0.ephemeral.count(BUDGET, Sha256::digest(user).into()).await?.map_err(|_| ErrorCode::RateLimited)?;
-        let _permit = tokio::time::timeout(QUEUE_TIMEOUT, self.0.fetches.acquire()).await.map_err(|_| ErrorCode::Busy)?;
+        let _permit = tokio::time::timeout(QUEUE_TIMEOUT, self.0.fetches.acquire(tenant)).await.map_err(|_| ErrorCode::Busy)?;
         let outcome = fetch::preview(outbound, url).await;
         Ok(Arc::new(Cached { expires_at: now_ms() + if outcome.is_ok() { CACHE_MS } else { FAILURE_CACHE_MS }, outcome }))
     }

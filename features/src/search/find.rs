@@ -44,7 +44,7 @@ impl Search {
 
     /// Also searches those of the `unjoined` channels that the user may browse.
     pub async fn find_newest(&self, request: Request<Expression>, unjoined: Vec<RoomId>) -> Result<Found, Error> {
-        let _permit = self.0.permits.acquire().await;
+        let _permit = self.0.permits.acquire(crate::tenants::share_of(&self.0.host, request.user).await).await;
         let (page_size, mut messages, mut cursor) = (request.limit, Vec::new(), None);
         let mut finder = Finder::new(self, request, unjoined).await?;
         // The first round fills the page unless candidates are stale or only approximate. One more tells whether another page exists.

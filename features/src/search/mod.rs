@@ -17,13 +17,14 @@ use schema::rest::{SearchBackend, SearchStatus};
 use schema::{ErrorCode, UserId};
 use search::{Backend, Embedded, Index, OpenSearch};
 pub use search::{Condition, Document, Expression, Filter, Has, IndexPolicy, OpenSearchConfig, Position, Query, index_terms, normalize};
-use tokio::sync::{Notify, Semaphore};
+use tokio::sync::Notify;
 
 pub use self::find::{Found, Request};
 use self::progress::Progress;
 pub use self::relevance::Rank;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::fault::Fault;
+use crate::platform::shares::FairSemaphore;
 use crate::{Error, Host};
 
 /// Further searches wait, so that they cannot take all CPU time or store calls from chat.
@@ -39,7 +40,7 @@ struct Inner {
     commit_after: Duration,
     progress: Progress,
     check_generation: Notify,
-    permits: Semaphore,
+    permits: FairSemaphore,
     fault: Fault,
 }
 
@@ -74,7 +75,7 @@ impl Search {
     }
 
     fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration) -> Self {
-        let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), Semaphore::new(SEARCHES_AT_ONCE));
+        let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), FairSemaphore::new("searches", SEARCHES_AT_ONCE));
         let progress = Progress::new(host.clone());
         Self(Arc::new(Inner {
             host,

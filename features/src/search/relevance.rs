@@ -36,7 +36,7 @@ impl Rank {
 impl Search {
     /// Like [`Self::find_newest`], with the best matches first.
     pub async fn find_relevant(&self, request: Request<Expression>, unjoined: Vec<RoomId>, mut rank: Rank) -> Result<Found<Rank>, Error> {
-        let _permit = self.0.permits.acquire().await;
+        let _permit = self.0.permits.acquire(crate::tenants::share_of(&self.0.host, request.user).await).await;
         let (tiers, limit, mut messages, mut verified) = (request.query.tiers(), request.limit, Vec::new(), 0);
         let mut finder = Finder::new(self, request, unjoined).await?;
         while let Some(tier) = tiers.get(rank.tier) {

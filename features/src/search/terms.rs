@@ -18,7 +18,7 @@ impl Search {
         if terms.is_empty() {
             return Ok(Vec::new());
         }
-        let _permit = self.0.permits.acquire().await;
+        let _permit = self.0.permits.acquire(crate::tenants::Tenants::new(self.0.host.clone()).peek_room(room)).await;
         if let Some(index) = &self.0.index {
             let lookups: Vec<Lookup> = terms.iter().map(|term| lookup(room, term)).collect();
             let searches: Vec<_> = lookups.iter().map(|lookup| index.find(lookup)).collect();

@@ -21,11 +21,12 @@ use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 use store::Ephemeral;
 use store::ephemeral::{Budget, Memory};
-use tokio::sync::{Semaphore, watch};
+use tokio::sync::watch;
 
 use self::live::{Frame, Live, LiveSet};
 use crate::integrations::Registry;
 use crate::moderation::Moderation;
+use crate::platform::shares::Shares;
 use crate::webhooks::BeforeSend;
 use crate::{Caller, Error, Host, RoomService};
 
@@ -62,7 +63,7 @@ pub struct Streams {
     open: LiveSet<MessageStream, watch::Sender<String>>,
     /// Makes looking for a stream and listing it one step.
     opening: Mutex<()>,
-    permits: Arc<Semaphore>,
+    permits: Shares,
     budgets: Memory,
 }
 
@@ -109,7 +110,7 @@ impl RoomService for Streams {
 
 impl Streams {
     pub fn new(registry: Registry, moderation: Moderation, hook: BeforeSend, settings: Settings) -> Arc<Self> {
-        let (host, permits) = (registry.host.clone(), Arc::new(Semaphore::new(STREAMS_MAX)));
+        let (host, permits) = (registry.host.clone(), Shares::new("streams", STREAMS_MAX));
         let (open, opening, budgets) = (LiveSet::default(), Mutex::default(), Memory::new());
         let streams = Arc::new(Self { host, registry, moderation, hook, settings, open, opening, permits, budgets });
         streams.host.serve(&streams);

@@ -56,7 +56,8 @@ impl Streams {
         text::append(&mut String::new(), &initial, None)?;
         let state = MessageStream { id, room, user, reply, thread, version: 0, text: String::new(), outcome: None };
         self.check(&state).await?;
-        append(&*self.start(state)?, &initial, Some(0))
+        let tenant = crate::tenants::Tenants::new(self.host.clone()).of_room(room).await?;
+        append(&*self.start(state, tenant)?, &initial, Some(0))
     }
 
     /// Refuses a stream whose message the room would refuse.
@@ -73,7 +74,7 @@ impl Streams {
         Ok(())
     }
 
-    fn start(self: &Arc<Self>, state: MessageStream) -> Result<Arc<BotStream>, Error> {
+    fn start(self: &Arc<Self>, state: MessageStream, tenant: Option<RoomId>) -> Result<Arc<BotStream>, Error> {
         let (id, room, user) = (state.id, state.room, state.user);
         let _opening = self.opening.lock();
         if let Some(live) = self.find(user, room, id) {
@@ -83,8 +84,8 @@ impl Streams {
             let detail = format!("a room can have at most {STREAMS_PER_ROOM_MAX} open streams; finish one first");
             return Err(Error::new(ErrorCode::RateLimited, detail));
         }
-        let full = |_| Error::new(ErrorCode::Busy, "this node has too many open streams; retry later");
-        let permit = self.permits.clone().try_acquire_owned().map_err(full)?;
+        let full = || Error::new(ErrorCode::Busy, "this node has too many open streams; retry later");
+        let permit = self.permits.try_acquire(tenant).ok_or_else(full)?;
         let (input, received) = watch::channel(String::new());
         let registration = self.open.start(Live::new(self.host.clone(), id, room, user, state, input));
         let (streams, live) = (self.clone(), registration.live.clone());

@@ -55,6 +55,19 @@ impl Tenants {
         Ok(self.workspace_of(room).await?)
     }
 
+    /// Like `of_room`, without waiting. A room that is not cached yet has no tenant, and is loaded in the background.
+    #[doc(hidden)]
+    pub fn peek_room(&self, room: RoomId) -> Option<RoomId> {
+        let cached = self.host.tenancies.workspaces.get(&room);
+        if cached.is_none()
+            && let Ok(permit) = self.host.tenancies.background_loads.clone().try_acquire_owned()
+        {
+            let tenants = self.clone();
+            crate::task::spawn(async move { drop((tenants.workspace_of(room).await, permit)) });
+        }
+        cached.flatten()
+    }
+
     async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, store::Error> {
         if let Some(workspace) = self.host.tenancies.workspaces.get(&room) {
             return Ok(workspace);
@@ -118,6 +131,11 @@ impl Tenants {
         self.host.tenancies.assigned.insert((kind, id), workspace);
         Ok(workspace)
     }
+}
+
+/// The tenant whose share of a pool the user's work takes. It does not fail, because the work matters more than its fair order.
+pub(crate) async fn share_of(host: &Host, user: UserId) -> Option<RoomId> {
+    Tenants::new(host.clone()).of_user(user).await.ok().flatten()
 }
 
 /// Gives a user, room or key its tenant. It must run before the subject is created, and can be repeated.

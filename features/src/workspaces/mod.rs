@@ -31,6 +31,11 @@ impl Consumer for Cascade {
         "workspaces"
     }
 
+    /// It removes a workspace's former members from its channels.
+    fn is_urgent(&self) -> bool {
+        true
+    }
+
     fn wants(&self, event: &Event) -> bool {
         match &event.body {
             EventBody::Created { kind, .. } => *kind == RoomKind::Channel,

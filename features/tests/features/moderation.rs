@@ -137,3 +137,25 @@ fn old_audit_entries_leave_the_logs_of_the_server_and_the_workspace() {
         assert_eq!((count(SERVER).await, count(workspace).await), (0, 0));
     });
 }
+
+#[test]
+fn a_sanction_takes_effect_without_reloading_the_others() {
+    let folder = tempfile::tempdir().unwrap();
+    let counting = crate::counting::Counting::new(crate::embedded(&folder));
+    let cluster = Cluster::start(1, || counting.store());
+    let (host, runtime) = (&cluster.nodes[0].host, &cluster.nodes[0].runtime);
+    runtime.block_on(async {
+        let (settings, ann, ben) = (Moderation::start(host).settings, user(host).await, user(host).await);
+        let room = create(host, ann, RoomKind::Group, &[ben]).await.unwrap();
+        let post = async |user| submit(host, user, room, RoomCommand::Post { text: "hello".into(), reply: None, origin: None }).await;
+        post(ben).await.unwrap();
+        let timeout = schema::rest::PutSanction { kind: schema::rest::SanctionKind::Timeout, seconds: Some(600), reason: String::new() };
+        let sanction = settings.impose(SERVER, Some(room), ben, ann, timeout).await.unwrap();
+        counting.take();
+        assert_eq!(post(ben).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        post(ann).await.unwrap();
+        assert!(!counting.take().reads.contains(&schema::record::Table::Moderation));
+        settings.lift(SERVER, sanction).await.unwrap();
+        post(ben).await.unwrap();
+    });
+}

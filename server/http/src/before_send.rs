@@ -10,6 +10,8 @@ use std::sync::Arc;
 
 use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use actors::{Destination, Node, Reply, Submission};
+use features::platform::shares::{Share, Shares};
+use features::tenants::Tenants;
 use features::webhooks::{BeforeSend, Verdict};
 use parking_lot::Mutex;
 use schema::client::{RequestHeader, RoomCommand};
@@ -19,9 +21,9 @@ use schema::rest::Committed;
 use schema::server::Done;
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId, limits};
 use store::RecordsExt;
-use tokio::sync::{Semaphore, oneshot};
+use tokio::sync::oneshot;
 
-/// Commands that wait for the hook on one node.
+/// One tenant's commands that wait for the hook on one node.
 const WAITING_MAX: usize = 4_096;
 /// The same for one user in one room.
 const QUEUE_MAX: usize = 64;
@@ -32,7 +34,8 @@ pub struct Gate {
     node: Node,
     hook: BeforeSend,
     worker_queues: Vec<WorkerQueue>,
-    permits: Semaphore,
+    tenants: Tenants,
+    shares: Shares,
     queues: Mutex<HashMap<(UserId, RoomId), Queue>>,
 }
 
@@ -49,6 +52,7 @@ struct Position {
     queue: (UserId, RoomId),
     predecessor: Option<oneshot::Receiver<()>>,
     _submitted: oneshot::Sender<()>,
+    _share: Share,
 }
 
 impl Drop for Position {
@@ -58,19 +62,19 @@ impl Drop for Position {
             Some(queue) if queue.length > 1 => queue.length -= 1,
             _ => _ = queues.remove(&self.queue),
         }
-        self.gate.permits.add_permits(1);
     }
 }
 
 impl Gate {
     pub fn new(node: Node, hook: BeforeSend, worker_queues: Vec<WorkerQueue>) -> Self {
-        Self { node, hook, worker_queues, permits: Semaphore::new(WAITING_MAX), queues: Mutex::default() }
+        let tenants = Tenants::new(features::Host::new(node.clone()));
+        Self { node, hook, worker_queues, tenants, shares: Shares::new("before_send", WAITING_MAX), queues: Mutex::default() }
     }
 
     /// Like [`Node::submit`], it never blocks and answers each submission once.
     pub fn submit(self: &Arc<Self>, submissions: impl IntoIterator<Item = Submission>) {
         let is_enabled = self.hook.is_enabled();
-        if !is_enabled && self.permits.available_permits() == WAITING_MAX {
+        if !is_enabled && self.shares.is_unused() {
             return self.node.submit(submissions);
         }
         for submission in submissions {
@@ -89,16 +93,15 @@ impl Gate {
     }
 
     fn enqueue(self: &Arc<Self>, key: (UserId, RoomId)) -> Option<Position> {
-        let permit = self.permits.try_acquire().ok()?;
+        let share = self.shares.try_acquire(self.tenants.peek_room(key.1))?;
         let mut queues = self.queues.lock();
         let queue = queues.entry(key).or_default();
         if queue.length >= QUEUE_MAX {
             return None;
         }
-        permit.forget();
         queue.length += 1;
         let (submitted, last) = oneshot::channel();
-        Some(Position { gate: self.clone(), queue: key, predecessor: queue.last.replace(last), _submitted: submitted })
+        Some(Position { gate: self.clone(), queue: key, predecessor: queue.last.replace(last), _submitted: submitted, _share: share })
     }
 
     async fn process(self: Arc<Self>, submission: Submission, mut position: Position) {

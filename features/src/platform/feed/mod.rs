@@ -35,6 +35,12 @@ pub trait Consumer: Send + Sync + 'static {
         !self.wants(event)
     }
 
+    /// Whether the consumer keeps running at full speed while the node is overloaded.
+    #[doc(hidden)]
+    fn is_urgent(&self) -> bool {
+        false
+    }
+
     /// The only rooms that concern the consumer, sorted; `None` for all. Others cost no read and no cursor. It must not change.
     fn rooms(&self) -> Option<&[RoomId]> {
         None

@@ -129,6 +129,9 @@ impl<C: Consumer> Feed<C> {
     async fn dispatch(self: &Arc<Self>, concurrency: usize) {
         let mut workers = JoinSet::new();
         loop {
+            if !self.consumer.is_urgent() {
+                self.host.give_way().await;
+            }
             let (now, mut started) = (self.now(), 0);
             while workers.len() < concurrency && started < ROOMS_PER_YIELD {
                 let Some((work, event)) = self.backlog.lock().take(now) else { break };

@@ -52,6 +52,14 @@ impl Host {
         Self { node, views: Arc::new(views::Views::new()), agenda: Arc::default(), tenancies: Arc::default() }
     }
 
+    /// Under overload, waits for the tenth of each second in which deferred work may run.
+    pub(crate) async fn give_way(&self) {
+        let into_second_ms = now_ms() % 1_000;
+        if into_second_ms >= 100 && self.node.is_overloaded() {
+            tokio::time::sleep(std::time::Duration::from_millis(1_000 - into_second_ms)).await;
+        }
+    }
+
     pub fn records(&self) -> &dyn Records {
         &*self.node.reader().records
     }
