@@ -10,6 +10,7 @@ mod kill;
 mod logs;
 mod release;
 mod replay;
+mod serving;
 mod store_process;
 mod support {
     pub mod certificate;

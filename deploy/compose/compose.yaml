@@ -25,7 +25,7 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Must exceed node.drain_ms.
+  # Must exceed twice node.drain_ms.
   stop_grace_period: 60s
   ulimits:
     nofile: 1048576

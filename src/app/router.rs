@@ -6,6 +6,8 @@ use std::sync::Arc;
 use actors::Node;
 use axum::Router;
 use axum::extract::{ConnectInfo, Request};
+use axum::http::{StatusCode, header};
+use axum::routing::get;
 use hubbub_http::Services;
 
 use crate::app::active::ActiveUserTracker;
@@ -13,6 +15,7 @@ use crate::auth::Auth;
 use crate::config::Config;
 use crate::edge::{IoWorkers, Secure};
 use crate::http::{self, Http, Peer};
+use crate::telemetry::health::{Health, Report};
 
 pub fn router(
     config: &Config,
@@ -46,4 +49,16 @@ pub fn router(
         .with_features(services)
         .router()
         .layer(axum::middleware::map_request(peer))
+}
+
+/// The admin port's probes for load balancers. The client port is public, so they give no detail.
+pub fn probes(health: &Health) -> Router {
+    let probe = |check: fn(&Health) -> Report| {
+        let health = health.clone();
+        get(move || {
+            let status = if check(&health).ok { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
+            std::future::ready((status, [(header::CACHE_CONTROL, "no-store")]))
+        })
+    };
+    Router::new().route("/livez", probe(Health::live)).route("/readyz", probe(Health::ready))
 }

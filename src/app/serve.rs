@@ -16,6 +16,7 @@ use crate::config::Config;
 const DRAIN_GRACE_MS: u64 = 1_000;
 /// The delay between drained connections, if the drain window allows it. Each one causes an initial sync on another node.
 const DRAIN_SPACING_MS: u64 = 5;
+const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a node until SIGTERM or Ctrl-C, then drains it. A second signal ends it immediately.
 pub async fn serve(config: &Config) -> anyhow::Result<()> {
@@ -72,6 +73,7 @@ impl Running {
         let is_handed_over = placement::drain_slots(&self.member).await;
         self.drain_connections(is_handed_over).await;
         self.listener.close();
+        self.finish_requests().await;
         if is_handed_over && !placement::is_drained(&self.member) {
             // If the node was declared down meanwhile, it has announced itself again and may have received slots.
             placement::drain_slots(&self.member).await;
@@ -94,6 +96,14 @@ impl Running {
         self.member.stop().await;
     }
 
+    /// Waits for HTTP requests and uploads in progress, for at most another drain window.
+    async fn finish_requests(&self) {
+        let deadline = tokio::time::Instant::now() + Duration::from_millis(self.drain_ms.into());
+        let mut ticks = tokio::time::interval_at(tokio::time::Instant::now() + POLL_INTERVAL, POLL_INTERVAL);
+        // The first wait lets the listener admit the connections in its backlog.
+        while ticks.tick().await < deadline && self.listener.http_connections() > 0 {}
+    }
+
     /// `staggered` means that other nodes own the rooms, so clients lose nothing while they wait to be disconnected.
     async fn drain_connections(&self, staggered: bool) {
         let within_ms = self.drain_ms;
@@ -101,7 +111,7 @@ impl Running {
         let spread_ms = (self.workers.connections() as u64 * DRAIN_SPACING_MS).min(u64::from(within_ms) * 9 / 10) as u32;
         let mut drain = Drain { within_ms, spread_ms, in_turn: staggered };
         self.node.drain_connections(drain);
-        let mut ticks = tokio::time::interval(Duration::from_millis(50));
+        let mut ticks = tokio::time::interval(POLL_INTERVAL);
         let deadline = tokio::time::Instant::now() + Duration::from_millis(u64::from(within_ms) + DRAIN_GRACE_MS);
         while self.workers.connections() > 0 && tokio::time::Instant::now() < deadline {
             ticks.tick().await;

@@ -9,6 +9,7 @@ use features::engagement::Engagement;
 use features::moderation::Moderation;
 use features::transfer::Transfers;
 use futures_util::FutureExt;
+use hubbub_edge::ConnectionBudget;
 use hubbub_http::Services;
 use store::ephemeral::Cache;
 use store::{Ephemeral, Records};
@@ -22,7 +23,7 @@ use super::configured::{self, certificates, limited_records, origins, standalone
 use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
 use super::wiring::{self, Wiring};
-use super::{Running, cluster, dispatch, feature_level, file_transfer, operators, router, usage};
+use super::{Running, cluster, dispatch, feature_level, file_transfer, open_files, operators, router, usage};
 use crate::admin::canary::Canary;
 use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
@@ -63,6 +64,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     config.outbound.install_roots()?;
     features::outbound::describe_proxies().iter().for_each(|line| tracing::info!("{line}"));
     let admin = operators::open_port(config, &health, &observer).await?;
+    let budget = connection_budget(config);
     let (certificates, origins) = (certificates(config)?, origins(config)?);
     let socket = reserve(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
@@ -79,15 +81,17 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let Actors { node, active, engagement, .. } = actors;
 
     let (gate, streams) = (services.gate.clone(), services.streams.clone());
-    let sink = dispatch::event_sink(node.clone(), gate, streams, auth.clone(), active.clone(), prepared.queues(), Handle::current());
+    let (sink, hellos) =
+        dispatch::event_sink(node.clone(), gate, streams, auth.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
     propagate_revocations(&auth, &node);
     features::task::spawn(auth.clone().run_maintenance());
     startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
     startup.start_canary(&auth, &workers);
 
-    let router = router::router(config, &auth, &node, &active, &workers, services);
+    let router = router::router(config, &auth, &node, &active, &workers, services).merge(router::probes(&startup.health));
     let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
+    listener.set_capacity(budget, move || hellos.is_full());
     usage::sample_usage(memory, node.clone(), &listener, &workers);
     let (serving, socket) = (listener.clone(), listen(socket, config.listen.http, "listen.http")?);
     features::task::spawn(async move { serving.serve(socket).await });
@@ -95,6 +99,17 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     health.serving();
     let drain_ms = config.node.drain_ms;
     Ok(Running { node, auth, health, http, admin, active, engagement, member, listener, workers, features, drain_ms, _lock: lock })
+}
+
+/// Raises the limit on open files, so it must run before the store is opened.
+fn connection_budget(config: &Config) -> ConnectionBudget {
+    let files_max = open_files::raise_limit();
+    let memory_bytes = (limit_bytes(&config.limits) / 100).saturating_mul(config.limits.memory_soft_percent.into());
+    let budget = ConnectionBudget::new(files_max, memory_bytes);
+    tracing::info!(files_max, websockets_max = budget.sockets_max, "connection budget");
+    metrics::gauge!(description: "WebSockets that the limits on open files and memory allow.", "hubbub_edge_connections_max")
+        .set(budget.sockets_max as f64);
+    budget
 }
 
 async fn open_store(config: &Config, health: &Health) -> anyhow::Result<Opened> {

@@ -36,6 +36,7 @@ pub struct Options {
 /// Runs until SIGTERM or Ctrl-C.
 pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     crate::config::trial::refuse_sharing(&options.data_dir)?;
+    super::open_files::raise_limit();
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     let acceptor = match &options.tls {

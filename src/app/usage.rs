@@ -31,4 +31,5 @@ fn sample(memory: &Memory, node: &Node, listener: &Listener, workers: &IoWorkers
     node.shed(level.classes_shed());
     workers.close_slowest(close_bytes);
     node.measure();
+    metrics::gauge!("hubbub_queue_used_ratio", "queue" => "connections").set(listener.budget_used());
 }

@@ -105,12 +105,12 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
     let admin_command = match cli.command {
         Command::Serve { join, token_file } => {
             args::apply_join_args(&mut loaded.config.cluster, join, token_file)?;
-            logs::start(&loaded.config.log)?;
+            logs::start_queued(&loaded.config.log)?;
             loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
             return Box::pin(crate::app::serve(&loaded.config)).await;
         }
         Command::Store { command: StoreCommand::Serve { data, listen, admin, secret_file, tls_cert, tls_key } } => {
-            logs::start(&loaded.config.log)?;
+            logs::start_queued(&loaded.config.log)?;
             loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
             let options = Options { data_dir: data, listen, admin, secret_file, tls: tls_cert.zip(tls_key) };
             return Box::pin(store_process::serve(&loaded.config, options)).await;
@@ -214,8 +214,8 @@ fn print_error(error: &anyhow::Error, json: bool) {
     let message = format!("{error:#}");
     if json {
         let code = refused.map_or("failed", |refused| refused.code.text());
-        eprintln!("{}", serde_json::json!({ "error": { "code": code, "message": message } }));
+        logs::print_last(&serde_json::json!({ "error": { "code": code, "message": message } }).to_string());
     } else {
-        eprintln!("hubbub: {message}");
+        logs::print_last(&format!("hubbub: {message}"));
     }
 }

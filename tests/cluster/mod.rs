@@ -88,6 +88,7 @@ fn node_without_a_quorum_stays_ready_and_reports_it() {
     until("the metric reports the lost quorum", || survivor.get("/metrics").contains("hubbub_cluster_group_led 0"));
     // Succeeds only for a room in one of this node's slots.
     until("a room is created", || survivor.command(&["room", "create", "ours", "--owner", "ann"]).status.success());
+    until("the lost quorum is logged", || survivor.log()[before..].contains("no quorum"));
     let log = survivor.log().split_off(before);
     assert_eq!(log.matches("no quorum").count(), 1, "{log}");
     assert!(!log.contains("openraft"), "{log}");
@@ -266,7 +267,7 @@ async fn slots_with_a_higher_epoch_in_the_store_are_regranted_and_served() {
         assert!(matches!(store.fence(slot, 70_000 << 16).await, Ok(Fenced::Ok { .. })));
     }
     until("a room can be created again", || create_room("after"));
-    assert!(node.log().contains("granting the slot above it"), "{}", node.log());
+    until("the grant is logged", || node.log().contains("granting the slot above it"));
 }
 
 #[test]

@@ -103,7 +103,7 @@ class Chart(unittest.TestCase):
         drain = next(each["value"] for each in pod["containers"][0]["env"] if each["name"] == "HUBBUB_NODE_DRAIN_MS")
         pause = pod["containers"][0]["lifecycle"]["preStop"]["sleep"]["seconds"]
         self.assertEqual(drain, "40000")
-        self.assertGreater(pod["terminationGracePeriodSeconds"], 40 + pause)
+        self.assertGreater(pod["terminationGracePeriodSeconds"], 2 * 40 + pause)
 
 
 if __name__ == "__main__":

@@ -1,8 +1,10 @@
 //! Tests the listener and I/O workers over loopback sockets, with the test standing in for the actors.
 
 mod attention;
+mod capacity;
 mod frames;
 mod hello;
+mod keep_alive;
 mod limits;
 mod listener;
 mod many_rooms;

@@ -23,7 +23,7 @@ async fn messages_and_credentials_are_never_logged_at_any_level() {
         ("redis", "url", quoted(&format!("redis://{}", free_address().unwrap()))),
         ("redis", "password", quoted(CANARY)),
     ];
-    let node = start_node(folder.path(), "trace,ractor=trace,openraft=trace", keys).await;
+    let mut node = start_node(folder.path(), "trace,ractor=trace,openraft=trace", keys).await;
     let users = users::sign_up(node.target(), None, "person", 2, &|_| {}).await.unwrap();
     for (user, format) in users.iter().zip([Format::Json, Format::MessagePack]) {
         let mut settings = user.settings(node.target());
@@ -44,6 +44,8 @@ async fn messages_and_credentials_are_never_logged_at_any_level() {
     let refreshed = anonymous.refresh(&users[1].tokens.refresh.clone().unwrap_or_default()).await;
     assert!(refreshed.is_ok(), "{refreshed:?}");
     assert!(get(node.target().node, &format!("/v1/me?access_token={CANARY}"), "").starts_with("HTTP/1.1 401"));
+    // The log is complete once the node has exited.
+    node.terminate().await.unwrap();
     let log = std::fs::read_to_string(folder.path().join("log")).unwrap();
     assert!(log.contains("\"target\":\"openraft::core"), "{}", node.log_tail());
 }

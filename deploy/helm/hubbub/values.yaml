@@ -85,7 +85,7 @@ resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 1Gi}
 
-# Graceful shutdown: wait for endpoint removal, drain clients, then flush to the store.
+# Graceful shutdown: wait for endpoint removal, drain clients, finish requests for as long again, then flush to the store.
 stop:
   pauseSeconds: 5
   drainSeconds: 10

@@ -102,7 +102,7 @@ pub struct Node {
     pub data_dir: PathBuf,
     /// Directory of a web client build to serve instead of the embedded one.
     pub web_dir: PathBuf,
-    /// Maximum time a stopping node gives clients to reconnect elsewhere.
+    /// Maximum time a stopping node gives clients to reconnect elsewhere, and then as long again for HTTP requests and uploads to finish.
     pub drain_ms: u32,
     /// The URL at which users reach the server (`https://chat.example.org`), for links in e-mail.
     pub public_url: String,

@@ -5,8 +5,9 @@
 
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::Arc;
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use axum::Router;
@@ -14,24 +15,28 @@ use axum::body::Body;
 use axum::extract::ConnectInfo;
 use hubbub_telemetry::logs::RequestId;
 use hyper::body::Incoming;
+use hyper::header::{CONNECTION, HeaderValue};
 use hyper::server::conn::http1;
 use hyper::service::{Service, service_fn};
 use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper::{Request, Response, StatusCode};
-use hyper_util::rt::{TokioIo, TokioTimer};
+use hyper_util::rt::TokioIo;
 use hyper_util::service::TowerToHyperService;
 use ipnet::IpNet;
 use metrics::Counter;
 use parking_lot::Mutex;
 use schema::ErrorCode;
 use schema::wire::Format;
+use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 
 use super::addresses::{AddressPermit, SocketKind};
+use super::budget::ConnectionBudget;
 use super::certificates::Certificates;
 use super::handshake::{Handshake, Refused};
+use super::keep_alive::{self, Watched};
 use super::metrics::ListenerMetrics;
 use super::origin::Origins;
 use super::rate::Rate;
@@ -45,6 +50,12 @@ use crate::Peer;
 const SOCKET_PATH: &str = "/v1/ws";
 /// How often the certificate files are checked for changes.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(10);
+/// A balancer answers 502 if the node closes a connection that it is about to reuse. Most reuse one for 60 s, and some for 600 s.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
+const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(620);
+const BACKLOG_MAX: usize = 1_024;
+/// After `close`, a connection has this long for a last request, whose response announces the close.
+const CLOSE_GRACE: Duration = Duration::from_millis(250);
 
 /// A request extension that says whether the request arrived over TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,7 +74,15 @@ pub struct Listener {
     draining: AtomicBool,
     closed: watch::Sender<bool>,
     accepts_sockets: AtomicBool,
+    capacity: OnceLock<Capacity>,
+    /// Each accepted upgrade holds a clone until an I/O worker counts its socket.
+    upgrades: Arc<()>,
     metrics: ListenerMetrics,
+}
+
+struct Capacity {
+    budget: ConnectionBudget,
+    is_hello_queue_full: Box<dyn Fn() -> bool + Send + Sync>,
 }
 
 struct HttpConnection {
@@ -83,6 +102,7 @@ struct Upgrade {
     level: u8,
     permits: [AddressPermit; 2],
     request: RequestId,
+    counted: Arc<()>,
 }
 
 impl Listener {
@@ -108,16 +128,43 @@ impl Listener {
             draining: AtomicBool::new(false),
             closed: watch::Sender::new(false),
             accepts_sockets: AtomicBool::new(true),
+            capacity: OnceLock::new(),
+            upgrades: Arc::default(),
             metrics: ListenerMetrics::new(),
         })
     }
 
-    /// Rejects WebSocket upgrades with 503 from now on. Other requests are served, because connected clients may still need REST.
+    /// Refuses connections beyond `budget`, and WebSockets while `is_hello_queue_full`. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn set_capacity(&self, budget: ConnectionBudget, is_hello_queue_full: impl Fn() -> bool + Send + Sync + 'static) {
+        let _ = self.capacity.set(Capacity { budget, is_hello_queue_full: Box::new(is_hello_queue_full) });
+    }
+
+    /// The share of the connection budget that is in use.
+    #[doc(hidden)]
+    pub fn budget_used(&self) -> f64 {
+        let (budget, sockets) = (self.budget(), self.workers.connections());
+        let share = |used: usize, max: usize| used as f64 / max.max(1) as f64;
+        share(sockets, budget.sockets_max).max(share(sockets + self.http_connections(), budget.connections_max))
+    }
+
+    /// The open connections that are not WebSockets.
+    #[doc(hidden)]
+    pub fn http_connections(&self) -> usize {
+        self.workers.limits().http_connections_max - self.http_permits.available_permits()
+    }
+
+    fn budget(&self) -> ConnectionBudget {
+        self.capacity.get().map_or(ConnectionBudget::UNLIMITED, |capacity| capacity.budget)
+    }
+
+    /// Rejects WebSocket upgrades with 503 from now on. Other requests are served, because connected clients may still need REST, and each
+    /// response closes its connection.
     pub fn drain(&self) {
         self.draining.store(true, Ordering::Relaxed);
     }
 
-    /// Stops accepting connections, which ends `serve`.
+    /// Stops accepting connections, which ends `serve`. Idle HTTP connections close, and the others finish their request.
     pub fn close(&self) {
         self.closed.send_replace(true);
     }
@@ -145,7 +192,14 @@ impl Listener {
                 },
                 _ = certificate_poll.tick() => self.reload_certificate(false),
                 true = received_hangup(&mut hangup) => self.reload_certificate(true),
-                () = async { drop(closed.wait_for(|closed| *closed).await) } => return,
+                () = async { drop(closed.wait_for(|closed| *closed).await) } => break,
+            }
+        }
+        // Closing the listener would reset the connections that the kernel has already accepted.
+        let Ok(listener) = listener.into_std() else { return };
+        for (socket, peer) in std::iter::from_fn(|| listener.accept().ok()).take(BACKLOG_MAX) {
+            if let Ok(socket) = socket.set_nonblocking(true).and_then(|()| TcpStream::from_std(socket)) {
+                self.admit(socket, peer);
             }
         }
     }
@@ -184,6 +238,9 @@ impl Listener {
         if !self.accepts.lock().admit(self.workers.now_us()) {
             return Err(&self.metrics.refused_rate);
         }
+        if self.workers.connections() + self.http_connections() >= self.budget().connections_max {
+            return Err(&self.metrics.refused_full);
+        }
         let permit = self.http_permits.clone().try_acquire_owned().map_err(|_| &self.metrics.refused_http)?;
         if self.is_proxy(peer.ip()) {
             return Ok((permit, None));
@@ -196,31 +253,46 @@ impl Listener {
         // A failure to set the option costs latency, not correctness.
         drop(socket.set_nodelay(true));
         let Some(certificates) = &self.certificates else {
-            return self.serve_http(TokioIo::new(socket), peer, false, address_permit).await;
+            return self.serve_http(socket, peer, false, address_permit).await;
         };
         if !self.tls_accepts.lock().admit(self.workers.now_us()) {
             return self.metrics.refused_tls_rate.increment(1);
         }
         let timeout = Duration::from_millis(self.workers.limits().head_ms.into());
         match tokio::time::timeout(timeout, TlsStream::accept(certificates.config(), socket)).await {
-            Ok(Ok(stream)) => self.serve_http(TokioIo::new(stream), peer, true, address_permit).await,
+            Ok(Ok(stream)) => self.serve_http(stream, peer, true, address_permit).await,
             Ok(Err(_)) | Err(_) => self.metrics.refused_tls.increment(1),
         }
     }
 
-    async fn serve_http<I>(self: Arc<Self>, io: I, peer: SocketAddr, secure: bool, address_permit: Option<AddressPermit>)
+    /// Whether half of the connections that HTTP can have are in use.
+    fn is_crowded(&self) -> bool {
+        let free = self.budget().connections_max.saturating_sub(self.workers.connections());
+        self.http_connections() > free.min(self.workers.limits().http_connections_max) / 2
+    }
+
+    /// Idle connections are kept only while they take no place that another client could need.
+    fn idle_timeout(&self, address: IpAddr) -> Duration {
+        if self.is_proxy(address) {
+            return PROXY_IDLE_TIMEOUT;
+        }
+        if self.is_crowded() || self.workers.addresses().is_half_used(address, SocketKind::Http) { Duration::ZERO } else { IDLE_TIMEOUT }
+    }
+
+    async fn serve_http<S>(self: Arc<Self>, stream: S, peer: SocketAddr, secure: bool, address_permit: Option<AddressPermit>)
     where
-        I: hyper::rt::Read + hyper::rt::Write + Unpin + Send + 'static,
+        S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
         let limits = self.workers.limits();
+        let is_proxy = self.is_proxy(peer.ip());
+        let (stream, timer) = keep_alive::watch(stream, self.idle_timeout(peer.ip()), is_proxy);
         let mut builder = http1::Builder::new();
         builder
-            .timer(TokioTimer::new())
+            .timer(timer)
             .header_read_timeout(Duration::from_millis(limits.head_ms.into()))
             .max_headers(limits.head_fields_max)
             .max_header_size(limits.head_bytes_max)
             .max_buf_size((limits.head_bytes_max * 2).max(8192));
-        let is_proxy = self.is_proxy(peer.ip());
         let connection = Arc::new(HttpConnection {
             peer,
             secure,
@@ -230,14 +302,28 @@ impl Listener {
         });
         let (this, shared) = (self.clone(), connection.clone());
         let service = service_fn(move |request| this.clone().handle_request(request, shared.clone()));
-        // hyper answers a malformed request and closes its connection, so errors need no handling.
-        drop(builder.serve_connection(io, service).with_upgrades().await);
+        {
+            let mut served = pin!(builder.serve_connection(TokioIo::new(stream), service).with_upgrades());
+            // hyper answers a malformed request and closes its connection, so errors need no handling.
+            tokio::select! {
+                _ = &mut served => {}
+                () = self.until_closed() => {
+                    served.as_mut().graceful_shutdown();
+                    drop(served.await);
+                }
+            }
+        }
         let upgrade = connection.upgrade.lock().take();
         // Releases the permit first: the client may open another connection as soon as a worker has this one.
         drop(connection);
         if let Some(upgrade) = upgrade {
             self.hand_to_worker(upgrade).await;
         }
+    }
+
+    async fn until_closed(&self) {
+        drop(self.closed.subscribe().wait_for(|closed| *closed).await);
+        tokio::time::sleep(CLOSE_GRACE).await;
     }
 
     async fn handle_request(
@@ -257,7 +343,12 @@ impl Listener {
         }
         request.extensions_mut().insert(ConnectInfo(connection.peer));
         request.extensions_mut().insert(Secure(connection.secure));
-        self.router.call(request).await
+        let mut response = self.router.call(request).await?;
+        // A proxy's idle connections must not use up the reserve, and it is told instead of being timed out.
+        if self.draining.load(Ordering::Relaxed) || (connection.is_proxy && self.is_crowded()) {
+            response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
+        }
+        Ok(response)
     }
 
     fn reject_too_many(&self, id: &RequestId) -> Response<Body> {
@@ -284,6 +375,15 @@ impl Listener {
             self.metrics.refused_memory.increment(1);
             return problem(ErrorCode::Busy, Some("node is low on memory; reconnect after the delay"), id);
         }
+        let counted = self.upgrades.clone();
+        if self.workers.connections() + Arc::strong_count(&counted) - 1 > self.budget().sockets_max {
+            self.metrics.refused_full.increment(1);
+            return problem(ErrorCode::Busy, Some("node is full; reconnect after the delay"), id);
+        }
+        if self.capacity.get().is_some_and(|capacity| (capacity.is_hello_queue_full)()) {
+            self.metrics.refused_hellos.increment(1);
+            return problem(ErrorCode::Busy, Some("too many clients are connecting; reconnect after the delay"), id);
+        }
         let direct = Peer { address: connection.peer.ip(), tls: connection.secure };
         let address = direct.resolve_proxies(&parts.headers, &self.proxies).address;
         let addresses = self.workers.addresses();
@@ -296,18 +396,19 @@ impl Listener {
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
         response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
         let Handshake { format, level, .. } = handshake;
-        let upgrade = Upgrade { socket, address, format, level, permits: [websocket, unknown], request: id.clone() };
+        let upgrade = Upgrade { socket, address, format, level, permits: [websocket, unknown], request: id.clone(), counted };
         *connection.upgrade.lock() = Some(upgrade);
         response
     }
 
     /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
     async fn hand_to_worker(&self, upgrade: Upgrade) {
-        let Upgrade { socket, address, format, level, permits, request } = upgrade;
+        let Upgrade { socket, address, format, level, permits, request, counted } = upgrade;
         let Ok(upgraded) = socket.await else { return };
         let Some((socket, tls, buffered)) = into_raw_parts(upgraded) else { return };
         let Ok(socket) = socket.into_std() else { return };
         self.metrics.handshakes.increment(1);
+        drop(counted);
         self.workers.assign(NewConnection { socket, tls, format, level, address, buffered, request });
         permits.into_iter().for_each(AddressPermit::forget);
     }
@@ -322,11 +423,11 @@ async fn received_hangup(hangup: &mut Option<Signal>) -> bool {
 
 /// Returns the socket, its TLS session and the bytes that hyper read beyond the request.
 fn into_raw_parts(upgraded: Upgraded) -> Option<(TcpStream, Option<Box<Session>>, bytes::Bytes)> {
-    match upgraded.downcast::<TokioIo<TcpStream>>() {
-        Ok(parts) => Some((parts.io.into_inner(), None, parts.read_buf)),
+    match upgraded.downcast::<TokioIo<Watched<TcpStream>>>() {
+        Ok(parts) => Some((parts.io.into_inner().stream, None, parts.read_buf)),
         Err(upgraded) => {
-            let parts = upgraded.downcast::<TokioIo<TlsStream>>().ok()?;
-            let (socket, session) = parts.io.into_inner().into_parts();
+            let parts = upgraded.downcast::<TokioIo<Watched<TlsStream>>>().ok()?;
+            let (socket, session) = parts.io.into_inner().stream.into_parts();
             Some((socket, Some(session), parts.read_buf))
         }
     }

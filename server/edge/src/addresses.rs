@@ -53,6 +53,10 @@ impl Addresses {
         Some(AddressPermit { addresses: self.clone(), address, kind: Some(kind) })
     }
 
+    pub(super) fn is_half_used(&self, address: IpAddr, kind: SocketKind) -> bool {
+        self.counts.lock().get(&network_key(address)).is_some_and(|count| count[kind as usize] >= self.maximums[kind as usize].div_ceil(2))
+    }
+
     /// Releases a permit that was given up with `AddressPermit::forget`.
     pub fn release(&self, address: IpAddr, kind: SocketKind) {
         let mut counts = self.counts.lock();

@@ -5,6 +5,7 @@
 
 mod accept;
 pub(crate) mod addresses;
+mod budget;
 mod certificates;
 pub mod decode;
 #[rustfmt::skip]
@@ -12,6 +13,7 @@ mod deprecated;
 pub mod frame;
 pub mod handshake;
 pub mod heartbeat;
+mod keep_alive;
 mod metrics;
 mod origin;
 pub mod outbox;
@@ -41,6 +43,8 @@ use schema::{ConnectionId, RoomId, UserId};
 pub use crate::deprecated::edge::*;
 pub use accept::{Listener, Secure};
 pub use addresses::Addresses;
+#[doc(hidden)]
+pub use budget::ConnectionBudget;
 pub use certificates::{Certificates, Error as CertificateError};
 pub use origin::Origins;
 pub use peer::Peer;

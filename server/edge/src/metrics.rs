@@ -116,6 +116,8 @@ pub struct ListenerMetrics {
     pub refused_request: Counter,
     pub refused_draining: Counter,
     pub refused_memory: Counter,
+    pub refused_full: Counter,
+    pub refused_hellos: Counter,
     pub refused_tls: Counter,
     pub refused_tls_rate: Counter,
 }
@@ -139,6 +141,8 @@ impl ListenerMetrics {
             refused_request: refused("request"),
             refused_draining: refused("draining"),
             refused_memory: refused("memory"),
+            refused_full: refused("full"),
+            refused_hellos: refused("hellos"),
             refused_tls: refused("tls"),
             refused_tls_rate: refused("tls_rate"),
         }

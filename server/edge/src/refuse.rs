@@ -1,5 +1,7 @@
 //! The listener's rejections, as `application/problem+json` (RFC 9457). Temporary ones carry a randomised retry delay.
 
+use std::io::{Read, Write};
+
 use axum::body::Body;
 use hubbub_telemetry::logs::RequestId;
 use hyper::header::{CONNECTION, CONTENT_TYPE, HeaderValue, RETRY_AFTER};
@@ -47,8 +49,11 @@ pub fn reject_unread(socket: TcpStream) {
         retry_after_s(),
         body.len()
     );
+    let Ok(mut socket) = socket.into_std() else { return };
+    // Closing with unread input sends a reset, after which some clients discard the response.
+    drop(socket.read(&mut [0; 4096]));
     // A new socket's buffer has room for this. If the write fails, the socket closes without a response.
-    drop(socket.try_write(&[head.as_bytes(), &body].concat()));
+    drop(socket.write(&[head.as_bytes(), &body].concat()));
 }
 
 #[cfg(test)]

@@ -154,6 +154,7 @@ impl IoWorkers {
 
     /// Assigns a socket to a worker, round-robin.
     pub(super) fn assign(&self, connection: NewConnection) {
+        self.shared.connections.fetch_add(1, Ordering::Relaxed);
         let worker = self.next.fetch_add(1, Ordering::Relaxed) % self.handles.len();
         self.handles[worker].push(connection);
     }

@@ -44,7 +44,8 @@ impl Default for EmbeddedConfig {
             disk_interval: Duration::from_millis(100),
             free_bytes: Box::new(disk::free_bytes),
             on_fatal: Box::new(|why| {
-                tracing::error!("{why}");
+                // The log writes an event of this name before it returns.
+                tracing::error!(name: "fatal", "{why}");
                 // Without a log subscriber the reason goes to stderr, so that the process never exits silently.
                 if !tracing::dispatcher::has_been_set() {
                     eprintln!("{why}");

@@ -102,6 +102,7 @@ impl Tables {
         let db = Database::builder(path)
             .cache_size(cache_bytes)
             .worker_threads(workers)
+            .max_cached_files(Some(open_tables_max()))
             // The journal keyspace rarely fills its memtable, so only this limit lets fjall delete the logs that a start would replay.
             .max_journaling_size(64 << 20)
             // Rows are compressed when they reach the tables. On the write path, CPU time costs more than disk bandwidth.
@@ -177,4 +178,10 @@ fn last_remote_grant(tables: &Tables) -> Result<u64, Error> {
     let value = row.map(|row| layout::decode_cell(&key, &row)).transpose()?.and_then(|cell| cell.value);
     let damaged = |error| Error::Corrupt(format!("cannot read {}: {error}", layout::record_name(&key)));
     value.map_or(Ok(0), |value| from_msgpack::<LastGrant>(&value).map(|last| last.grant).map_err(damaged))
+}
+
+/// Half of the files that a node withholds from its clients.
+fn open_tables_max() -> usize {
+    let files = rustix::process::getrlimit(rustix::process::Resource::Nofile).current.unwrap_or(u64::MAX);
+    (files / 8).min(384).max(files / 256).clamp(10, 900) as usize
 }

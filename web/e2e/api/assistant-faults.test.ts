@@ -62,7 +62,8 @@ async function answer(...replies: ((call: ModelCall) => unknown)[]) {
 test('an overloaded endpoint gets two more attempts, and its reason reaches the operator', async () => {
   const refuse = (status: number) => (call: ModelCall) => call.refuse(status, 'slow down');
   expect((await answer(refuse(529), refuse(503), refuse(429))).outcome).toBe('model_rate_limited');
-  for (const report of [logOf(node), await readinessOf(node)]) expect(report).toContain('HTTP 429: slow down');
+  expect(await readinessOf(node)).toContain('HTTP 429: slow down');
+  await eventually(() => logOf(node)).toContain('HTTP 429: slow down');
   expect((await answer(refuse(503), (call) => call.finish('Oslo'))).text).toBe('Oslo');
   expect(await readinessOf(node)).not.toContain('assistant');
 });
@@ -77,7 +78,7 @@ test('reasoning is not posted, in any of its forms', async () => {
   );
   expect((await answer((call) => call.send('<th').send('ink>Hmm</thi').finish('nk>\nOslo'))).text).toBe('Oslo');
   expect(await answer((call) => call.finish('<think>Hmm', 'length'))).toMatchObject({ text: '', outcome: 'truncated' });
-  expect(logOf(node)).toContain('raise assistant.answer_tokens');
+  await eventually(() => logOf(node)).toContain('raise assistant.answer_tokens');
 });
 
 test('the end of unmarked reasoning withdraws what was streamed', async () => {
@@ -90,7 +91,7 @@ test('the end of unmarked reasoning withdraws what was streamed', async () => {
   await eventually(streamed).toBe('Os');
   call.finish('lo');
   expect((await ann.answerTo(room, question)).text).toBe('Oslo');
-  expect(logOf(node)).toContain('set assistant.reasoning_prefilled');
+  await eventually(() => logOf(node)).toContain('set assistant.reasoning_prefilled');
   // The node now expects such reasoning, until an answer ends without any.
   expect((await answer((next) => next.finish('Let me see', 'length'))).text).toBe('');
   expect((await answer((next) => next.finish('Bergen'))).text).toBe('Bergen');

@@ -87,7 +87,7 @@ test('a refusal is reported to the user or the operator, and a deferred reset li
 
   refuseOnce('RCPT', `550 5.1.1 <${address}> is unknown`);
   expect(await add()).toContain('check the address');
-  expect(logOf(node)).toContain('RCPT TO: SMTP 550 5.1.1 [hidden] is unknown');
+  await until(() => expect(logOf(node)).toContain('RCPT TO: SMTP 550 5.1.1 [hidden] is unknown'));
   refuseOnce('DATA', '550 5.4.5 Daily limit exceeded');
   expect(await add()).toContain('ask an administrator');
   expect(await readinessOf(node)).toContain('Daily limit exceeded');
@@ -97,7 +97,7 @@ test('a refusal is reported to the user or the operator, and a deferred reset li
   refuseOnce('RCPT', '451 4.7.1 Greylisted');
   await call(node.url, 'POST /v1/email/password-reset', { account: address });
   await until(() => expect(mailbox.code(address, 'reset')).toBeDefined());
-  expect(logOf(node)).toContain('Greylisted');
+  await until(() => expect(logOf(node)).toContain('Greylisted'));
 
   const opened = await fetch(`${node.url}/v1/email/unsubscribe?code=a-b%0A`, { redirect: 'manual' });
   expect(new URL(opened.headers.get('location')!, opened.url).href).toBe(`${node.url}/email/unsubscribe#a-b`);

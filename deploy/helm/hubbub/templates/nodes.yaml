@@ -34,7 +34,7 @@ spec:
       # Service links would set HUBBUB_PORT and other variables that are not configuration keys.
       enableServiceLinks: false
       securityContext: {{- include "hubbub.nobody" . | nindent 8 }}
-      terminationGracePeriodSeconds: {{ add .Values.stop.pauseSeconds .Values.stop.drainSeconds .Values.stop.storeSeconds 5 }}
+      terminationGracePeriodSeconds: {{ add .Values.stop.pauseSeconds (mul 2 .Values.stop.drainSeconds) .Values.stop.storeSeconds 5 }}
       {{- include "hubbub.placement" . | nindent 6 }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}

@@ -7,6 +7,7 @@ mod context;
 mod fields;
 mod level;
 mod line;
+mod queue;
 mod repeats;
 mod reports;
 
@@ -14,12 +15,15 @@ use std::io::IsTerminal;
 use std::sync::OnceLock;
 use std::time::Duration;
 
+use metrics::counter;
 use tokio::runtime::Handle;
+use tracing_subscriber::fmt::writer::BoxMakeWriter;
 use tracing_subscriber::layer::SubscriberExt;
 use tracing_subscriber::util::SubscriberInitExt;
 use tracing_subscriber::{Layer, reload};
 
 use self::line::Line;
+use self::queue::Queue;
 use self::repeats::Repeats;
 use self::reports::Reports;
 
@@ -36,6 +40,9 @@ const PANIC: &str = "panic";
 
 /// The layers to flush when the process exits.
 static FLUSH_ON_EXIT: OnceLock<(Repeats, Option<Reports>)> = OnceLock::new();
+/// Set in a long-running process.
+static QUEUE: OnceLock<Queue> = OnceLock::new();
+const QUEUE_BYTES_MAX: usize = 4 << 20;
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum Error {
@@ -47,6 +54,24 @@ pub enum Error {
     Thread(String),
     #[error("logging is not initialised in this process")]
     NotStarted,
+}
+
+/// Like [`start`], for a server: logging never blocks, and the process must call [`flush`] before it exits.
+#[doc(hidden)]
+pub fn start_queued(log: &Log) -> anyhow::Result<()> {
+    if !level::has_handle() {
+        let _ = QUEUE.set(Queue::start(std::io::stderr(), QUEUE_BYTES_MAX)?);
+    }
+    Ok(start(log)?)
+}
+
+/// Prints a last line to stderr, after the queued log. A server waits for at most two seconds.
+#[doc(hidden)]
+pub fn print_last(line: &str) {
+    match QUEUE.get() {
+        Some(queue) => queue.write_last(format!("{line}\n").as_bytes()),
+        None => eprintln!("{line}"),
+    }
 }
 
 /// Initialises logging once per process. A second call changes only the level.
@@ -62,8 +87,9 @@ pub fn start(log: &Log) -> Result<(), Error> {
         LogFormat::Pretty => true,
         LogFormat::Json => false,
     };
+    let writer = QUEUE.get().map_or_else(|| BoxMakeWriter::new(std::io::stderr), |queue| BoxMakeWriter::new(queue.clone()));
     // The log's reader may exit, and reporting that on the same stream would panic.
-    let lines = tracing_subscriber::fmt::layer().with_writer(std::io::stderr).log_internal_errors(false);
+    let lines = tracing_subscriber::fmt::layer().with_writer(writer).log_internal_errors(false);
     let lines = if pretty {
         lines.with_target(false).map_event_format(|format| Line::text(format.with_ansi(is_terminal))).boxed()
     } else {
@@ -88,17 +114,20 @@ async fn upkeep(repeats: Repeats) {
     loop {
         repeats.log_summaries();
         reports::register_counters();
+        counter!(description: "Log lines dropped because the log's reader was too slow.", "hubbub_logs_lines_dropped_total")
+            .absolute(QUEUE.get().map_or(0, Queue::dropped_lines));
         actors::tick::sleep(Duration::from_millis(repeats::INTERVAL_MS)).await;
     }
 }
 
-/// Flushes suppression summaries and error reports before the process exits. Waits for at most two seconds.
+/// Flushes suppression summaries, error reports and queued lines before the process exits. The last two each take at most two seconds.
 pub async fn flush() {
     let Some((repeats, reports)) = FLUSH_ON_EXIT.get() else { return };
     repeats.log_summaries();
     if let Some(reports) = reports {
         reports.flush().await;
     }
+    QUEUE.get().into_iter().for_each(Queue::flush);
 }
 
 /// Logs each panic as an ordinary error event with its location. A client that is waiting for a response gets `internal`.
@@ -108,5 +137,9 @@ fn log_panics() {
         let place = panic.location().map(ToString::to_string).unwrap_or_default();
         let what = panic.payload_as_str().unwrap_or("no message");
         tracing::error!(name: PANIC, place, what, %backtrace, "panic");
+        // Only this thread's panic ends the process.
+        if std::thread::current().name() == Some("main") {
+            QUEUE.get().into_iter().for_each(Queue::flush);
+        }
     }));
 }
