@@ -67,6 +67,9 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
   private staleTries = 0;
   /** The delay that the server asked for when it refused this attempt. */
   private retryAfterMs?: number;
+  private dialled = '';
+  /** By address: the end of the last delay that it asked for. */
+  private readonly notBefore = new Map<string, number>();
   private readonly options: ConnectionOptions;
 
   constructor(options: ConnectionOptions) {
@@ -156,6 +159,7 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     this.turn('connecting');
     if (generation !== this.generation) return;
     const { addresses } = this.options;
+    this.dialled = addresses.now.socket;
     let hello: Hello;
     let socket: WebSocket & { retryAfterMs?: number };
     try {
@@ -267,7 +271,8 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
     // Each of the nodes is asked before the pauses become longer.
     const step = this.attempt % count === 0 ? this.attempt / count : 0;
     // Another node need not wait for the one that refused.
-    const least = count > 1 ? 0 : Math.min(this.retryAfterMs ?? 0, RETRY_AFTER_MAX_MS);
+    if (this.retryAfterMs) this.notBefore.set(this.dialled, Date.now() + this.retryAfterMs);
+    const least = Math.min((this.notBefore.get(this.options.addresses.now.socket) ?? 0) - Date.now(), RETRY_AFTER_MAX_MS);
     const delay = askedMs ?? (atOnce ? 0 : Math.max(least, backoff(step, random)));
     this.retryAfterMs = undefined;
     this.attempt++;

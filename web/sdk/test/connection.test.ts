@@ -288,3 +288,19 @@ test('what somebody chose to be seen as is said again until a node takes it, unl
   await vi.advanceTimersByTimeAsync(5_000);
   expect(said().map(({ status }) => status)).toEqual(['busy', 'busy', 'online']);
 });
+
+test('each node is left alone for the delay that it asked for, while the other is tried', async () => {
+  const dialled: string[] = [];
+  const full = Object.assign(new Node(cluster, 'full'), { is: 'down' });
+  const open = (url: string) => {
+    dialled.push(new URL(url).host);
+    return Object.assign(new Socket(full), { retryAfterMs: 30_000 }) as never;
+  };
+  const other = new Client({ base: ['http://a', 'http://b'], socket: ['ws://a/v1/ws', 'ws://b/v1/ws'], device: DEVICE, label: 'a test', keep: { load: () => 'r', save: () => undefined }, open });
+  other.connection.start();
+  await passes(29_000);
+  expect(dialled).toEqual(['a', 'b']);
+  await passes(2_000);
+  expect(dialled).toEqual(['a', 'b', 'a', 'b']);
+  other.connection.stop();
+});
