@@ -29,6 +29,9 @@ pub struct Options {
     /// Count instructions, allocations, system calls and context switches per post and per connection
     #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience"])]
     counts: bool,
+    /// Offer up to four times the capacity to one node, to three and to Centrifugo, which is downloaded
+    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience", "counts"])]
+    overload: bool,
     /// Further arguments for `hubbub-bench` (see `-- --help`)
     #[arg(last = true)]
     rest: Vec<String>,
@@ -42,6 +45,7 @@ pub fn run(options: &Options) -> Result<()> {
         None if options.guards => bench.arg("regression").args(peers::arguments(&["bun".to_owned()])?),
         None if options.realistic => bench.arg("realistic"),
         None if options.audience => bench.arg("audience").args(peers::arguments(&["centrifugo".to_owned()])?),
+        None if options.overload => bench.arg("overload").args(peers::arguments(&["centrifugo".to_owned()])?),
         None if options.counts => bench.arg("counts"),
         None => bench.arg("components"),
     };

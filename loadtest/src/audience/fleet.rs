@@ -26,7 +26,7 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(45);
 /// The number of viewers that one node or worker can hold.
 pub fn connections_per_process() -> u32 {
     let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX);
-    files.saturating_sub(FILES_RESERVED).max(files / 2)
+    files.saturating_sub(FILES_RESERVED.max(files / 100)).max(files / 2)
 }
 
 /// Dropping it closes all viewers' connections.

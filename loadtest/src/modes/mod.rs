@@ -11,6 +11,7 @@ mod counts;
 mod jitter;
 mod node;
 mod output;
+mod overload;
 mod peers;
 mod quick;
 mod realistic;
@@ -84,6 +85,8 @@ enum Mode {
     AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
     Peers(peers::Options),
+    /// Offer 0.5, 1, 2 and 4 times the capacity, then 0.5 again: goodput, latency and recovery, optionally compared with Centrifugo
+    Overload(overload::Options),
     /// Serve as the minimal durable server that `peers` compares with
     #[command(hide = true)]
     Floor {
@@ -138,6 +141,7 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Audience(options) => runtime()?.block_on(audience::audience(&options)),
         Mode::AudienceWorker => audience::worker(),
         Mode::Peers(options) => peers::peers(&options),
+        Mode::Overload(options) => overload::overload(&options),
         Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
         Mode::Counts(options) => counts::counts(&options),
         Mode::Regression(options) => regression::regression(&options),

@@ -126,7 +126,7 @@ fn classify(line: &[u8]) -> FrameKind<'_> {
 }
 
 /// The stream offset, which is near the end of a publication.
-fn offset(push: &[u8]) -> Option<u64> {
+pub(super) fn offset(push: &[u8]) -> Option<u64> {
     const KEY: &[u8] = br#""offset":"#;
     let value = &push[push.windows(KEY.len()).rposition(|window| window == KEY)? + KEY.len()..];
     std::str::from_utf8(value.split(|byte| !byte.is_ascii_digit()).next()?).ok()?.parse().ok()

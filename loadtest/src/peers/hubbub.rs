@@ -113,7 +113,7 @@ fn classify(body: &[u8]) -> FrameKind<'_> {
 }
 
 /// Connects, sends `hello` and waits for `ready`. Returns the socket, any bytes read ahead and the room's head.
-async fn connect(target: Target, user: &TestUser, room: RoomId) -> Result<(TcpStream, Vec<u8>, u64), Error> {
+pub(super) async fn connect(target: Target, user: &TestUser, room: RoomId) -> Result<(TcpStream, Vec<u8>, u64), Error> {
     let mut socket = Socket::open(target, Format::Json).await?;
     let token = Some(user.tokens.access.clone());
     socket.push(&ClientEvent::Hello(Hello { token, ticket: None, device: user.device, resume: Vec::new() }));

@@ -16,6 +16,8 @@ mod hubbub;
 mod nats;
 mod nchan;
 mod open_loop;
+#[doc(hidden)]
+pub mod overload;
 mod report;
 mod results;
 mod room;

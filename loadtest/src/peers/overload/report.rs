@@ -1,0 +1,186 @@
+//! Pure. The counts and results of the overload scenario.
+
+use std::fmt;
+
+use serde::Serialize;
+
+use crate::measure::Latencies;
+use crate::report::Figure;
+use crate::report::file::Benchmark;
+
+pub const SLICE_US: u64 = 250_000;
+/// A rate is sustained if nothing is refused and 99% of the posts are acknowledged within this time.
+const SUSTAINED_P99_US: u64 = 250_000;
+/// Latency is normal up to twice that of the first phase, or this.
+const NORMAL_P99_MIN_MS: f64 = 50.0;
+/// The server has recovered at the start of this many normal slices in a row.
+const RECOVERED_SLICES: usize = 4;
+
+#[derive(Default)]
+pub struct Counts {
+    pub offered: u64,
+    pub accepted: u64,
+    pub refused: u64,
+    pub given_up: u64,
+    pub live: u64,
+    pub paged: u64,
+    pub behind: u64,
+    /// From the attempt that was accepted to each live delivery.
+    pub deliveries: Latencies,
+    /// From the offer to the acknowledgement, including retries.
+    pub waits: Latencies,
+}
+
+impl Counts {
+    pub fn sum(slices: &[Self]) -> Self {
+        let mut sum = Self::default();
+        for slice in slices {
+            sum.offered += slice.offered;
+            sum.accepted += slice.accepted;
+            sum.refused += slice.refused;
+            sum.given_up += slice.given_up;
+            sum.live += slice.live;
+            sum.paged += slice.paged;
+            sum.behind += slice.behind;
+            sum.deliveries.merge(&slice.deliveries);
+            sum.waits.merge(&slice.waits);
+        }
+        sum
+    }
+
+    pub fn is_sustained(&self) -> bool {
+        self.is_undisturbed() && self.accepted * 10 >= self.offered * 8 && self.waits.at(0.99) <= SUSTAINED_P99_US
+    }
+
+    fn is_undisturbed(&self) -> bool {
+        self.refused + self.given_up + self.behind == 0 && self.live > 0
+    }
+}
+
+#[derive(Debug, Serialize)]
+pub struct Phase {
+    pub multiple: f64,
+    pub offered_per_second: f64,
+    pub accepted_per_second: f64,
+    pub refused_per_second: f64,
+    pub given_up_per_second: f64,
+    pub live_deliveries_per_second: f64,
+    pub paged: u64,
+    pub behind: u64,
+    pub delivery_p50_ms: f64,
+    pub delivery_p99_ms: f64,
+    pub wait_p99_ms: f64,
+    pub resident_bytes: u64,
+}
+
+impl Phase {
+    pub(super) fn new(multiple: f64, seconds: f64, counts: &Counts, resident_bytes: u64) -> Self {
+        let rate = |count: u64| count as f64 / seconds;
+        Self {
+            multiple,
+            offered_per_second: rate(counts.offered),
+            accepted_per_second: rate(counts.accepted),
+            refused_per_second: rate(counts.refused),
+            given_up_per_second: rate(counts.given_up),
+            live_deliveries_per_second: rate(counts.live),
+            paged: counts.paged,
+            behind: counts.behind,
+            delivery_p50_ms: ms(&counts.deliveries, 0.5),
+            delivery_p99_ms: ms(&counts.deliveries, 0.99),
+            wait_p99_ms: ms(&counts.waits, 0.99),
+            resident_bytes,
+        }
+    }
+}
+
+fn ms(latencies: &Latencies, quantile: f64) -> f64 {
+    latencies.at(quantile) as f64 / 1e3
+}
+
+/// The time from the drop in load until service is as in the `first` phase. `None` if it never is.
+pub fn recovery_s(first: &Phase, slices: &[Counts]) -> Option<f64> {
+    let limit_ms = NORMAL_P99_MIN_MS.max(2.0 * first.delivery_p99_ms.max(first.wait_p99_ms));
+    let is_normal = |slice: &Counts| slice.is_undisturbed() && ms(&slice.deliveries, 0.99).max(ms(&slice.waits, 0.99)) <= limit_ms;
+    let start = slices.windows(RECOVERED_SLICES).position(|window| window.iter().all(is_normal))?;
+    Some(start as f64 * SLICE_US as f64 / 1e6)
+}
+
+#[derive(Debug, Serialize)]
+pub struct Run {
+    pub server: String,
+    /// Posts per second.
+    pub capacity: f64,
+    pub phases: Vec<Phase>,
+    pub recovery_s: Option<f64>,
+    pub behind: u64,
+    /// Each reached both members once and in order.
+    pub acknowledged: u64,
+}
+
+#[derive(Debug, Serialize)]
+pub struct Report {
+    pub rooms: usize,
+    pub runs: Vec<Run>,
+}
+
+impl Report {
+    /// How often a client was told to catch up from history, although it read promptly.
+    pub fn behind(&self) -> u64 {
+        self.runs.iter().map(|run| run.behind).sum()
+    }
+}
+
+impl Benchmark for Report {
+    fn figures(&self) -> Vec<Figure> {
+        let mut figures = Vec::new();
+        for Run { server, phases, recovery_s, .. } in &self.runs {
+            for phase in phases.iter().filter(|phase| phase.multiple >= 1.0) {
+                let name = |what: &str| format!("{server}: {what} at {}×", phase.multiple);
+                let deliveries = Figure::cost(name("live deliveries"), phase.live_deliveries_per_second, "/s");
+                figures.extend([Figure { less_is_better: false, ..deliveries }, Figure::cost(name("p99"), phase.delivery_p99_ms, "ms")]);
+            }
+            figures.extend(recovery_s.map(|seconds| Figure::cost(format!("{server}: recovery"), seconds, "s")));
+        }
+        figures
+    }
+}
+
+impl fmt::Display for Report {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        for run in &self.runs {
+            writeln!(f, "\n{}: {} rooms of 2, capacity {:.0} posts/s", run.server, self.rooms, run.capacity)?;
+            writeln!(f, "load  offered/s  accepted/s  refused/s  given up/s  deliveries/s  p50 ms  p99 ms  with retries  memory MB")?;
+            for phase in &run.phases {
+                let Phase { multiple, offered_per_second: offered, accepted_per_second: accepted, .. } = phase;
+                let Phase { refused_per_second: refused, given_up_per_second: given_up, live_deliveries_per_second: live, .. } = phase;
+                let Phase { delivery_p50_ms: p50, delivery_p99_ms: p99, wait_p99_ms: wait, resident_bytes, .. } = phase;
+                write!(f, "{multiple:>3}×{offered:>11.0}{accepted:>12.0}{refused:>11.0}{given_up:>12.0}{live:>14.0}")?;
+                writeln!(f, "{p50:>8.1}{p99:>8.1}{wait:>14.1}{:>11}", resident_bytes / 1_000_000)?;
+            }
+            match run.recovery_s {
+                Some(seconds) => writeln!(f, "Latency was normal {seconds} s after the load dropped.")?,
+                None => writeln!(f, "Latency did not return to normal within the last phase.")?,
+            }
+            writeln!(f, "All {} acknowledged posts arrived once and in order. `behind` notices: {}.", run.acknowledged, run.behind)?;
+        }
+        Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn slice(latency_ms: u64, refused: u64) -> Counts {
+        let mut counts = Counts { refused, live: 1, ..Counts::default() };
+        counts.deliveries.record(latency_ms * 1_000);
+        counts
+    }
+
+    #[test]
+    fn recovery_needs_a_second_without_refusals_or_high_latency() {
+        let first = Phase::new(0.5, 1.0, &slice(40, 0), 0);
+        let slices = [(5, 9), (5, 0), (90, 0), (70, 0), (5, 0), (5, 0), (5, 0), (400, 0)].map(|(ms, refused)| slice(ms, refused));
+        assert_eq!((recovery_s(&first, &slices), recovery_s(&first, &slices[..6])), (Some(0.75), None));
+    }
+}
