@@ -61,6 +61,13 @@ test('typed names become mentions outside code; channels and shortcodes complete
   await eventually(() => tab.page.url()).toContain(other);
 });
 
+test('suggestions follow text that arrives without key events, as from dictation or an input method', async () => {
+  await open('dictated');
+  await tab.composer.pressSequentially('@');
+  await tab.page.keyboard.insertText('Oka');
+  await tab.page.getByRole('option', { name: 'Ben Okafor', selected: true }).waitFor();
+});
+
 test('Enter passes over a weak suggestion, a paste keeps its link, and a long log becomes a file', async () => {
   await open('pasting', { permissions: ['clipboard-read', 'clipboard-write'] });
   const paste = async (types: Record<string, string>) => {

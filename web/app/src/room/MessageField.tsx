@@ -44,7 +44,11 @@ export function MessageField({ field, text, onText, completion, onKeyDown, onPas
         dir="auto"
         spellCheck
         value={text}
-        onChange={(event) => onText(event.target.value)}
+        onChange={(event) => {
+          onText(event.target.value);
+          // In Chromium, `onSelect` misses text that arrives without a key event.
+          completion.look();
+        }}
         onKeyDown={onKey}
         onSelect={completion.look}
         onPaste={(event) => {
