@@ -84,6 +84,7 @@ test('a voice note is recorded with its waveform, and keeps playing on another p
   await attach('Voice note');
   await ann.page.getByRole('timer').filter({ hasNotText: '0:00' }).waitFor();
   await ann.page.locator('.recorder i[style*="100%"]').first().waitFor();
+  expect([await ann.composer.isVisible(), await button(ann, 'Attach').isVisible()]).toEqual([false, false]);
   await picture(ann, 'files-recording');
   await button(ann, 'Send recording').click();
   // The note is short, and must not end before the test does.
