@@ -9,6 +9,7 @@ import { queryKey, rankPerson, useDebounced } from '../model/search';
 import { useApp, type State } from '../model/state';
 import { useEngine } from '../model/use';
 import { useLoad, type Loaded } from '../model/useLoad';
+import { useRoles } from '../model/useRoles';
 import { spoken } from '../words';
 
 export interface MemberSource extends Loaded<readonly MemberEntry[]> {
@@ -26,6 +27,8 @@ export function useMemberList(state: RoomState, query: string, here: State['here
   const typed = query.trim();
   const settled = useDebounced(typed);
   const found = useLoad(`${room} ${large && settled}`, async () => (large && settled ? members.search(room, settled) : []));
+  // A reconnect replaces the known members with the first page, which may lack the matches.
+  useRoles(room, found.data ?? []);
   const [pageError, setPageError] = useState<unknown>();
   const connected = useApp((app) => app.connection === 'open');
   const isMissing = known === undefined;
