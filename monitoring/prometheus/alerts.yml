@@ -99,6 +99,37 @@ groups:
         annotations:
           summary: "queue {{ $labels.queue }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
           runbook: docs/runbooks/HubbubQueueNearBound.md
+      - alert: HubbubOverloaded
+        expr: |-
+          rate(hubbub_actors_overload_refusals_total[1m]) > 1
+        for: 2m
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} refuses {{ $value | humanize }} posts a second because of overload"
+          runbook: docs/runbooks/HubbubOverloaded.md
+      - alert: HubbubNodeFull
+        expr: |-
+          sum by (instance, why) (rate(hubbub_edge_refused_total{why=~"full|hellos"}[1m])) > 0
+        for: 2m
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} refuses new connections ({{ $labels.why }})"
+          runbook: docs/runbooks/HubbubNodeFull.md
+      - alert: HubbubLogLinesDropped
+        expr: |-
+          increase(hubbub_logs_lines_dropped_total[5m]) > 0
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} drops log lines because its log is not being read"
+          runbook: docs/runbooks/HubbubLogLinesDropped.md
+      - alert: HubbubTenantAtShare
+        expr: |-
+          rate(hubbub_tenant_share_refusals_total[1m]) > 0
+        for: 5m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "a tenant on {{ $labels.instance }} is refused because it has its full share of {{ $labels.pool }}"
+          runbook: docs/runbooks/HubbubTenantAtShare.md
       - alert: HubbubDiskFillsUp
         expr: |-
           predict_linear(hubbub_store_disk_free_bytes[3h], 4 * 3600) < 512 * 1024 * 1024 and hubbub_store_disk_free_bytes offset 1h

@@ -202,6 +202,71 @@ tests:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
         exp_samples: []
+  - name: HubbubOverloaded fires, a page
+    interval: 1m
+    input_series:
+      - { series: "hubbub_actors_overload_refusals_total{instance=\"a\"}", values: "0+6000x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubOverloaded\", severity=\"page\"}", value: 1 }]
+  - name: HubbubOverloaded is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_actors_overload_refusals_total{instance=\"a\"}", values: "0x9 6000x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubNodeFull fires, a page
+    interval: 1m
+    input_series:
+      - { series: "hubbub_edge_refused_total{instance=\"a\", why=\"full\"}", values: "0+100x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubNodeFull\", severity=\"page\"}", value: 1 }]
+  - name: HubbubNodeFull is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_edge_refused_total{instance=\"a\", why=\"hellos\"}", values: "0x9 100x20" }
+      - { series: "hubbub_edge_refused_total{instance=\"a\", why=\"origin\"}", values: "0+100x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubLogLinesDropped fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_logs_lines_dropped_total{instance=\"a\"}", values: "0+10x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubLogLinesDropped\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubLogLinesDropped is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_logs_lines_dropped_total{instance=\"a\"}", values: "10x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
+  - name: HubbubTenantAtShare fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_tenant_share_refusals_total{instance=\"a\", pool=\"uploads\"}", values: "0+10x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubTenantAtShare\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubTenantAtShare is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_tenant_share_refusals_total{instance=\"a\", pool=\"uploads\"}", values: "0x9 10x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
   - name: HubbubDiskFillsUp fires, a page
     interval: 1m
     input_series:

@@ -145,7 +145,8 @@ fn a_sanction_takes_effect_without_reloading_the_others() {
     let cluster = Cluster::start(1, || counting.store());
     let (host, runtime) = (&cluster.nodes[0].host, &cluster.nodes[0].runtime);
     runtime.block_on(async {
-        let (settings, ann, ben) = (Moderation::start(host).settings, user(host).await, user(host).await);
+        let moderation = Moderation::start(host);
+        let (settings, ann, ben) = (&moderation.settings, user(host).await, user(host).await);
         let room = create(host, ann, RoomKind::Group, &[ben]).await.unwrap();
         let post = async |user| submit(host, user, room, RoomCommand::Post { text: "hello".into(), reply: None, origin: None }).await;
         post(ben).await.unwrap();
