@@ -1,4 +1,4 @@
-//! Pure. The outbox of a room's author: a window of ordered posts in flight, and a pause after a refusal.
+//! The outbox of a room's author: a window of ordered posts in flight, and a pause after a refusal.
 
 use std::collections::VecDeque;
 
