@@ -12,7 +12,8 @@ export function isRoomCached(tab: Tab, room: string): Promise<boolean> {
       });
     const database = await done(indexedDB.open('hubbub'));
     const stored = (await done(database.transaction('rooms').objectStore('rooms').get(id))) as
-      Partial<Record<'log' | 'compact', { spans: unknown[] }>> | undefined;
+      | Partial<Record<'log' | 'compact', { spans: unknown[] }>>
+      | undefined;
     database.close();
     return Boolean((stored?.compact ?? stored?.log)?.spans.length);
   }, room);
