@@ -36,6 +36,9 @@ const FIELDS: Record<string, object> = {
   createDocument: { title: 'text' },
 };
 
+/** Query parameters that exclude each other. Each is left out of one request. */
+const EXCLUSIVE: Record<string, string[]> = { members: ['q', 'ids'] };
+
 let node: HubbubNode, root: Actor, ann: Actor, bob: Actor, keyA: Actor, keyB: Actor;
 let ownRoom: string, ownWorkspace: string, rooms: string[], parameters: Record<string, string>;
 
@@ -86,14 +89,20 @@ const leaks = (request: string, response: string): string[] =>
   [SECRET, bob.id, ...rooms].filter((each) => response.includes(each) && !request.includes(each));
 
 /** The request for one target room, with the other tenant's user wherever a user fits. */
-function requestOf(method: string, template: string, operation: Operation, room: string): { route: string; body: unknown } {
+function requestOf(
+  method: string,
+  template: string,
+  operation: Operation,
+  room: string,
+  omitted: string,
+): { route: string; body: unknown } {
   const numbers = { version: '1', revision: '1' };
   const values: Record<string, string> = { ...parameters, ...numbers, room, scope: room };
   const path = template.slice('/v1'.length).replace(/\{(\w+)\}/g, (_, name: string) => values[name] ?? randomUUID());
   const users = { ids: bob.id, users: bob.id, user: bob.id, member: bob.id, involving: bob.id };
   const known: Record<string, string> = { ...users, room, rooms: room, workspace: room, scope: room, q: 'confiden' };
   const query = (operation.parameters ?? []).filter((each) => each.in === 'query' && (each.required || each.name! in known));
-  const pairs = query.map(({ name }) => `${name}=${known[name!] ?? '1'}`);
+  const pairs = query.filter(({ name }) => name !== omitted).map(({ name }) => `${name}=${known[name!] ?? '1'}`);
   const schema = operation.requestBody?.content['application/json']?.schema;
   const body = schema && { ...(sample(openapi, schema, { user: bob.id, room, device }) as object), ...FIELDS[operation.operationId] };
   return { route: `${method.toUpperCase()} ${path}${pairs.length ? '?' : ''}${pairs.join('&')}`, body };
@@ -111,7 +120,9 @@ test.each(['user', 'key', 'key as its user', 'key as the other user', 'key in th
     const [before, failures, tried] = [await victimState(), new Set<string>(), new Set<string>()];
     for (const [template, item] of Object.entries(openapi.paths).filter(([path]) => path.startsWith('/v1/'))) {
       for (const [method, operation] of Object.entries(item).filter(([name]) => name !== 'parameters')) {
-        const requests = [...rooms, ownRoom, ownWorkspace].map((room) => requestOf(method, template, operation, room));
+        const requests = (EXCLUSIVE[operation.operationId] ?? ['']).flatMap((omitted) =>
+          [...rooms, ownRoom, ownWorkspace].map((room) => requestOf(method, template, operation, room, omitted)),
+        );
         for (const [text, { route, body }] of new Map(requests.map((request) => [JSON.stringify(request), request]))) {
           const foreign = [bob.id, ...rooms, parameters.file!, parameters.report!];
           if (method !== 'get' && !foreign.some((id) => text.includes(id))) continue;
