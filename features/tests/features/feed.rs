@@ -95,7 +95,13 @@ fn new_commands_and_the_feed_wait_for_the_feature_level() {
 }
 
 /// Offers to skip every message, and is stuck on its first batch until the gate opens.
-struct Gated(Arc<Semaphore>, Recorder);
+#[derive(Clone)]
+struct Gated {
+    gate: Arc<Semaphore>,
+    recorder: Recorder,
+    batches: Arc<AtomicU32>,
+    skips_offered: Arc<AtomicU32>,
+}
 
 impl Consumer for Gated {
     fn name(&self) -> &'static str {
@@ -103,12 +109,14 @@ impl Consumer for Gated {
     }
 
     fn can_skip(&self, event: &Event) -> bool {
+        self.skips_offered.fetch_add(event.body.is_message().into(), Ordering::Relaxed);
         event.body.is_message()
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
-        let _permit = self.0.acquire().await?;
-        self.1.handle(room, events).await
+        self.batches.fetch_add(1, Ordering::Relaxed);
+        let _permit = self.gate.acquire().await?;
+        self.recorder.handle(room, events).await
     }
 }
 
@@ -116,9 +124,13 @@ impl Consumer for Gated {
 fn an_event_is_not_skipped_while_an_earlier_one_is_unhandled() {
     let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
     let (node, recorder, gate) = (&cluster.nodes[0], Recorder::default(), Arc::new(Semaphore::new(0)));
-    node.runtime.spawn(feed::run(node.host.clone(), Gated(gate.clone(), recorder.clone()), Limits::default()));
+    let consumer = Gated { gate: gate.clone(), recorder: recorder.clone(), batches: Arc::default(), skips_offered: Arc::default() };
+    node.runtime.spawn(feed::run(node.host.clone(), consumer.clone(), Limits::default()));
     let room = cluster.create_room(1);
+    until("the consumer is stuck on the first event", || consumer.batches.load(Ordering::Relaxed) == 1);
     cluster.post(room);
+    // The feed hears of a commit a little later. Had the first event been handled by then, it would rightly skip the message.
+    until("the feed has the message", || consumer.skips_offered.load(Ordering::Relaxed) == 1);
     gate.add_permits(1);
     until("the message arrives", || recorder.head(room) == 2);
     assert_eq!(recorder.events.lock()[&room], [1, 2]);
