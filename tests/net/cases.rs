@@ -1,6 +1,9 @@
 //! The test cases, one per fault.
 
+use loadtest::cluster::defect::Defect;
 use loadtest::scenario::Scenario;
+
+use crate::service::Fault::{self, BetweenFollowers, Follower, Leader};
 
 pub struct Case {
     pub name: &'static str,
@@ -9,13 +12,30 @@ pub struct Case {
     pub small: bool,
     pub nodes: usize,
     pub clocks: bool,
-    /// The scenario's `[[fault]]` table.
-    pub fault: &'static str,
-    pub duration_s: u32,
+    pub kind: Kind,
+}
+
+#[derive(Clone, Copy)]
+pub enum Kind {
+    /// A fault that is healed under load. `fault` is the scenario's `[[fault]]` table.
+    Healed {
+        fault: &'static str,
+        duration_s: u32,
+    },
+    Unhealed(Fault),
+    StoreReturns,
 }
 
 const fn case(name: &'static str, description: &'static str, duration_s: u32, fault: &'static str) -> Case {
-    Case { name, description, small: false, nodes: 3, clocks: false, fault, duration_s }
+    Case { name, description, small: false, nodes: 3, clocks: false, kind: Kind::Healed { fault, duration_s } }
+}
+
+const fn service(name: &'static str, description: &'static str, kind: Kind) -> Case {
+    Case { name, description, small: false, nodes: 3, clocks: false, kind }
+}
+
+const fn unhealed(name: &'static str, description: &'static str, fault: Fault) -> Case {
+    service(name, description, Kind::Unhealed(fault))
 }
 
 const fn small(case: Case) -> Case {
@@ -46,18 +66,34 @@ pub const ALL: &[Case] = &[
     case("roll", "a rolling restart of all nodes", 24, "do = 'roll'\nat = '3s'"),
     case("store_cut", "no node reaches the store for 30 s", 38, "do = 'store_cut'\nat = '3s'\naway = '30s'"),
     small(case("store_kill", "kill -9 of the store process", 10, "do = 'store_kill'\nat = '3s'\naway = '2s'")),
+    unhealed("port_leader", "a firewall closes the leader's peer port for good", Leader(Defect::PeerPortClosed)),
+    unhealed("port_follower", "a firewall closes a follower's peer port for good", Follower(Defect::PeerPortClosed)),
+    unhealed("store_closed", "the store refuses the leader's connections for good", Leader(Defect::StoreClosed)),
+    unhealed("store_silent", "the store drops a follower's packets for good", Follower(Defect::StoreSilent)),
+    unhealed("no_peers", "a follower is cut off from its peers for good", Follower(Defect::NoPeers)),
+    unhealed("broken_pair", "two followers are cut off from each other for good", BetweenFollowers),
+    unhealed("raft_write", "one Raft write of a follower fails", Follower(Defect::RaftWriteFails)),
+    unhealed("clone", "a copy of a follower's data directory starts elsewhere", Follower(Defect::Cloned)),
+    Case { clocks: true, ..unhealed("wrong_clock", "a follower's clock is 40 days ahead for good", Follower(Defect::ClockAhead)) },
+    service("store_returns", "the store returns after an outage for all nodes", Kind::StoreReturns),
 ];
 
 impl Case {
-    /// A filter is a case's name, `all`, `small`, or `turn=N` for the Nth case that is not small, wrapping around.
+    /// A filter is a case's name, `all`, `small`, `service`, or `turn=N` for the Nth case that is not small, wrapping around.
     pub fn matches_filter(&self, filter: &str) -> bool {
         let turn: Option<usize> = filter.strip_prefix("turn=").and_then(|turn| turn.parse().ok());
         let others = || ALL.iter().filter(|case| !case.small);
         let is_in_rotation = turn.is_some_and(|turn| others().nth(turn % others().count()).is_some_and(|case| case.name == self.name));
-        filter == self.name || filter == "all" || filter == "small" && self.small || is_in_rotation
+        let is_in_group = filter == "all" || filter == "small" && self.small || filter == "service" && self.checks_service();
+        filter == self.name || is_in_group || is_in_rotation
     }
 
-    pub fn scenario(&self) -> Scenario {
+    /// Whether the case asserts service, which it can also do on a database.
+    pub fn checks_service(&self) -> bool {
+        !matches!(self.kind, Kind::Healed { .. })
+    }
+
+    pub fn scenario(&self, fault: &str, duration_s: u32) -> Scenario {
         let text = format!(
             r#"
 name = "{name}"
@@ -81,14 +117,12 @@ actions = {{ post = 4, typing = 1, read = 1 }}
 flaps = {{ every = "5s", away = "500ms" }}
 [[phase]]
 name = "{name}"
-lasts = "{duration}s"
+lasts = "{duration_s}s"
 [[fault]]
 {fault}
 "#,
             name = self.name,
             description = self.description,
-            duration = self.duration_s,
-            fault = self.fault
         );
         Scenario::read(&text).unwrap()
     }

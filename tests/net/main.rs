@@ -1,22 +1,26 @@
-//! Runs a cluster and its store process under load, each process in its own network namespace. Each case injects one fault and heals it,
-//! and the history checker must then find no violation in any client's history.
+//! Runs a cluster and its store, each process in its own network namespace. Each case injects one fault. Most heal it under load, and the
+//! history checker must then find no violation in any client's history. The `service` cases assert service while the fault persists.
 //!
-//! Run cases with `cargo test --workspace --test net -- small` (or `all`, or their names). Without arguments the program only lists them,
-//! because they need root and take minutes. `cargo xtask test --only net` runs all of them. NET_REPORTS names a directory for the reports.
+//! Run cases with `cargo test --workspace --test net -- small` (or `all`, `service`, or their names). Without arguments the program only
+//! lists them, because they need root and take minutes. `cargo xtask test --only net` runs all of them. NET_REPORTS names a directory for
+//! the reports, HUBBUB_BIN another server, and HUBBUB_CQL a database node on which the `service` cases run instead of a store process.
 
 mod cases;
+mod service;
+mod traffic;
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use cases::Case;
-use loadtest::cluster::{ClusterSpec, LocalCluster, net};
+use cases::{Case, Kind};
+use loadtest::cluster::{ClusterSpec, Database, LocalCluster, net};
 use loadtest::process;
 use loadtest::report::{RunReport, Verdict};
 use loadtest::run::{self, Options, WorkerKind, WorkerOptions};
+use loadtest::scenario::Scenario;
 
 /// The exit code that tells the `net` stage that this machine cannot run the tests, as in the `power` stage.
 const EXIT_UNSUPPORTED: u8 = 77;
@@ -64,22 +68,32 @@ fn run_case(case: &Case) -> Result<String> {
     // The cluster must exist before the threads that run in its network namespace are spawned.
     let to_owned_key = |(section, key, value): process::Key<'_>| (section.to_owned(), key.to_owned(), value);
     let keys = process::unbounded_keys().into_iter().map(to_owned_key).collect();
-    let spec = ClusterSpec { nodes: case.nodes, spare: 1, net: true, clocks: case.clocks, keys, ..ClusterSpec::default() };
-    let binary = Path::new(env!("CARGO_BIN_EXE_hubbub"));
+    let contact_points = std::env::var("HUBBUB_CQL").into_iter().filter(|_| case.checks_service()).collect();
+    let database = Database { contact_points, ..Database::default() };
+    let spec = ClusterSpec { nodes: case.nodes, spare: 1, net: true, clocks: case.clocks, keys, database, ..ClusterSpec::default() };
+    let binary = PathBuf::from(std::env::var_os("HUBBUB_BIN").unwrap_or_else(|| env!("CARGO_BIN_EXE_hubbub").into()));
     let local = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let cluster = Arc::new(local.block_on(LocalCluster::start(binary, folder.path(), spec))?);
-    let report = runtime()?.block_on(async { tokio::time::timeout(CASE_TIMEOUT, run_load(case, &cluster, folder.path())).await });
-    let report = report.map_err(anyhow::Error::from).and_then(|report| report);
-    let checked = report.and_then(|report| check_report(&report));
+    let cluster = Arc::new(local.block_on(LocalCluster::start(&binary, folder.path(), spec))?);
+    let check = async {
+        match case.kind {
+            Kind::Healed { fault, duration_s } => {
+                check_report(&run_load(case, &case.scenario(fault, duration_s), &cluster, folder.path()).await?)
+            }
+            Kind::Unhealed(fault) => service::during_fault(&cluster, fault).await,
+            Kind::StoreReturns => service::after_store_outage(&cluster).await,
+        }
+    };
+    let checked = runtime()?.block_on(async { tokio::time::timeout(CASE_TIMEOUT, check).await });
+    let checked = checked.map_err(anyhow::Error::from).and_then(|checked| checked);
     if checked.is_err() {
         let logs = local.block_on(cluster.log_tail());
         drop(cluster);
-        return checked.with_context(|| format!("the history is in {}\n{logs}", folder.keep().display()));
+        return checked.with_context(|| format!("the logs and any history are in {}\n{logs}", folder.keep().display()));
     }
     checked
 }
 
-async fn run_load(case: &Case, cluster: &Arc<LocalCluster>, folder: &Path) -> Result<RunReport> {
+async fn run_load(case: &Case, scenario: &Scenario, cluster: &Arc<LocalCluster>, folder: &Path) -> Result<RunReport> {
     let addresses = cluster.addresses().await?;
     let first = *addresses.first().context("the cluster has no nodes")?;
     let options = Options {
@@ -91,7 +105,7 @@ async fn run_load(case: &Case, cluster: &Arc<LocalCluster>, folder: &Path) -> Re
         converge: Duration::from_secs(60),
         ..Options::new("net", first)
     };
-    let report = run::run(&case.scenario(), &options, &|_| {}).await?;
+    let report = run::run(scenario, &options, &|_| {}).await?;
     if let Some(reports) = std::env::var_os("NET_REPORTS") {
         std::fs::create_dir_all(&reports)?;
         std::fs::write(Path::new(&reports).join(format!("{}.html", case.name)), loadtest::report::html::page(&report))?;

@@ -131,7 +131,7 @@ impl LocalCluster {
         Ok(())
     }
 
-    fn other_than(&self, node: &Member) -> Result<Member> {
+    pub(super) fn other_than(&self, node: &Member) -> Result<Member> {
         self.members().into_iter().find(|member| member.host != node.host).context("the cluster has only one node")
     }
 
@@ -145,7 +145,7 @@ impl LocalCluster {
 }
 
 /// The file in a node's directory that holds its clock offset.
-const CLOCK_FILE: &str = "clock";
+pub(super) const CLOCK_FILE: &str = "clock";
 
 /// Returns the environment that makes a node read its clock offset from the file in `folder`. Fails if libfaketime is missing.
 pub fn faketime_environment(folder: &Path) -> Result<Vec<(&'static str, String)>> {

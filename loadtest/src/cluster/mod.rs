@@ -2,8 +2,11 @@
 //! network namespace each so that packets between them can be dropped.
 
 mod database;
+#[doc(hidden)]
+pub mod defect;
 mod fault;
 pub mod net;
+mod relay;
 mod status;
 mod store;
 mod store_process;
@@ -21,6 +24,7 @@ pub use status::Status;
 
 use crate::process::{self, Key, LaunchOptions, Process};
 use crate::run::MonitoredNode;
+use relay::Relay;
 use store::Store;
 
 pub use crate::deprecated::cluster::*;
@@ -28,6 +32,9 @@ pub use crate::deprecated::cluster::*;
 /// How long a cluster may take to become healthy.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
+/// The ports of the store and of a node's peers, in a private network.
+const STORE_PORT: u16 = 7700;
+const PEER_PORT: u16 = 7000;
 
 #[derive(Clone, Debug, Default)]
 pub struct ClusterSpec {
@@ -63,6 +70,7 @@ pub struct LocalCluster {
     spec: ClusterSpec,
     members: Mutex<Vec<Member>>,
     store: tokio::sync::Mutex<Store>,
+    _relay: Option<Relay>,
     // Declared last, so that it is dropped after the processes that run in it.
     net: Option<Net>,
 }
@@ -72,18 +80,26 @@ impl LocalCluster {
     /// thread and the threads that it spawns afterwards move into the cluster's network.
     pub async fn start(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
         let net = if spec.net { Some(Net::create(1 + spec.nodes + spec.spare)?) } else { None };
+        let at = |port| SocketAddr::from((Net::address(STORE_HOST), port));
+        let mut database = spec.database.clone();
+        let mut relay = None;
         if let Some(net) = &net {
+            // The driver would connect to further database nodes directly, which the private network does not allow.
+            ensure!(database.contact_points.len() <= 1, "a cluster in network namespaces can reach only a single database node");
+            if let Some(point) = database.contact_points.first_mut() {
+                let outside = std::mem::replace(point, at(STORE_PORT).to_string());
+                relay = Some(Relay::start(net.listen(STORE_HOST, STORE_PORT)?, outside)?);
+            }
             net.enter()?;
         }
-        let at = |port| SocketAddr::from((Net::address(STORE_HOST), port));
         let (address, admin, prefix) = match &net {
-            Some(net) => (at(7700), at(9190), net.exec_prefix(STORE_HOST)),
+            Some(net) => (at(STORE_PORT), at(9190), net.exec_prefix(STORE_HOST)),
             None => (process::free_address()?, process::free_address()?, Vec::new()),
         };
         let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment: Vec::new() };
-        let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
+        let store = Store::start(binary, &folder.join("store"), launch, &database).await?;
         let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
-        let cluster = Self { binary, folder, spec, members: Mutex::default(), store, net };
+        let cluster = Self { binary, folder, spec, members: Mutex::default(), store, _relay: relay, net };
         for _ in 0..cluster.spec.nodes {
             cluster.add_node().await?;
         }
@@ -114,8 +130,20 @@ impl LocalCluster {
 
     /// Starts another node and waits until it serves.
     pub async fn add_node(&self) -> Result<()> {
-        let members = self.members();
-        let host = members.iter().map(|member| member.host).max().unwrap_or(STORE_HOST) + 1;
+        let token = match self.members().first() {
+            Some(first) => Some(self.join_token(first).await?),
+            None => None,
+        };
+        let member = self.start_node(self.next_host(), token).await?;
+        self.members.lock().unwrap_or_else(PoisonError::into_inner).push(member);
+        Ok(())
+    }
+
+    fn next_host(&self) -> usize {
+        self.members().iter().map(|member| member.host).max().unwrap_or(STORE_HOST) + 1
+    }
+
+    async fn start_node(&self, host: usize, token: Option<String>) -> Result<Member> {
         let (launch, address) = self.launch_options(host)?;
         let mut keys: Vec<Key<'_>> = self.spec.keys.iter().map(|(section, key, value)| (&**section, &**key, value.clone())).collect();
         keys.extend(self.store.lock().await.keys());
@@ -123,13 +151,11 @@ impl LocalCluster {
         if let Some(weight) = self.spec.weights.get(host - 1) {
             keys.push(("cluster", "weight", weight.to_string()));
         }
-        if let Some(first) = members.first() {
-            keys.push(("cluster", "token", format!("\"{}\"", self.join_token(first).await?)));
+        if let Some(token) = token {
+            keys.push(("cluster", "token", format!("\"{token}\"")));
         }
         let started = Process::start_at(&self.binary, &self.folder.join(host.to_string()), &keys, launch).await?;
-        let member = Member { handle: MonitoredNode::started(started).await, host, address: address.to_string() };
-        self.members.lock().unwrap_or_else(PoisonError::into_inner).push(member);
-        Ok(())
+        Ok(Member { handle: MonitoredNode::started(started).await, host, address: address.to_string() })
     }
 
     fn launch_options(&self, host: usize) -> Result<(LaunchOptions, SocketAddr)> {
@@ -137,8 +163,9 @@ impl LocalCluster {
         let mut listen = process::free_address()?;
         if let Some(net) = &self.net {
             let at = |port| SocketAddr::from((Net::address(host), port));
-            (launch.http, launch.admin, listen) = (at(8080), at(9090), at(7000));
+            (launch.http, launch.admin, listen) = (at(8080), at(9090), at(PEER_PORT));
             launch.within = net.exec_prefix(host);
+            launch.within.extend(defect::IGNORE_SIGXFSZ.map(str::to_owned));
         }
         if self.spec.clocks {
             let folder = self.folder.join(host.to_string());

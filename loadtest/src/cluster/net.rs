@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
-use std::net::Ipv4Addr;
+use std::net::{Ipv4Addr, TcpListener};
 use std::os::fd::AsFd;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
@@ -77,9 +77,14 @@ impl Net {
 
     /// Moves this thread, and the threads that it spawns afterwards, into the load generator's namespace.
     pub fn enter(&self) -> Result<(), Error> {
-        let to_error = |error: io::Error| Error(format!("cannot enter the load generator's namespace: {error}"));
-        let file = File::open(format!("/run/netns/{}", self.hub())).map_err(to_error)?;
-        move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network)).map_err(|error| to_error(error.into()))
+        enter_namespace(&self.hub()).map_err(|error| Error(format!("cannot enter the load generator's namespace: {error}")))
+    }
+
+    /// Opens a port on `host` for this process.
+    pub(super) fn listen(&self, host: Host, port: u16) -> io::Result<TcpListener> {
+        let name = self.name(host);
+        let bound = std::thread::spawn(move || enter_namespace(&name).and_then(|()| TcpListener::bind((Self::address(host), port))));
+        bound.join().unwrap_or_else(|_| Err(io::Error::other("the listening thread panicked")))
     }
 
     /// Returns the command prefix that runs a program on `host`.
@@ -109,9 +114,13 @@ impl Net {
         Ok(())
     }
 
-    /// Atomically replaces a host's nftables rules.
     fn apply_rules(&self, host: Host, losses: &BTreeMap<Host, u32>) -> Result<(), Error> {
         let rules: String = losses.iter().map(|(from, percent)| rule(Self::address(*from), *percent)).collect();
+        self.set_rules(host, &rules)
+    }
+
+    /// Atomically replaces the nftables rules for a host's incoming packets. Each rule ends with a newline.
+    pub(super) fn set_rules(&self, host: Host, rules: &str) -> Result<(), Error> {
         let table = format!("flush ruleset\ntable ip loss {{ chain in {{ type filter hook input priority 0\n{rules}}}\n}}\n");
         let mut nft = Command::new("ip");
         nft.args(["netns", "exec", &self.name(host), "nft", "-f", "-"]).stdin(Stdio::piped()).stdout(Stdio::null()).stderr(Stdio::piped());
@@ -125,6 +134,11 @@ impl Net {
             Err(error) => Err(Error(format!("nft: {error}"))),
         }
     }
+}
+
+fn enter_namespace(name: &str) -> io::Result<()> {
+    let file = File::open(format!("/run/netns/{name}"))?;
+    Ok(move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network))?)
 }
 
 fn rule(from: Ipv4Addr, percent: u32) -> String {

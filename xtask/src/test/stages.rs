@@ -76,6 +76,7 @@ const SERVICES: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpe
 const SLOW: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager", "buildah", "Firefox"];
 const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
+const NET: Tools = &["ip", "nft", "faketime", "Java", "Maven"];
 const OBSERVE: Tools = &["Prometheus", "Redis", "Java", "Maven"];
 
 impl Stage {
@@ -121,7 +122,7 @@ pub const STAGES: &[Stage] = &[
     All.stage(Alone, "compat-store", "rolling upgrades on the store process", &[], compat::upgrade_on_store_process),
     All.stage(Alone, "compat-cql", "rolling upgrades on Cassandra", CASSANDRA, compat::upgrade_on_cassandra),
     All.stage(Alone, "slow", "long runs against real services", SLOW, || cassandra::e2e("slow")),
-    All.stage(Alone, "net", "every network fault on a cluster (needs root)", &["ip", "nft", "faketime"], suites::net),
+    All.stage(Alone, "net", "every network fault on a cluster (needs root)", NET, suites::net),
     All.stage(Alone, "install", "`cargo install` of HEAD, with its embedded client", &["Chromium"], install::run),
 ];
 

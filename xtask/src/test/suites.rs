@@ -5,7 +5,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::tally::{self, Tally, WHOLE_STAGE};
-use super::{build, slowest, venv};
+use super::{build, cassandra, slowest, venv};
 use crate::{client, doctor, run};
 
 /// The exit code of a test that lacks root, loop devices or network namespaces.
@@ -28,7 +28,16 @@ pub fn power() -> Result<Tally> {
 }
 
 pub fn net() -> Result<Tally> {
-    run_and_tally(run::cargo().args(["test", "--workspace", "--test", "net", "--", "all"]))
+    let cases = |filter: &str| {
+        let mut tests = run::cargo();
+        tests.args(["test", "--workspace", "--test", "net", "--", filter]).env_remove("HUBBUB_CQL").env_remove("HUBBUB_BIN");
+        tests
+    };
+    let mut tally = run_and_tally(&mut cases("all"))?;
+    if tally.skipped.is_empty() {
+        tally.add(cassandra::with_cluster(1, &["--quick-tables"], |_| cases("service"))?);
+    }
+    Ok(tally)
 }
 
 pub fn web() -> Result<Tally> {

@@ -1,0 +1,139 @@
+//! Injects faults that are never healed into a cluster in network namespaces, and reports what became of each node. Nodes are identified by
+//! their index in [`LocalCluster::nodes`].
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Context, Result, bail, ensure};
+use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+use tokio::process::Command;
+
+use super::fault::CLOCK_FILE;
+use super::{LocalCluster, Member, Net, PEER_PORT, POLL_INTERVAL, STORE_HOST};
+use crate::process::{self, Paused};
+
+/// The longest time for which a disk refuses writes. It covers the replication of one Raft entry.
+const DISK_FAULT_TIME: Duration = Duration::from_secs(3);
+const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
+/// The nftables rule that a closed port amounts to.
+const RESET: &str = "meta l4proto tcp reject with tcp reset\n";
+
+/// A command prefix under which a write beyond the file size limit fails instead of killing the process.
+pub(super) const IGNORE_SIGXFSZ: [&str; 4] = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Defect {
+    /// A firewall drops connections to the node's peer port. Its own connections work.
+    PeerPortClosed,
+    /// The store's host resets the node's connections.
+    StoreClosed,
+    /// The store's host drops the node's packets.
+    StoreSilent,
+    NoPeers,
+    /// The node and this other one cannot reach each other.
+    CutFrom(usize),
+    /// The node's disk refuses writes while one Raft entry is committed. Injection fails unless the node then exits.
+    RaftWriteFails,
+    /// A copy of the node's data directory starts on a spare host. Injection fails unless the copy exits.
+    Cloned,
+    /// The node's clock is 40 days ahead.
+    ClockAhead,
+}
+
+#[derive(Clone, Debug)]
+pub struct NodeState {
+    pub is_ready: bool,
+    /// As in `hubbub cluster status`.
+    pub status: String,
+    pub slots: usize,
+}
+
+impl LocalCluster {
+    #[doc(hidden)]
+    pub async fn inject_defect(&self, defect: Defect, index: usize) -> Result<()> {
+        let net = self.net()?;
+        let node = self.member(index)?;
+        let mut others = self.members().into_iter().filter(|other| other.host != node.host);
+        match defect {
+            Defect::PeerPortClosed => net.set_rules(node.host, &format!("tcp dport {PEER_PORT} drop\n"))?,
+            Defect::StoreClosed => net.set_rules(STORE_HOST, &format!("ip saddr {} {RESET}", Net::address(node.host)))?,
+            Defect::StoreSilent => net.partition(node.host, STORE_HOST)?,
+            Defect::NoPeers => others.try_for_each(|other| net.partition(node.host, other.host))?,
+            Defect::CutFrom(other) => net.partition(node.host, self.member(other)?.host)?,
+            Defect::RaftWriteFails => self.fail_raft_write(&node).await?,
+            Defect::Cloned => self.start_clone(&node).await?,
+            Defect::ClockAhead => std::fs::write(self.folder.join(node.host.to_string()).join(CLOCK_FILE), "+40d")?,
+        }
+        Ok(())
+    }
+
+    /// While the store is unreachable, its host resets the connections of all nodes.
+    #[doc(hidden)]
+    pub fn set_store_reachable(&self, is_reachable: bool) -> Result<()> {
+        Ok(self.net()?.set_rules(STORE_HOST, if is_reachable { "" } else { RESET })?)
+    }
+
+    #[doc(hidden)]
+    pub async fn leader_index(&self) -> Result<usize> {
+        let leader = self.leader().await?;
+        self.members().iter().position(|member| member.host == leader.host).context("the leader has left the cluster")
+    }
+
+    /// Returns each node's own readiness, with its status and slots as the node `observer` reports them. `None` if that does not respond.
+    #[doc(hidden)]
+    pub async fn node_states(&self, observer: usize) -> Result<Option<Vec<NodeState>>> {
+        let Some(status) = self.status(&self.member(observer)?).await? else { return Ok(None) };
+        let mut states = Vec::new();
+        for member in self.members() {
+            let entry = status.entry(&member.address).with_context(|| format!("{} is no longer a member: {status:?}", member.address))?;
+            let is_ready = member.handle.process().await?.is_ready().await;
+            states.push(NodeState { is_ready, status: entry.status.clone(), slots: entry.slots });
+        }
+        Ok(Some(states))
+    }
+
+    fn member(&self, index: usize) -> Result<Member> {
+        self.members().get(index).cloned().context("the cluster has no such node")
+    }
+
+    async fn fail_raft_write(&self, node: &Member) -> Result<()> {
+        let pid = node.handle.process().await?.pid();
+        let target = Pid::from_raw(pid.cast_signed()).context("invalid process ID")?;
+        let usual = prlimit(Some(target), Resource::Fsize, Rlimit { current: Some(0), ..getrlimit(Resource::Fsize) })?;
+        // Creating a token commits a Raft entry.
+        self.join_token(&self.other_than(node)?).await?;
+        if !exits_within(pid, DISK_FAULT_TIME).await {
+            // This fails if the node has just exited.
+            prlimit(Some(target), Resource::Fsize, usual).ok();
+        }
+        ensure!(exits_within(pid, EXIT_TIMEOUT).await, "the node still runs after a failed Raft write");
+        Ok(())
+    }
+
+    async fn start_clone(&self, node: &Member) -> Result<()> {
+        let host = self.next_host();
+        let folder = self.folder.join(host.to_string());
+        let data = self.folder.join(node.host.to_string()).join("data");
+        std::fs::create_dir_all(&folder)?;
+        // The pause makes the copy consistent, as a disk snapshot is.
+        let paused = Paused::new(node.handle.process().await?.pid())?;
+        let copied = Command::new("cp").arg("-a").arg(data).arg(folder).status().await?;
+        drop(paused);
+        ensure!(copied.success(), "cannot copy the data directory");
+        let error = match self.start_node(host, None).await {
+            Ok(clone) => bail!("the clone became ready:\n{}", clone.handle.log_tail().await),
+            Err(error) => error,
+        };
+        match error.downcast_ref::<process::Error>() {
+            Some(process::Error::Ended { status, .. }) if status != "exit status: 0" => Ok(()),
+            _ => Err(error.context("the clone did not exit with an error")),
+        }
+    }
+}
+
+async fn exits_within(pid: u32, timeout: Duration) -> bool {
+    let started = Instant::now();
+    while process::is_alive(pid) && started.elapsed() < timeout {
+        tokio::time::sleep(POLL_INTERVAL).await;
+    }
+    !process::is_alive(pid)
+}
