@@ -4,7 +4,8 @@
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
 //! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
-mod clock;
+#[doc(hidden)]
+pub mod clock;
 pub mod config;
 mod connect;
 mod delivery;

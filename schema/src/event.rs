@@ -20,7 +20,7 @@ pub struct Event {
     pub seq: u64,
     /// Number of messages in the room up to and including this event.
     pub ordinal: u64,
-    /// Unix time in milliseconds, strictly increasing within a room.
+    /// Unix time in milliseconds. It increases within a room, except when a wrong server clock is corrected.
     pub at: u64,
     /// The author of the event.
     pub user: UserId,

@@ -213,7 +213,7 @@ impl Startup<'_> {
         let services = wiring::start(&mut cx, core).await?;
         cx.tasks.spawn(reporter.run().boxed());
         cx.tasks.spawn(crate::backup::status::publish(self.records.clone()).boxed());
-        features::task::spawn(actors.active.clone().run());
+        features::task::spawn(actors.active.clone().run(actors.node.clone()));
         Ok((cx.tasks, services))
     }
 

@@ -1,11 +1,17 @@
-//! Health checks of the background work on this node's journals.
+//! Health checks of this node's clock, and of the background work on its journals.
 
 use schema::SlotId;
 
 use super::Node;
+use crate::clock::CheckedClock;
 use crate::journal::Tail;
 
 impl Node {
+    #[doc(hidden)]
+    pub fn clock(&self) -> &CheckedClock {
+        &self.services.clock
+    }
+
     /// Fails while the events of a served slot cannot be written to history.
     pub fn check_projection(&self) -> Result<(), String> {
         self.check_slots(|tail| tail.projection_failure.get())

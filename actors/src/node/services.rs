@@ -8,6 +8,7 @@ use parking_lot::Mutex;
 use store::{Journal, Records};
 use tokio::sync::Notify;
 
+use crate::clock::CheckedClock;
 use crate::config::Config;
 use crate::connect::Connector;
 use crate::delivery::Delivery;
@@ -29,6 +30,7 @@ use crate::telemetry::trace::Tracer;
 
 /// What the node facade and the supervisor call into.
 pub struct Services {
+    pub clock: Arc<CheckedClock>,
     pub config: Arc<Config>,
     pub ring: Arc<Ring>,
     pub peers: Arc<Peers>,
@@ -56,6 +58,7 @@ impl Services {
         worker_queues: Vec<WorkerQueue>,
     ) -> Self {
         let config = Arc::new(config);
+        let clock = Arc::<CheckedClock>::default();
         let slots = ring.slots();
         let reader =
             Reader::new(records, ring.clone()).with_peers(peers.clone()).with_page_cache(config.pages_bytes_max, config.cache.clone());
@@ -84,6 +87,7 @@ impl Services {
             rpc_handlers: Default::default(),
         });
         let sessions = Arc::new(Sessions {
+            clock: clock.clone(),
             config: config.clone(),
             ring: ring.clone(),
             peers: peers.clone(),
@@ -98,6 +102,7 @@ impl Services {
             homes: Default::default(),
         });
         let rooms = Arc::new(Rooms {
+            clock: clock.clone(),
             config: config.clone(),
             ring: ring.clone(),
             peers: peers.clone(),
@@ -157,6 +162,7 @@ impl Services {
             on_report: Default::default(),
         });
         Self {
+            clock,
             config,
             ring,
             peers,

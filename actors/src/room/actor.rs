@@ -13,7 +13,6 @@ use tokio::time::Instant;
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
 use super::policy::{ReviewContext, Ruling};
 use super::{facts, load};
-use crate::clock::now_ms;
 use crate::error::code_of;
 use crate::journal::Submitter;
 use crate::limits::RETRY_MS;
@@ -212,7 +211,7 @@ impl State {
     fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
         let (mut effects, mut admitted, mut responses, mut direct_responses) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");
-        let now_ms = now_ms();
+        let now_ms = self.ctx.clock.wall_ms();
         let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
         let pending = &mut self.pending;
         let mut apply = |review: Ruling, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);

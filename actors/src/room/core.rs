@@ -312,7 +312,7 @@ impl Core {
             room: self.room,
             seq: self.state.head + 1,
             ordinal: self.state.ordinal + u64::from(body.is_message()),
-            at: now_ms.max(self.state.at + 1),
+            at: self.state.next_event_time(now_ms),
             user: request.user,
             cmid: request.order.cmid,
             body,

@@ -43,7 +43,7 @@ impl Recent {
 
     fn is_over_limit(&self) -> bool {
         let (Some(first), Some(last)) = (self.events.front(), self.events.back()) else { return false };
-        let is_old = last.at.saturating_sub(first.at) > AGE_MS;
+        let is_old = last.at.abs_diff(first.at) > AGE_MS;
         self.bytes > BYTES_MAX || self.events.len() > EVENTS_MAX || (self.events.len() > EVENTS_MIN && is_old)
     }
     pub fn get(&self, seq: u64) -> Option<&Arc<Event>> {

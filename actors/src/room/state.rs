@@ -9,6 +9,7 @@ use schema::{Cmid, Event, EventBody, RoomKind, RoomSettings};
 
 use super::members::Members;
 use super::recent::Recent;
+use crate::clock::TOLERANCE_MS;
 use crate::journal::weight;
 
 /// The limits of a handover snapshot. The byte limit is approximate. A room with more members is loaded from the store instead.
@@ -54,6 +55,12 @@ impl State {
     }
     pub fn is_deleted(&self, seq: u64) -> bool {
         seq <= self.floor || self.deleted.contains(&seq)
+    }
+    /// Times rise, unless a wrong clock has left the room far ahead: then it returns to the present.
+    pub(super) fn next_event_time(&self, now_ms: u64) -> u64 {
+        // A busy room gets ahead without a wrong clock, by at most 1 ms per event.
+        let is_misdated = self.at > now_ms + TOLERANCE_MS + self.head;
+        if is_misdated { now_ms } else { now_ms.max(self.at + 1) }
     }
     /// Adds the next event, either newly admitted or read during activation.
     pub fn push_event(&mut self, event: Arc<Event>, applied: u64) {

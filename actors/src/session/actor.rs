@@ -18,7 +18,6 @@ use super::core::{Attachment, Core, Effect, Input, SessionRoom};
 use super::load;
 use super::pending_response::PendingResponse;
 use super::unsaved::Unsaved;
-use crate::clock::now_ms;
 pub use crate::delivery::room_state;
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
@@ -262,7 +261,12 @@ impl State {
         self.write().await;
     }
     async fn write(&mut self) {
-        if let Err(error) = Box::pin(self.unsaved.write(&*self.ctx.reader.records, self.user)).await {
+        let write = Box::pin(async {
+            let records = &*self.ctx.reader.records;
+            self.unsaved.raise_stamps(records, self.user, self.ctx.clock.wall_ms()).await?;
+            self.unsaved.write(records, self.user).await
+        });
+        if let Err(error) = write.await {
             tracing::warn!(%error, "failed to save read markers and drafts; retrying");
         }
     }
@@ -299,13 +303,13 @@ impl State {
                 ctx.reader.commits().notify(|listener| listener.marker_moved(user, room, mark.seq));
             }
             Effect::SaveChosen(status) => {
-                self.unsaved.set_status(status, now_ms());
+                self.unsaved.set_status(status, ctx.clock.wall_ms());
                 self.write().await;
             }
             // Markers are written with the next periodic save.
             Effect::SaveMarks(markers) => self.unsaved.add_markers(markers),
             Effect::SaveLeft { room, left } => {
-                self.unsaved.set_draft_state(room, left, now_ms());
+                self.unsaved.set_draft_state(room, left, ctx.clock.wall_ms());
                 self.write().await;
             }
             // Legacy rows are no longer written. `load` deletes those that remain.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::client::Status;
-use schema::record::{ChosenStatus, DraftRow, Marker, Receipt, Record};
+use schema::record::{ChosenStatus, DraftRow, Key, Marker, Receipt};
 use schema::{RoomId, UserId};
 use store::{Records, RecordsExt, Write};
 use tokio::sync::Semaphore;
@@ -44,12 +44,22 @@ impl Unsaved {
         self.markers.is_empty() && self.drafts.is_empty() && self.chosen.is_none()
     }
 
+    /// Makes the pending drafts and status win over rows that a wrong clock stamped in the future. Only the running session may call this:
+    /// the save of a stopped one must lose to its successor's.
+    pub async fn raise_stamps(&mut self, records: &dyn Records, user: UserId, now_ms: u64) -> Result<(), store::Error> {
+        if let Some((_, stamp)) = &mut self.chosen {
+            raise_stamp(records, ChosenStatus::key_of(user), stamp, now_ms).await?;
+        }
+        for (room, (_, stamp)) in &mut self.drafts {
+            raise_stamp(records, DraftRow::key_of(user, *room), stamp, now_ms).await?;
+        }
+        Ok(())
+    }
+
     /// Completed writes are not repeated after an error or cancellation.
     pub async fn write(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
-        let chosen = self.chosen.map(|(status, at_ms)| {
-            let row = ChosenStatus { user, status };
-            if status == Status::Online { Write::delete(row.key(), at_ms) } else { Write::put(&row, at_ms) }
-        });
+        // `Online` is stored too, because the stamp of a deletion could not be read.
+        let chosen = self.chosen.map(|(status, at_ms)| Write::put(&ChosenStatus { user, status }, at_ms));
         let drafts = self.drafts.iter().map(|(room, (DraftState { text, unread_from }, at_ms))| {
             let row = DraftRow { user, room: *room, text: text.clone(), unread_from: *unread_from };
             Write::put(&row, *at_ms)
@@ -66,6 +76,13 @@ impl Unsaved {
         }
         Ok(())
     }
+}
+
+async fn raise_stamp(records: &dyn Records, key: Key, stamp: &mut u64, now_ms: u64) -> Result<(), store::Error> {
+    if let Some(stored) = records.get(key).await?.filter(|stored| stored.stamp >= now_ms) {
+        *stamp = (stored.stamp + 1).max(*stamp);
+    }
+    Ok(())
 }
 
 /// Counts and limits the saves that continue after their sessions stopped.

@@ -1,5 +1,6 @@
 //! Tests of the pure cores, without a real store, runtime or clock: scripts of inputs and printed effects (`check`), and property tests.
 
+mod clock;
 mod fold;
 mod handover;
 mod projector;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use actors::clock::TOLERANCE_MS;
 use actors::room::core::Input;
 use actors::room::{Core, Effect, Fact, Need, Outcome, RoomRequest, State};
 use schema::client::{RequestHeader, RoomCommand};
@@ -305,6 +306,23 @@ fn event_times_increase_even_when_the_clock_does_not() {
     }
     let times: Vec<u64> = effects.iter().filter_map(|e| if let Effect::Submit(event) = e { Some(event.at) } else { None }).collect();
     assert_eq!(times, [6, 7]);
+}
+
+#[test]
+fn room_returns_to_the_present_only_from_further_ahead_than_its_traffic_explains() {
+    const NOW: u64 = 1_800_000_000_000;
+    let next_time = |head: u64, ahead_ms: u64| {
+        let mut state = activated(head, head);
+        state.at = NOW + ahead_ms;
+        let order = RequestHeader { id: 0, room: ROOM, cmid: cmid("a"), after: head, prev: None };
+        let act = RoomCommand::Post { text: "x".into(), reply: None, origin: None };
+        let mut effects = Vec::new();
+        Core::new(ROOM, state).handle(Input::Ask(RoomRequest { token: 1, user: user(1), order, act }), NOW, &mut effects);
+        effects.iter().find_map(|effect| if let Effect::Submit(event) = effect { Some(event.at - NOW) } else { None }).unwrap()
+    };
+    assert_eq!(next_time(5, TOLERANCE_MS), TOLERANCE_MS + 1);
+    assert_eq!(next_time(5, 3_600_000), 0);
+    assert_eq!(next_time(4_000_000, 3_600_000), 3_600_001);
 }
 
 #[test]

@@ -1,4 +1,5 @@
-//! Read markers, drafts and statuses that are set while the store rejects writes are saved once it recovers.
+//! Read markers, drafts and statuses that are set while the store rejects writes are saved once it recovers, and win over
+//! those that a wrong clock stamped.
 
 use std::time::Duration;
 
@@ -58,6 +59,33 @@ async fn session_state_is_saved_after_the_store_recovers() {
     let state = connect(&next, room).await;
     assert_eq!((state.read_seq, &*state.draft), (head, "half a"));
     assert_eq!(next.node.presence_of(user(1), &[user(2)]).await.unwrap()[0].status, Status::Offline, "the user is still invisible");
+}
+
+#[tokio::test(start_paused = true)]
+async fn draft_and_status_win_over_those_saved_while_the_clock_was_ahead() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    fixture.node.clock().shift(40 * 86_400_000);
+    fixture.connect(user(2), 1, vec![]).await.unwrap();
+    for (id, status) in [(4, Status::Busy), (5, Status::Online)] {
+        fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Presence(Presence { id, status }));
+    }
+    fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Draft(Draft { id: 6, room, text: "old".into() }));
+    wait_for_ok(&fixture, 6).await;
+    fixture.node.flush().await.unwrap();
+
+    fixture.store.with(|core| core.restart());
+    let corrected = TestNode::on_store(fixture.store.clone()).await;
+    assert_eq!(&*connect(&corrected, room).await.draft, "old");
+    corrected.node.handle_client_event(user(2), connection_id(9), ClientEvent::Presence(Presence { id: 7, status: Status::Invisible }));
+    corrected.node.handle_client_event(user(2), connection_id(9), ClientEvent::Draft(Draft { id: 8, room, text: "new".into() }));
+    wait_for_ok(&corrected, 8).await;
+    corrected.node.flush().await.unwrap();
+
+    fixture.store.with(|core| core.restart());
+    let restarted = TestNode::on_store(fixture.store.clone()).await;
+    assert_eq!(&*connect(&restarted, room).await.draft, "new");
+    assert_eq!(restarted.node.presence_of(user(1), &[user(2)]).await.unwrap()[0].status, Status::Offline, "the user is invisible");
 }
 
 #[tokio::test(start_paused = true)]

@@ -8,7 +8,6 @@ use schema::record::{AuditDay, AuditRow, Record};
 use store::{Range, RecordsExt, Write};
 
 use super::{Audit, DAY_MS, room_of};
-use crate::now_ms;
 use crate::platform::SERVER;
 use crate::platform::shard::Shard;
 
@@ -23,10 +22,11 @@ impl Audit {
     pub async fn expire(self, days: u32) {
         self.host.until_level(FeatureLevel::WORKSPACES).await;
         loop {
-            while !self.host.owns(SERVER) {
+            let Some(now) = self.host.try_checked_ms().filter(|_| self.host.owns(SERVER)) else {
                 crate::platform::host::tick::sleep(OWNER_POLL).await;
-            }
-            if let Err(error) = self.delete_before(((now_ms() / DAY_MS) as u32).saturating_sub(days)).await {
+                continue;
+            };
+            if let Err(error) = self.delete_before(((now / DAY_MS) as u32).saturating_sub(days)).await {
                 tracing::warn!(%error, "cannot delete old audit entries; retrying in an hour");
             }
             tokio::time::sleep(CHECK_EVERY).await;

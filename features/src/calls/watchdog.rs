@@ -7,15 +7,15 @@ use schema::{RoomId, UserId};
 use serde_json::json;
 
 use super::{Calls, Request};
+use crate::Error;
 use crate::jobs::{Handler, Job};
-use crate::{Error, now_ms};
 
 pub struct Watchdog(pub Arc<Calls>);
 
 impl Calls {
     pub(super) async fn schedule_watchdog(&self, room: RoomId, call: CallId) -> Result<(), Error> {
-        let due = now_ms() + 2 * self.config.participant_timeout.as_secs() * 1000;
-        self.jobs.schedule(due, json!([room, call]).to_string().into()).await?;
+        let delay_ms = 2 * self.config.participant_timeout.as_secs() * 1000;
+        self.jobs.schedule_in(delay_ms, json!([room, call]).to_string().into()).await?;
         Ok(())
     }
 }

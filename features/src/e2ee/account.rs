@@ -8,9 +8,9 @@ use uuid::Uuid;
 
 use super::log::Log;
 use super::{KeyServer, SIGNAL, batches};
+use crate::Error;
 use crate::jobs::{Handler, Job};
 use crate::platform::rows;
-use crate::{Error, now_ms};
 
 /// When a job completes the work of a request that failed or whose node died.
 const RECOVERY_DELAY_MS: u64 = 10_000;
@@ -36,7 +36,7 @@ impl KeyServer {
         let mut after = before.clone();
         change(&mut after)?;
         if after != before {
-            self.jobs.schedule(now_ms() + RECOVERY_DELAY_MS, Bytes::copy_from_slice(user.as_bytes())).await?;
+            self.jobs.schedule_in(RECOVERY_DELAY_MS, Bytes::copy_from_slice(user.as_bytes())).await?;
             let revise = |account: &mut KeyAccount| {
                 let (devices, identity) = (account.devices.clone(), account.identity.clone());
                 change(account)?;

@@ -7,7 +7,7 @@ use store::Range;
 use store::records::decode;
 
 use super::{KeyServer, OwnDevice, signed};
-use crate::{Error, now_ms};
+use crate::Error;
 
 const DEVICES_MAX: usize = 100;
 /// A client without persistent storage registers a device at each start. Beyond this, the login's oldest device is removed.
@@ -63,7 +63,7 @@ impl KeyServer {
         let ranges: Vec<Range> = logins.iter().map(|login| Range::one(Login::key_of(account.user, *login))).collect();
         for row in self.host.records().scan_all(ranges).await?.concat() {
             let login: Login = decode(&row)?;
-            logins.retain(|id| *id != login.id || login.revoked || login.expires_at < now_ms());
+            logins.retain(|id| *id != login.id || login.revoked || self.host.try_checked_ms().is_some_and(|now| login.expires_at < now));
         }
         Ok(logins)
     }

@@ -7,8 +7,8 @@ use uuid::Uuid;
 use super::messages::attached;
 use super::rows::part_ids;
 use super::{Files, storage_error};
+use crate::Error;
 use crate::jobs::{Handler, Job};
-use crate::{Error, now_ms};
 
 const SCAN_PAGE: u64 = 200;
 const SCAN_EVENTS_PER_RUN: u64 = 20_000;
@@ -82,7 +82,8 @@ pub struct Expiry(pub Files);
 impl Handler for Expiry {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let (id, owner) = job.payload.split_at_checked(16).unwrap_or_default();
-        let (files, id, owner, now) = (&self.0, FileId(Uuid::from_slice(id)?), UserId(Uuid::from_slice(owner)?), now_ms());
+        let (files, id, owner) = (&self.0, FileId(Uuid::from_slice(id)?), UserId(Uuid::from_slice(owner)?));
+        let now = files.0.host.checked_ms()?;
         let Some(file) = files.record(id).await? else {
             files.own_storage().await?.delete_file(id.0).await?;
             return Ok(files.release(owner, id).await?);

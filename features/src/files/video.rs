@@ -13,7 +13,6 @@ use super::Files;
 use super::convert::INPUT;
 use super::rows::PART_BYTES;
 use crate::jobs::{Handler, Job};
-use crate::now_ms;
 
 const INPUT_BYTES_MAX: u64 = 2 << 30;
 const ATTEMPTS_MAX: u32 = 8;
@@ -31,7 +30,7 @@ impl Handler for Converter {
 
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let Ok(_permit) = tokio::time::timeout(QUEUE_TIME, self.running.acquire()).await else {
-            self.files.0.video_jobs.schedule(now_ms(), job.payload.clone()).await?;
+            self.files.0.video_jobs.schedule(0, job.payload.clone()).await?;
             return Ok(());
         };
         let id = FileId(uuid::Uuid::from_slice(&job.payload)?);

@@ -18,7 +18,7 @@ use super::{Scheduled, timer};
 use crate::jobs::{Handler, Job};
 use crate::platform::rows;
 use crate::webhooks::Verdict;
-use crate::{Error, derive_cmid, now_ms};
+use crate::{Error, derive_cmid};
 
 const POSTPONE_MS: u64 = 1_000;
 
@@ -41,7 +41,7 @@ impl Handler for Scheduled {
         let Ok(lock) = self.locks.get_or_insert_with(&user, || Ok::<_, Infallible>(Arc::default()));
         // Concurrent jobs would each pass every message to the hook, and waiting here would hold up other users' jobs.
         let Ok(_guard) = lock.try_lock() else {
-            self.queue.schedule(now_ms() + POSTPONE_MS, job.payload.clone()).await?;
+            self.queue.schedule_in(POSTPONE_MS, job.payload.clone()).await?;
             return Ok(());
         };
         Ok(self.send_due(user, until).await?)

@@ -107,7 +107,9 @@ impl Notifier {
         let devices = self.account(user).await?.devices;
         let keys = devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins: Vec<Login> = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
-        Ok(devices.into_iter().partition(|device| is_live(device, &logins, now_ms())))
+        // Ended subscriptions are deleted, so none ends by a clock that may be wrong.
+        let now = self.host.try_checked_ms().unwrap_or(0);
+        Ok(devices.into_iter().partition(|device| is_live(device, &logins, now)))
     }
 
     async fn test_device(&self, user: UserId, device: PushDevice) -> Result<PushDelivery, Error> {

@@ -60,14 +60,14 @@ impl Notifier {
         let deadline = now_ms() + RUN_MS;
         for first in (first..NotifyExpiryRow::SHARDS).step_by(SHARDS_PER_STEP.into()) {
             if now_ms() > deadline {
-                return self.schedule(now_ms(), Task::ExpireShards { week, first }).await;
+                return self.schedule(0, Task::ExpireShards { week, first }).await;
             }
             let shards = first..NotifyExpiryRow::SHARDS.min(first + SHARDS_PER_STEP);
             let ranges: Vec<Range> = shards.clone().map(|shard| Range::all(NotifyExpiryRow::partition(week, shard), 1)).collect();
             let found = self.host.records().scan_all(ranges).await?;
             for (shard, rows) in shards.zip(found) {
                 if !rows.is_empty() {
-                    self.schedule(now_ms(), Task::ExpireShard { week, shard, after: None }).await?;
+                    self.schedule(0, Task::ExpireShard { week, shard, after: None }).await?;
                 }
             }
         }
@@ -83,7 +83,7 @@ impl Notifier {
             records.put_many(vec![Write::delete(row.key(), *stamp)]).await?;
         }
         match rows.get(USERS_PER_STEP - 1) {
-            Some((row, _)) => self.schedule(now_ms(), Task::ExpireShard { week, shard, after: Some(row.user) }).await,
+            Some((row, _)) => self.schedule(0, Task::ExpireShard { week, shard, after: Some(row.user) }).await,
             None => Ok(()),
         }
     }
@@ -93,7 +93,7 @@ impl Notifier {
         let deadline = now_ms() + RUN_MS;
         while self.expire_page(week).await? {
             if now_ms() > deadline {
-                return self.schedule(now_ms(), Task::Expire { week }).await;
+                return self.schedule(0, Task::Expire { week }).await;
             }
         }
         Ok(())

@@ -34,7 +34,8 @@ impl PersonalData for Notifier {
             self.release_address(user).await?;
             self.host.records().delete(NotifyAccount::key_of(user)).await?;
             let revision = Write::delete(NotifyRevision { user }.key(), self.next_revision(user).await?);
-            self.host.records().put_many(vec![Write::delete(Attention::key_of(user), now_ms()), revision]).await?;
+            self.host.records().put_many(vec![revision]).await?;
+            self.host.delete_time_stamped(&[Attention::key_of(user)]).await?;
             for week in expiry::oldest_week(now_ms())..=now_ms() / NOTIFY_WEEK_MS {
                 self.delete_week(user, week).await?;
             }

@@ -17,7 +17,6 @@ use super::erasures::Task;
 use super::{Erasures, Ledger, LedgerEntry, index, leave};
 use crate::jobs::{self, Handler, Job};
 use crate::personal::{BoxFuture, PersonalData};
-use crate::platform::host::SESSION_STAMP_LEAD_MS;
 use crate::platform::quota;
 use crate::{Host, derive_cmid, now_ms};
 
@@ -170,7 +169,7 @@ impl Eraser {
 
     async fn erase_session_rows(&self, user: UserId) -> Result<(), store::Error> {
         let records = self.host().records();
-        records.put_many(vec![Write::delete(ChosenStatus::key_of(user), now_ms() + SESSION_STAMP_LEAD_MS)]).await?;
+        self.host().delete_time_stamped(&[ChosenStatus::key_of(user)]).await?;
         loop {
             let drafts = records.scan(Range::all(DraftRow::key_of(user, RoomId::default()), PAGE)).await?;
             let writes: Vec<Write> = drafts.into_iter().map(|row| Write::delete(row.key, row.stamp)).collect();

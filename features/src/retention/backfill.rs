@@ -43,7 +43,7 @@ impl Retention {
             let page = records.partitions(after, ROOMS_PAGE).await?;
             for key in &page {
                 let Ok(room) = <[u8; 16]>::try_from(&key.partition[..]) else { continue };
-                self.schedule(now_ms() + rooms * DELAY_PER_ROOM_MS, Task::Sweep(RoomId::from_bytes(room))).await?;
+                self.schedule(self.host.steady_ms() + rooms * DELAY_PER_ROOM_MS, Task::Sweep(RoomId::from_bytes(room))).await?;
                 rooms += 1;
             }
             let Some(last) = page.last() else { break };

@@ -11,7 +11,6 @@ use schema::{ErrorCode, Event, RoomId};
 use store::{RecordsExt, Write};
 
 use super::Retention;
-use crate::now_ms;
 
 /// A room's newest messages expire with `delete` events, which clients below protocol level 4 need to drop their copies.
 /// The released SDKs hold at most this many events of a room.
@@ -69,7 +68,7 @@ impl Retention {
     /// to the end, so it could otherwise contain a floor without the description of the events below it.
     pub(super) async fn backup_hold(&self) -> Result<Option<u64>, store::Error> {
         let hold = self.host.records().fetch::<BackupHold>(BackupHold::key_of()).await?;
-        Ok(hold.map(|(hold, _)| hold.until).filter(|until| *until > now_ms()))
+        Ok(hold.map(|(hold, _)| hold.until).filter(|until| *until > self.host.steady_ms()))
     }
 
     /// Passes events without text, and any event up to the seq and the ordinal in `expired`. A step shorter than `step_min` is taken only

@@ -13,7 +13,6 @@ use serde::{Deserialize, Serialize};
 use super::floor::Raise;
 use super::{Retention, Task};
 use crate::jobs::{self, Handler, Job, Queue};
-use crate::now_ms;
 
 /// How often a purge checks whether its event is projected. Projection takes longer on a store with a write barrier.
 const PURGE_POLL_MS: u64 = 2_000;
@@ -52,13 +51,13 @@ impl Handler for FloorJobs {
                 } else if !host.purge_dropped(room, seq, after, through).await? {
                     let has_barrier = host.records().write_barrier().await?.is_some();
                     let delay = if has_barrier { PURGE_POLL_WITH_BARRIER_MS } else { PURGE_POLL_MS };
-                    retention.schedule_floor_task(now_ms() + delay, task).await?;
+                    retention.schedule_floor_task(host.steady_ms() + delay, task).await?;
                 } else if !is_repeat {
                     if retention.raisable_floor(room).await? == Some(through) {
                         retention.schedule_floor_task(0, FloorTask::Raise { room, from: through }).await?;
                     }
                     let repeat = FloorTask::Purge { room, seq, after, through, is_repeat: true };
-                    retention.schedule_floor_task(now_ms() + PURGE_REPEAT_MS, repeat).await?;
+                    retention.schedule_floor_task(host.steady_ms() + PURGE_REPEAT_MS, repeat).await?;
                 }
             }
         }

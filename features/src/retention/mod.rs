@@ -6,6 +6,7 @@
 mod backfill;
 mod floor;
 mod floor_jobs;
+mod misdated;
 mod plan;
 mod purge;
 mod sweep;
@@ -24,7 +25,7 @@ pub(crate) use wake::Waker;
 use crate::jobs::{self, Queue};
 use crate::platform::host::View;
 use crate::platform::rows;
-use crate::{Error, Host, now_ms};
+use crate::{Error, Host};
 
 /// The delay of the job that applies a policy if the node stops right after storing it.
 const FALLBACK_MS: u64 = 60_000;
@@ -83,7 +84,7 @@ impl Retention {
             RoomKind::Workspace => Task::WakeChannels { workspace: room, after: RoomId::default() },
             _ => Task::Wake(room),
         };
-        self.schedule(now_ms() + FALLBACK_MS, task).await?;
+        self.schedule(self.host.steady_ms() + FALLBACK_MS, task).await?;
         let change = |row: &mut RetentionRow| {
             row.max_age_s = max_age_s.or(row.max_age_s).filter(|seconds| *seconds > 0);
             if disappear_after_s.is_some_and(|seconds| !plan::set_timer(row, seconds, view.head, view.ordinal)) {

@@ -14,10 +14,11 @@ use tokio::time::Instant;
 
 use super::floor_jobs::FloorTask;
 use super::wake::POLL_FOR_MS;
-use super::{Retention, Task, floor, plan};
+use super::{Retention, Task, floor, misdated, plan};
+use crate::feed;
 use crate::jobs::{Handler, Job};
+use crate::platform::host::View;
 use crate::platform::rows;
-use crate::{feed, now_ms};
 
 const PAGE_EVENTS: u64 = 256;
 const PAGE_CHANNELS: usize = 100;
@@ -34,7 +35,7 @@ impl Handler for Retention {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         match from_msgpack(&job.payload)? {
             Task::Sweep(room) => self.sweep(room, 0).await,
-            Task::Wake(room) => self.sweep(room, now_ms() + POLL_FOR_MS).await,
+            Task::Wake(room) => self.sweep(room, self.host.steady_ms() + POLL_FOR_MS).await,
             Task::WakeChannels { workspace, after } => self.wake_channels(workspace, after).await,
         }
     }
@@ -65,7 +66,7 @@ impl Retention {
                 return Ok(());
             }
             let mut row = RetentionRow { pending: None, poll_until: stored.poll_until.max(poll_until), ..stored.clone() };
-            let now = now_ms();
+            let now = self.host.checked_ms()?;
             let next = self.plan(&mut row, now).await?;
             let continues = next == Some(now) && Instant::now() < deadline;
             let may_raise = next != Some(now) && floor::expired_prefix(&row) > 0;
@@ -74,7 +75,7 @@ impl Retention {
             let next = next.into_iter().chain(held_until).min();
             // A stored job that is due soon enough replaces this one, so duplicate jobs die out.
             let needs_job = |due: &u64| row.due <= now || row.due > *due;
-            if !continues && let Some(due) = next.map(|due| due.max(now_ms() + YIELD_MS)).filter(needs_job) {
+            if !continues && let Some(due) = next.map(|due| due.max(self.host.steady_ms() + YIELD_MS)).filter(needs_job) {
                 self.schedule(due, Task::Sweep(room)).await?;
                 row.due = due;
             }
@@ -118,7 +119,7 @@ impl Retention {
         let mut due = Vec::new();
         for timer in whole_room.iter_mut().chain(&mut row.timers) {
             let (from, end) = (timer.cursor + 1, timer.through.unwrap_or(view.head));
-            let step = self.advance(row.room, timer, end, floor::last_old_ordinal(view.ordinal), now).await?;
+            let step = self.advance(row.room, &view, timer, now, now < row.poll_until).await?;
             if let Some(range) = step.expired {
                 plan::merge(&mut row.expired, range);
                 (row.pending, row.revision) = (Some((from, range.seq)), row.revision + 1);
@@ -135,17 +136,30 @@ impl Retention {
     }
 
     /// Applies the timer to the next page of events. Old messages at the start of the room are taken in larger steps, one floor each.
-    async fn advance(&self, room: RoomId, timer: &mut MessageTimer, end: u64, last_old: u64, now: u64) -> anyhow::Result<plan::Step> {
+    async fn advance(&self, room: RoomId, view: &View, timer: &mut MessageTimer, now: u64, polls: bool) -> anyhow::Result<plan::Step> {
+        let end = timer.through.unwrap_or(view.head);
+        let last_old = floor::last_old_ordinal(view.ordinal);
         let (limit, mut expired) = (end.min(timer.cursor + floor::STEP_EVENTS_MAX), None);
-        loop {
-            let events = self.host.events(room, timer.cursor + 1, limit.min(timer.cursor + PAGE_EVENTS)).await?;
-            let step = plan::advance(timer, &events, now);
+        let lifetime_ms = u64::from(timer.seconds) * 1_000;
+        while timer.cursor < limit {
+            // The event at the cursor shows whether the next one is backdated.
+            let mut events = self.host.events(room, timer.cursor.max(1), limit.min(timer.cursor + PAGE_EVENTS)).await?;
+            misdated::redate(&self.host, &mut events, view.head, now).await?;
+            let backdated_due = misdated::cut_at_backdated(&mut events, lifetime_ms, now);
+            events.retain(|event| event.seq > timer.cursor);
+            let mut step = plan::advance(timer, &events, now);
+            step.due = step.due.or(backdated_due);
+            // The room's next message would make a misdated one expire sooner, and may not wake the room.
+            if polls && events.iter().any(|event| event.seq == timer.cursor + 1 && misdated::is_in_future(event, now)) {
+                step.due = step.due.map(|due| due.min(now + lifetime_ms));
+            }
             expired = step.expired.or(expired);
             let is_old = timer.after_ordinal == 0 && events.last().is_some_and(|event| event.ordinal < last_old);
-            if step.due.is_some() || !is_old || timer.cursor >= limit {
+            if step.due.is_some() || !is_old {
                 return Ok(plan::Step { expired, ..step });
             }
         }
+        Ok(plan::Step { expired, due: None })
     }
 
     async fn delete_pending(&self, row: &RetentionRow) -> anyhow::Result<()> {

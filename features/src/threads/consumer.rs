@@ -105,7 +105,9 @@ impl Threads {
 
 fn add_reply(thread: &mut ThreadRow, event: &Event) -> [Write; 2] {
     thread.posted += 1;
-    (thread.last_seq, thread.last_at) = (event.seq, thread.last_at.max(event.sent_at()));
+    thread.last_seq = event.seq;
+    // An earlier reply is dated after this event only if a wrong clock has been corrected.
+    thread.last_at = thread.last_at.min(event.at).max(event.sent_at());
     thread.authors.retain(|author| *author != event.user);
     thread.authors.insert(0, event.user);
     thread.authors.truncate(AUTHORS_MAX);

@@ -80,7 +80,7 @@ impl Webhooks {
     pub async fn replay_dead_letters(&self, id: IntegrationId) -> Result<(), Error> {
         validate::require(!self.stored(id).await?.ok_or(ErrorCode::NotFound)?.webhook.paused, "the webhook is paused; resume it first")?;
         if let Some(last) = self.dead_letters(id).await?.last() {
-            self.dead_letter_replays.schedule(now_ms(), to_msgpack(&Replay { webhook: id, from: 0, to: last.at })).await?;
+            self.dead_letter_replays.schedule(0, to_msgpack(&Replay { webhook: id, from: 0, to: last.at })).await?;
         }
         Ok(())
     }
@@ -115,7 +115,7 @@ impl Handler for DeadLetterSender {
         letters.retain(|letter| (replay.from..=replay.to).contains(&letter.at));
         for letter in letters {
             if started.elapsed() >= STEP {
-                webhooks.dead_letter_replays.schedule(now_ms(), to_msgpack(&Replay { from: letter.at, ..replay })).await?;
+                webhooks.dead_letter_replays.schedule(0, to_msgpack(&Replay { from: letter.at, ..replay })).await?;
                 break;
             }
             let event = host.events(letter.room, letter.seq, letter.seq).await?.pop().context("the room's history is not available")?;

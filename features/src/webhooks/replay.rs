@@ -11,9 +11,9 @@ use serde::{Deserialize, Serialize};
 
 use super::Webhooks;
 use super::delivery::matches_filters;
+use crate::Error;
 use crate::integrations::validate;
 use crate::jobs::{Handler, Job};
-use crate::{Error, now_ms};
 
 /// After this, a job hands the rest to a new job.
 const STEP: Duration = Duration::from_secs(10);
@@ -39,7 +39,7 @@ impl Webhooks {
         let head = self.registry.host.room(room).await?.ok_or_else(|| Error::new(ErrorCode::NotFound, "field `room`: no such room"))?.head;
         let (from, to) = (from.max(1), to.unwrap_or(head).min(head));
         validate::require(from <= to, format!("field `from`: must not exceed {to}, the last seq to send"))?;
-        self.replays.schedule(now_ms(), to_msgpack(&Replay { webhook: id, room, from, to, parts_sent: 0 })).await?;
+        self.replays.schedule(0, to_msgpack(&Replay { webhook: id, room, from, to, parts_sent: 0 })).await?;
         Ok(())
     }
 
@@ -79,7 +79,7 @@ impl Handler for Webhooks {
             return result;
         }
         if replay.from <= replay.to {
-            self.replays.schedule(now_ms(), to_msgpack(&replay)).await?;
+            self.replays.schedule(0, to_msgpack(&replay)).await?;
         }
         Ok(())
     }

@@ -24,7 +24,7 @@ pub fn store<S: Journal + Records>(store: Arc<S>) -> Store {
 pub struct Process {
     pub host: Host,
     pub ring: Arc<Ring>,
-    node: Node,
+    pub node: Node,
     pub runtime: Runtime,
 }
 

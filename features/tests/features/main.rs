@@ -1,6 +1,7 @@
 //! The platform and the logic of features, on real actors.
 
 mod chat;
+mod clock;
 mod counting;
 mod failover;
 mod feed;

@@ -52,7 +52,7 @@ impl Record for Receipt {
     }
 }
 
-/// A user's unsent text and unread flag in a room. The stamp is the receiving node's clock in milliseconds, so the last writer wins.
+/// A user's unsent text and unread flag in a room. The stamp is the time in milliseconds, or above the stored one if that is later.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DraftRow {
     pub user: UserId,
@@ -77,7 +77,7 @@ impl Record for DraftRow {
     }
 }
 
-/// The status that a user has chosen, if it is not `online`. The stamp is the receiving node's clock in milliseconds.
+/// The status that a user has chosen. No row means `online`. It is stamped like a [`DraftRow`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChosenStatus {
     pub user: UserId,

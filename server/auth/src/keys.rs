@@ -78,8 +78,8 @@ impl Auth {
 
     /// Loads the changes made by other nodes or commands, and deletes expired keys.
     pub(super) async fn reload_keys(&self) -> Result<(), Error> {
-        let now = self.now();
-        self.0.keys.store(load_or_create(self.records(), &self.0.config.issuer, now).await?.into());
+        self.0.keys.store(load_or_create(self.records(), &self.0.config.issuer, self.now()).await?.into());
+        let now = self.expiry_time();
         for (key, _) in self.records().list::<SigningKey>(Range::all(SigningKey::partition(), KEYS_MAX)).await? {
             if key.retired_at.is_some_and(|at| now > at + RETIRED_MS) {
                 self.records().delete(SigningKey::key_of(&key.kid)).await?;

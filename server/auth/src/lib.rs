@@ -356,6 +356,13 @@ impl Auth {
         (self.0.clock)()
     }
 
+    /// The time by which to delete what has expired. While the node distrusts its clock this is 0, so that nothing is.
+    fn expiry_time(&self) -> u64 {
+        // Read first, so that the check covers it.
+        let now = self.now();
+        if self.0.host.get().is_some_and(features::Host::is_clock_held) { 0 } else { now }
+    }
+
     fn records(&self) -> &dyn Records {
         &*self.0.records
     }

@@ -199,7 +199,7 @@ impl Auth {
 
     /// Deletes ended logins, and signs out the least recently used device if the user is at the limit.
     pub(super) async fn evict_logins(&self, user: UserId) -> Result<(), Error> {
-        let now = self.now();
+        let now = self.expiry_time();
         let (active, ended): (Vec<_>, Vec<_>) =
             self.logins(user).await?.into_iter().partition(|(login, _)| !login.revoked && now <= login.expires_at);
         for (login, _) in ended {

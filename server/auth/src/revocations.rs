@@ -97,7 +97,7 @@ impl Auth {
     }
 
     pub(super) async fn refresh_revocations(&self) -> Result<(), Error> {
-        let now = self.now();
+        let now = self.expiry_time();
         self.0.revoked.lock().remove_expired(now);
         self.load_revocations().await?;
         tokio::time::timeout(SWEEP_TIME_MAX, self.sweep_revocations(now)).await.unwrap_or(Ok(()))

@@ -11,7 +11,7 @@ mod sketch;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::now_ms;
+use actors::{Node, now_ms};
 use metrics::{Gauge, gauge};
 use parking_lot::Mutex;
 use schema::UserId;
@@ -62,22 +62,27 @@ impl ActiveUserTracker {
     }
 
     /// Keeps the store and the metrics up to date until it is dropped.
-    pub async fn run(self) {
+    pub async fn run(self, node: Node) {
         let mut ticks = actors::tick::interval(SAVE_INTERVAL);
         loop {
             ticks.tick().await;
-            self.save().await;
+            self.save_and_expire(node.clock().checked_ms().map_or(0, day_of)).await;
         }
     }
 
     /// After a failure, the next call writes the unsaved counts.
     pub async fn save(&self) {
-        if let Err(error) = self.merge().await {
+        self.save_and_expire(0).await;
+    }
+
+    /// Deletes old days only if `checked_day` confirms the wall clock's day.
+    async fn save_and_expire(&self, checked_day: u32) {
+        if let Err(error) = self.merge(checked_day).await {
             tracing::warn!(%error, "failed to save active-user counts; will retry");
         }
     }
 
-    async fn merge(&self) -> Result<(), store::Error> {
+    async fn merge(&self, checked_day: u32) -> Result<(), store::Error> {
         let today = day_of(now_ms());
         self.0.seen.lock().drop_expired(today);
         for _ in 0..ATTEMPTS_MAX {
@@ -89,8 +94,10 @@ impl ActiveUserTracker {
             for (day, expect) in updates {
                 is_saved &= matches!(self.0.records.store(&day, expect).await?, Put::Done { .. });
             }
-            for key in expired {
-                self.0.records.delete(key).await?;
+            if checked_day >= today {
+                for key in expired {
+                    self.0.records.delete(key).await?;
+                }
             }
             if is_saved {
                 self.0.seen.lock().drop_saved(today);

@@ -1,6 +1,7 @@
 //! The interface between features and the core. Only this folder may name `actors`.
 
 pub(crate) mod access;
+mod clock;
 mod cluster;
 mod commands;
 mod errors;
@@ -17,6 +18,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use actors::Node;
+pub(crate) use actors::clock::TOLERANCE_MS as CLOCK_TOLERANCE_MS;
 pub(crate) use actors::error::code_of;
 pub(crate) use actors::{BatchListener, CommitListener, View};
 pub use actors::{now_ms, tick};
@@ -24,7 +26,6 @@ pub(crate) use commands::validate_content;
 pub use rpc::{Caller, RoomService};
 use schema::server::Refusal;
 use store::Records;
-pub(crate) use users::SESSION_STAMP_LEAD_MS;
 
 /// A node as features see it. Reads and commands work for rooms on any node, and reads check no permission.
 #[derive(Clone)]

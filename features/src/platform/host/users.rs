@@ -1,7 +1,7 @@
 //! Reads users' accounts, rooms, presence and read markers.
 
 use schema::client::Status;
-use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, RoomListEntry};
+use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, Key, RoomListEntry};
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, UserId};
 use store::{Error, Range, Write};
@@ -9,7 +9,8 @@ use store::{Error, Range, Write};
 use super::{Host, now_ms};
 
 /// Sessions stamp their rows with the time. Deleting with a later stamp also suppresses writes that are still in flight.
-pub(crate) const SESSION_STAMP_LEAD_MS: u64 = 86_400_000;
+const SESSION_STAMP_LEAD_MS: u64 = 86_400_000;
+const ROWS_PER_CALL: usize = 256;
 
 impl Host {
     pub(crate) async fn joined_rooms(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
@@ -52,8 +53,23 @@ impl Host {
     }
 
     pub(crate) async fn delete_drafts(&self, room: RoomId, users: &[UserId]) -> Result<(), Error> {
-        let stamp = now_ms() + SESSION_STAMP_LEAD_MS;
-        self.records().put_many(users.iter().map(|user| Write::delete(DraftRow::key_of(*user, room), stamp)).collect()).await
+        let keys: Vec<Key> = users.iter().map(|user| DraftRow::key_of(*user, room)).collect();
+        self.delete_time_stamped(&keys).await
+    }
+
+    /// Deletes rows whose stamps are times, also those that a wrong clock stamped in the future.
+    pub(crate) async fn delete_time_stamped(&self, keys: &[Key]) -> Result<(), Error> {
+        for keys in keys.chunks(ROWS_PER_CALL) {
+            let ranges: Vec<Range> = keys.iter().cloned().map(Range::one).collect();
+            let stored = self.records().scan_all(ranges).await?;
+            let mut deletions = Vec::new();
+            for (key, rows) in keys.iter().zip(stored) {
+                let latest = now_ms().max(rows.first().map_or(0, |row| row.stamp));
+                deletions.push(Write::delete(key.clone(), latest + SESSION_STAMP_LEAD_MS));
+            }
+            self.records().put_many(deletions).await?;
+        }
+        Ok(())
     }
 
     pub(crate) async fn is_disabled(&self, user: UserId) -> Result<bool, Error> {

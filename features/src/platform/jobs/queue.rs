@@ -12,7 +12,7 @@ use uuid::Uuid;
 use super::agenda::{self, SlotBucket};
 use super::bucket::{self, Bucket};
 use super::legacy;
-use crate::platform::host::{Host, now_ms};
+use crate::platform::host::Host;
 use crate::platform::rows;
 
 pub const PAYLOAD_BYTES_MAX: usize = 32 * 1024;
@@ -22,17 +22,17 @@ pub const PAYLOAD_BYTES_MAX: usize = 32 * 1024;
 pub struct Queue {
     pub(super) host: Host,
     pub(super) name: &'static str,
-    clock: Arc<dyn Fn() -> u64 + Send + Sync>,
+    clock: Option<Arc<dyn Fn() -> u64 + Send + Sync>>,
 }
 
 impl Queue {
     pub fn new(host: Host, name: &'static str) -> Self {
-        Self { host, name, clock: Arc::new(now_ms) }
+        Self { host, name, clock: None }
     }
 
-    /// Replaces the system clock, in milliseconds since 1970.
+    /// Replaces the node's clock, in milliseconds since 1970.
     pub fn with_clock(self, clock: impl Fn() -> u64 + Send + Sync + 'static) -> Self {
-        Self { clock: Arc::new(clock), ..self }
+        Self { clock: Some(Arc::new(clock)), ..self }
     }
 
     /// Schedules a job for `due`, in milliseconds since 1970. On success the job is durable. After an error it may still run.
@@ -41,9 +41,15 @@ impl Queue {
             return Err(Error::Unusable(format!("the job payload has {} bytes; the limit is {PAYLOAD_BYTES_MAX}", payload.len())));
         }
         let id = JobId(Uuid::new_v4());
-        let due = due.max(self.now());
+        // A clock that may be wrong must not postpone a job that is due at once.
+        let due = due.max(self.checked_now().unwrap_or(0));
         self.insert(JobRow { queue: self.name.into(), slot: SlotId(0), bucket: 0, due, id, attempt: 0, payload }).await?;
         Ok(id)
+    }
+
+    /// Like [`Self::schedule`], after a delay that a jump of the clock does not lengthen.
+    pub(crate) async fn schedule_in(&self, delay_ms: u64, payload: Bytes) -> Result<JobId, Error> {
+        self.schedule(self.now() + delay_ms, payload).await
     }
 
     /// Chooses the row's slot and bucket. The row must be written before its bucket is listed; see the worker's `retire`.
@@ -68,6 +74,12 @@ impl Queue {
     }
 
     pub(super) fn now(&self) -> u64 {
-        (self.clock)()
+        self.clock.as_ref().map_or_else(|| self.host.steady_ms(), |clock| clock())
+    }
+
+    /// The time up to which jobs may run. `None` while none may.
+    pub(super) fn checked_now(&self) -> Option<u64> {
+        let checked = self.host.try_checked_ms()?;
+        Some(self.clock.as_ref().map_or(checked, |clock| clock()))
     }
 }

@@ -47,11 +47,12 @@ pub(super) async fn run(runner: &Runner) {
             let progress = waiting.entry(at).or_insert_with(|| Progress { at, next: start, from: 0, finished: Finished::new() });
             (progress.next, progress.from) = (progress.next.min(due.max(start)), progress.from.min(due));
         }
-        let now = queue.now();
-        let mut ready: Vec<(u64, SlotBucket)> = waiting.values().filter(|it| it.next <= now).map(|it| (it.next, it.at)).collect();
+        let now = queue.checked_now();
+        let mut ready: Vec<(u64, SlotBucket)> = waiting.values().filter(|it| Some(it.next) <= now).map(|it| (it.next, it.at)).collect();
         ready.sort_unstable_by_key(|(next, _)| Reverse(*next));
-        let oldest = visiting.values().chain(ready.last().map(|(next, _)| next)).copied().min();
-        lag.set(Duration::from_millis(now.saturating_sub(oldest.unwrap_or(now))));
+        // A job that was scheduled without a checked clock is due at 0, which says nothing about its delay.
+        let oldest = visiting.values().chain(ready.iter().map(|(next, _)| next)).copied().filter(|next| *next > 0).min();
+        lag.set(Duration::from_millis(now.zip(oldest).map_or(0, |(now, oldest)| now.saturating_sub(oldest))));
 
         let mut next_tick = pin!(tick::sleep(POLL));
         loop {
@@ -128,7 +129,8 @@ impl Progress {
     /// scheduled then usually still has the job that scheduled it.
     async fn run_due(&mut self, runner: &Runner) -> Result<Option<u64>> {
         let (queue, SlotBucket { slot, bucket }) = (&runner.queue, self.at);
-        let (records, now) = (queue.host.records(), queue.now());
+        let Some(now) = queue.checked_now() else { return Ok(Some(self.next)) };
+        let records = queue.host.records();
         let delete_before = now - now % BUCKET_MS;
         let (mut from, mut next) = (Some(Bytes::copy_from_slice(&self.from.to_be_bytes())), u64::MAX);
         let mut has_rows = false;

@@ -1265,7 +1265,7 @@ export interface Event {
   seq: number;
   /** Number of messages in the room up to and including this event. */
   ordinal: number;
-  /** Unix time in milliseconds, strictly increasing within a room. */
+  /** Unix time in milliseconds. It increases within a room, except when a wrong server clock is corrected. */
   at: number;
   /** The author of the event. */
   user: UserId;

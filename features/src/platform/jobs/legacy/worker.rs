@@ -82,10 +82,13 @@ struct Worker<'a> {
 impl Worker<'_> {
     async fn run(mut self) {
         loop {
-            let now = self.queue.now();
-            match self.poll(now).await {
-                Ok(()) => self.done_until.store(now, Ordering::Relaxed),
-                Err(error) => tracing::warn!(queue = self.queue.name, slot = self.slot.0, %error, "cannot poll the job queue; retrying"),
+            if let Some(now) = self.queue.checked_now() {
+                match self.poll(now).await {
+                    Ok(()) => self.done_until.store(now, Ordering::Relaxed),
+                    Err(error) => {
+                        tracing::warn!(queue = self.queue.name, slot = self.slot.0, %error, "cannot poll the job queue; retrying")
+                    }
+                }
             }
             tick::sleep(POLL).await;
         }

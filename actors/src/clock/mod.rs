@@ -1,8 +1,14 @@
 //! Wall-clock and monotonic time.
 
+mod checked;
+mod jump;
+
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use tokio::time::Instant;
+
+pub use checked::CheckedClock;
+pub use jump::{HOLD_MS, Hold, JumpCheck, Reading, TOLERANCE_MS, Verdict};
 
 /// Returns the wall-clock time in milliseconds since the Unix epoch, for display. Pure cores must not call this; they take it as a value.
 pub fn now_ms() -> u64 {
