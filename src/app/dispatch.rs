@@ -220,7 +220,7 @@ impl Dispatcher {
         }
         let this = self.clone();
         self.spawn_for(connection, async move {
-            match this.limited_read(this.node.page(user, query, format)).await {
+            match this.limited_read(room, this.node.page(user, query, format)).await {
                 Ok(page) => this.queue_for(connection).push(WorkerCommand::Page { connection, id, page }),
                 Err(error) => this.respond(connection, id, Err(error)),
             }
@@ -231,7 +231,7 @@ impl Dispatcher {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let StateHash { id, room, from, to } = request;
-            let hash = this.limited_read(this.node.state_hash(user, room, from, to)).await;
+            let hash = this.limited_read(room, this.node.state_hash(user, room, from, to)).await;
             let response = hash.map(|hash| ServerEvent::StateHash(server::StateHash { id, room, from, to, hash }));
             this.respond(connection, id, response);
         });
@@ -256,8 +256,10 @@ impl Dispatcher {
     }
 
     /// Runs a read under a permit. The timeout includes the wait for the permit, because the client gives up by then.
-    async fn limited_read<T>(&self, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
+    async fn limited_read<T>(&self, room: RoomId, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
         let limited = async {
+            // Reads of unavailable rooms must not take the permits of the others.
+            self.node.wait_for_owner(room).await?;
             let _permit = self.reads.acquire().await;
             read.await
         };

@@ -4,7 +4,7 @@ use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
 use hubbub::config::limits::Limits;
 use hubbub::edge::{ViewerEvent, WorkerEvent};
 use schema::access::ViewerPolicy;
-use schema::server::Signal;
+use schema::server::{Behind, Signal};
 use schema::viewer::{Subscribed, SubscriptionStart, UnsubscribeReason, Unsubscribed};
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
@@ -129,6 +129,21 @@ fn viewer_that_is_behind_skips_ahead_by_subscribing_again() {
     let mut viewer = subscribe(&edge, viewer, false);
     edge.broadcast(room(1), vec![message(room(1), 901, "live again")]);
     assert!(matches!(viewer.event(), ServerEvent::Event(event) if event.seq == 901));
+}
+
+#[test]
+fn stalled_room_is_reported_to_members_and_viewers_without_pausing_its_events() {
+    let edge = TestEdge::new();
+    let mut clients = [anonymous(&edge, false), edge.member(user(1), &[room(1)]).0];
+    let behind = ServerEvent::Behind(Behind { room: room(1), head: 0 });
+    edge.send_command(WorkerCommand::Ephemeral { room: room(1), event: EncodedEvent::new(behind.clone()), except: None });
+    for client in &mut clients {
+        assert_eq!(client.event(), behind);
+    }
+    edge.broadcast(room(1), vec![message(room(1), 1, "served again")]);
+    for client in &mut clients {
+        assert!(matches!(client.event(), ServerEvent::Event(event) if event.seq == 1));
+    }
 }
 
 #[test]

@@ -3,8 +3,12 @@
 //!
 //! A connection subscribes first and then reads missed events up to the head that the subscription returned, which leaves no gap. The I/O
 //! worker buffers live events until the initial sync has been written.
+//!
+//! Clients leave every room that `ready` omits. An unavailable room is therefore listed with its last known state and marked with `behind`,
+//! and `deferred.rs` subscribes the connection later.
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,19 +16,20 @@ use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::client::Resume;
 use schema::peer::{PeerMessage, PeerRequest};
-use schema::server::{ClientLimits, Gap, Ready, Refusal, RoomState};
+use schema::server::{Behind, ClientLimits, Gap, Ready, Refusal, RoomState};
 use schema::{ConnectionId, ErrorCode, Event, RoomId, ServerEvent, UserId, limits};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::clock::now_ms;
-use crate::connect::ConnectRequest;
-use crate::connect::Connector;
-use crate::connect::disconnect;
+use crate::connect::unavailable::{self, UnavailableSlots};
+use crate::connect::{ConnectRequest, Connector, deferred, disconnect};
 use crate::delivery::room_state;
+use crate::delivery::subscribers::{DeferredRoom, WaitingConnection};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::error::code_of;
-use crate::history::Confirmation;
+use crate::history::{Confirmation, View};
+use crate::limits::RETRY_NODE_MS;
 use crate::session::core::{Core, Loaded, SessionRoom};
 use crate::session::{Attachment, SessionMessage, load, load_rooms};
 use crate::telemetry::metrics::{Resumed, metrics};
@@ -36,17 +41,30 @@ const UNLISTED_MAX: usize = 64;
 /// How long an attachment is retried while the session changes owner.
 const ATTACH_TIMEOUT: Duration = Duration::from_secs(4);
 const ATTACH_RETRY_DELAY: Duration = Duration::from_millis(20);
+/// A session owner that has been unreachable for this long is not failing over. Waiting for it would only hold up other users' syncs.
+const OWNER_LOST_SECONDS: u32 = 10;
 /// Longer than a session owner takes to respond, or to finish a request that the caller has abandoned.
 const LATE_DETACH_DELAY: Duration = Duration::from_secs(10);
+
+/// The frames that answer `hello`, and the rooms to which the connection could not be subscribed.
+struct InitialSync {
+    events: Vec<EncodedEvent>,
+    deferred: HashMap<RoomId, DeferredRoom>,
+}
 
 /// Attaches the connection and queues its initial sync. On failure, detaches it and returns the refusal to send to the client.
 pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), Refusal> {
     let started = Instant::now();
     let ConnectRequest { user, login, connection, .. } = request;
     ctx.presence.attach(user, Attachment { connection, login });
-    let events = build_initial_sync(ctx, request).await;
-    let events = events.inspect_err(|_| disconnect::detach(ctx, user, connection))?;
-    ctx.subscribers.worker_queue(connection).push(WorkerCommand::Greet { connection, user, events });
+    let sync = build_initial_sync(ctx, request).await.map_err(|refusal| {
+        disconnect::detach(ctx, user, connection);
+        Refusal { retry_after_ms: refusal.code.is_temporary().then_some(RETRY_NODE_MS), ..refusal }
+    })?;
+    ctx.subscribers.worker_queue(connection).push(WorkerCommand::Greet { connection, user, events: sync.events });
+    if !sync.deferred.is_empty() {
+        deferred::defer(ctx, connection, WaitingConnection { user, rooms: sync.deferred });
+    }
     metrics().initial_sync_seconds.record(started.elapsed());
     Ok(())
 }
@@ -66,27 +84,40 @@ pub async fn attach_at_session_owner(
     user_rooms(ctx, user, attachment, again).await
 }
 
-async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<Vec<EncodedEvent>, Refusal> {
-    let ConnectRequest { user, device, login, connection, resume } = request;
-    let mut session_rooms = attach(ctx, user, Attachment { connection, login }, false).await.map_err(|code| Refusal::new(0, code))?;
+async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<InitialSync, Refusal> {
+    let ConnectRequest { user, device, login, connection, mut resume } = request;
+    let refusal = |error: store::Error| Refusal::new(0, code_of(error));
+    let mut session_rooms = attach_unless_lost(ctx, user, Attachment { connection, login }).await.map_err(|code| Refusal::new(0, code))?;
     if session_rooms.len() > limits::CONNECTED_ROOMS_MAX {
         let (rooms, max) = (session_rooms.len(), limits::CONNECTED_ROOMS_MAX);
         let message = format!("this user is in {rooms} rooms, but a connection supports at most {max}; leave some, or use webhooks");
         return Err(Refusal { message, ..Refusal::new(0, ErrorCode::TooLong) });
     }
-    session_rooms.extend(unlisted(ctx, user, &session_rooms, &resume).await.map_err(|error| Refusal::new(0, code_of(error)))?);
+    let slots = UnavailableSlots::default();
+    let (verified, unverified) = unlisted(ctx, &slots, user, &session_rooms, &resume).await.map_err(refusal)?;
+    session_rooms.extend(verified);
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
     // Concurrent, so that subscriptions to remote rooms overlap.
-    let joins = stream::iter(session_rooms).map(async |session_room| {
-        let view = ctx.delivery.join(user, &session_room, connection).await?;
-        let Some(view) = view else { return Ok::<_, store::Error>(None) };
-        Ok(Some(room_state(user, &ctx.reader.with_mentions(user, session_room, &view).await, &view)))
-    });
-    let rooms = joins.buffered(JOINS_MAX).try_filter_map(async |room| Ok(room)).try_collect().await;
-    let rooms: Vec<RoomState> = rooms.map_err(|error| Refusal::new(0, code_of(error)))?;
-    let missed = missed_events(ctx, &rooms, resume).await.map_err(|error| Refusal::new(0, code_of(error)))?;
+    let joins = stream::iter(session_rooms).map(|session_room| join_or_defer(ctx, &slots, user, session_room, connection));
+    let outcomes: Vec<Option<ListedRoom>> = joins.buffered(JOINS_MAX).try_collect().await.map_err(refusal)?;
+    let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));
+    let mut rooms = Vec::with_capacity(outcomes.len());
+    let mut notices = Vec::new();
+    let mut deferred = HashMap::new();
+    for ListedRoom { state, deferred: deferred_room } in outcomes.into_iter().flatten().chain(unverified) {
+        if let Some(deferred_room) = deferred_room {
+            notices.push(EncodedEvent::new(ServerEvent::Behind(Behind { room: state.room, head: state.head })));
+            deferred.insert(state.room, *deferred_room);
+        }
+        rooms.push(state);
+    }
+    for position in &resume {
+        deferred.entry(position.room).and_modify(|room: &mut DeferredRoom| room.after = position.seq);
+    }
+    resume.retain(|position| !deferred.contains_key(&position.room));
+    let missed = missed_events(ctx, &rooms, resume).await.map_err(refusal)?;
     let ready = Ready {
         level: limits::LEVEL,
         user,
@@ -100,22 +131,87 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
         nodes: ctx.config.nodes.clone(),
     };
     let mut events = vec![EncodedEvent::new(ServerEvent::Ready(ready))];
+    events.extend(notices);
     events.extend(missed);
-    Ok(events)
+    Ok(InitialSync { events, deferred })
 }
 
-/// Returns resumed rooms that the user is in but the session owner did not list. Such a room is between owners, and its next owner notifies
-/// the session. Fails if the user's membership of one of them cannot be determined.
-async fn unlisted(ctx: &Arc<Connector>, user: UserId, listed: &[SessionRoom], resume: &[Resume]) -> Result<Vec<SessionRoom>, store::Error> {
+/// A room as `ready` lists it.
+struct ListedRoom {
+    state: RoomState,
+    /// Set if the room is unavailable.
+    deferred: Option<Box<DeferredRoom>>,
+}
+
+impl ListedRoom {
+    fn deferred(user: UserId, session_room: SessionRoom, view: &View) -> Self {
+        let state = room_state(user, &session_room, view);
+        Self { state, deferred: Some(Box::new(DeferredRoom { session_room, after: view.head })) }
+    }
+}
+
+/// Returns `None` if the room does not exist or the user has left it.
+async fn join_or_defer(
+    ctx: &Connector,
+    slots: &UnavailableSlots,
+    user: UserId,
+    session_room: SessionRoom,
+    connection: ConnectionId,
+) -> Result<Option<ListedRoom>, store::Error> {
+    let joined = slots.attempt(ctx, session_room.room, pin!(ctx.delivery.join(user, &session_room, connection))).await?;
+    match joined {
+        Some(Some(view)) => {
+            let session_room = ctx.reader.with_mentions(user, session_room, &view).await;
+            Ok(Some(ListedRoom { state: room_state(user, &session_room, &view), deferred: None }))
+        }
+        Some(None) => Ok(None),
+        None => {
+            let view = unavailable::last_known_view(ctx, user, &session_room).await?;
+            Ok(Some(ListedRoom::deferred(user, session_room, &view)))
+        }
+    }
+}
+
+/// Looks up the resumed rooms that the session owner did not list. The user may be in such a room if it is between owners; its next owner
+/// notifies the session. Returns the rooms that the user is in, and those that are unavailable.
+async fn unlisted(
+    ctx: &Arc<Connector>,
+    slots: &UnavailableSlots,
+    user: UserId,
+    listed: &[SessionRoom],
+    resume: &[Resume],
+) -> Result<(Vec<SessionRoom>, BTreeSet<RoomId>), store::Error> {
     let listed: HashSet<RoomId> = listed.iter().map(|entry| entry.room).collect();
-    let missing: Vec<RoomId> = resume.iter().map(|resume| resume.room).filter(|room| !listed.contains(room)).take(UNLISTED_MAX).collect();
-    let roles = try_join_all(missing.iter().map(|room| ctx.reader.role(*room, user))).await?;
-    let rooms: BTreeMap<_, _> = missing.into_iter().zip(roles).filter_map(|(room, role)| Some((room, (role?, 0)))).collect();
+    let missing = resume.iter().map(|resume| resume.room).filter(|room| !listed.contains(room));
+    let missing: BTreeSet<RoomId> = missing.take(UNLISTED_MAX).collect();
+    let lookups = missing.clone().into_iter().map(|room| async move {
+        let lookup = pin!(ctx.reader.role(room, user));
+        slots.attempt(ctx, room, lookup).await
+    });
+    let roles = try_join_all(lookups).await?;
+    let mut rooms = BTreeMap::new();
+    let mut unverified = BTreeSet::new();
+    for (room, role) in missing.into_iter().zip(roles) {
+        match role {
+            Some(Some(role)) => _ = rooms.insert(room, (role, 0)),
+            Some(None) => {}
+            None => _ = unverified.insert(room),
+        }
+    }
     if rooms.is_empty() {
-        return Ok(Vec::new());
+        return Ok((Vec::new(), unverified));
     }
     let snapshot = ctx.sessions.cached_snapshot(user);
-    Ok(Core::new(user, 0, Loaded { rooms, ..load(&ctx.sessions, user, snapshot).await? }).rooms())
+    let loaded = load(&ctx.sessions, user, snapshot).await?;
+    Ok((Core::new(user, 0, Loaded { rooms, ..loaded }).rooms(), unverified))
+}
+
+/// Like [`attach`] for a new connection, but fails at once if the session owner has been unreachable for long.
+pub(super) async fn attach_unless_lost(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> Result<Vec<SessionRoom>, ErrorCode> {
+    if ctx.router.session_owner(user).is_some_and(|owner| ctx.peers.unreachable_seconds(owner) >= OWNER_LOST_SECONDS) {
+        return Err(ErrorCode::Unavailable);
+    }
+    attach(ctx, user, attachment, false).await
 }
 
 /// Registers a local connection with the user's session owner and returns the user's rooms. `again` means that the connection has its rooms
@@ -166,7 +262,8 @@ fn schedule_late_detach(ctx: &Arc<Connector>, user: UserId, connection: Connecti
 ///
 /// Fails with `unavailable` if another node may own the session by now.
 async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
-    ctx.sessions.confirm_ownership(user).await?;
+    // Without the store, confirmations queue up behind one another's timeouts.
+    tokio::time::timeout(ATTACH_TIMEOUT, ctx.sessions.confirm_ownership(user)).await.map_err(|_| ErrorCode::Unavailable)??;
     ctx.sessions.homes.wait_for_handover(ctx.router.session_slot(user)).await;
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);

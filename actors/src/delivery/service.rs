@@ -9,7 +9,7 @@ use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, U
 
 use crate::delivery::presence::{OnlineDeltas, Presence};
 use crate::delivery::relay::Relay;
-use crate::delivery::subscribers::Subscribers;
+use crate::delivery::subscribers::{DeferredRoom, Subscribers};
 use crate::history::{Reader, View};
 use crate::limits::RETRY_MS;
 use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
@@ -67,6 +67,26 @@ impl Delivery {
         }
         Ok(view)
     }
+    /// Subscribes the connection to a room that was unavailable at its initial sync. Returns false if the user is not a member.
+    pub(crate) async fn join_deferred(
+        &self,
+        user: UserId,
+        deferred: &DeferredRoom,
+        connection: ConnectionId,
+    ) -> Result<bool, store::Error> {
+        let Some(view) = self.subscribers.join_deferred(&self.reader, user, deferred, connection).await? else { return Ok(false) };
+        if view.online == 0 {
+            self.schedule_online_count(deferred.session_room.room);
+        }
+        self.correct_mentions(user, &deferred.session_room, connection, &view).await;
+        Ok(true)
+    }
+    /// Sends the room's state again if the mentions in `entry`, which the connection has received, are not those as of `view`.
+    async fn correct_mentions(&self, user: UserId, entry: &SessionRoom, connection: ConnectionId, view: &View) {
+        if self.reader.with_mentions(user, entry.clone(), view).await.mentions != entry.mentions {
+            self.subscribers.send_room_state(user, &self.with_mentions(user, entry.clone()).await, connection, view.removed);
+        }
+    }
     /// Returns `session_room` with its mentions as of the broadcast head. Repeats the lookup if the room advances meanwhile.
     pub async fn with_mentions(&self, user: UserId, mut session_room: SessionRoom) -> SessionRoom {
         const ATTEMPTS: usize = 3;
@@ -81,13 +101,15 @@ impl Delivery {
     /// Subscribes the user's connections to a room and sends them its state.
     pub async fn add_room_to_connections(&self, user: UserId, entry: &SessionRoom, connections: Vec<ConnectionId>) {
         for connection in connections {
+            // A deferred join also replays what the client has missed.
+            if self.subscribers.deferred.lock().contains(connection, entry.room) {
+                continue;
+            }
             match self.join(user, entry, connection).await {
                 Ok(Some(view)) => {
                     // Sent before any lookup, because clients drop events of rooms they do not know yet.
                     self.subscribers.send(connection, ServerEvent::Room(room_state(user, entry, &view)));
-                    if self.reader.with_mentions(user, entry.clone(), &view).await.mentions != entry.mentions {
-                        self.subscribers.send_room_state(user, &self.with_mentions(user, entry.clone()).await, connection, view.removed);
-                    }
+                    self.correct_mentions(user, entry, connection, &view).await;
                 }
                 Ok(None) => {}
                 // The client gets the room with its next initial sync.

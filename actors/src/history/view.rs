@@ -123,7 +123,8 @@ impl Reader {
         }
     }
 
-    async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+    /// The room as of its last projection. It needs no owner.
+    pub(crate) async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
         // The head is read first. If the other rows are newer, the events after this head set the same values again.
         let Some((head, _)) = self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await? else { return Ok(None) };
         let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);

@@ -16,6 +16,13 @@ use crate::session::unsaved::Unsaved;
 use crate::telemetry::metrics::metrics;
 
 impl Node {
+    /// Waits for the failover of a room whose owner is unreachable. Fails with `unavailable`, and then at once, if none comes.
+    #[doc(hidden)]
+    pub async fn wait_for_owner(&self, room: RoomId) -> Result<(), ErrorCode> {
+        let slot = self.services.reader.slot(room);
+        self.services.router.wait_for_owner(slot).await.then_some(()).ok_or(ErrorCode::Unavailable)
+    }
+
     /// Handles a client event other than a room request or a page request. An event with an ID gets its response through its I/O worker.
     pub fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent) {
         let mut is_beyond_head = false;

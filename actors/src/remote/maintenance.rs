@@ -50,7 +50,12 @@ fn tick(ctx: &Arc<Inbound>) {
     ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
     if peers.is_clustered() {
         subscribers.retry_subscriptions();
-        if peers.notifications.lock().take_reachable(&peers.reachable_nodes()) {
+        let reachable = peers.reachable_nodes();
+        let table = ctx.ring.table();
+        let owners = table.slots.iter().map(|slot| slot.owner);
+        let unreachable = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();
+        peers.unreachable_owners.lock().tick(unreachable);
+        if peers.notifications.lock().take_reachable(&reachable) {
             super::resync::schedule_rescan(ctx);
         }
     }

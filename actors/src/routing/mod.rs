@@ -19,6 +19,7 @@ mod tail_users;
 mod transport;
 
 pub use handovers::HANDOVER_TTL;
+pub(crate) use outages::STALL_SECONDS;
 pub use peers::{FORWARD_TIMEOUT_MS, FRAME_BYTES, Peers, RecentMemberships};
 pub(crate) use peers::{LinkEvent, PeerReceiver};
 pub use pending::{Due, Pending};

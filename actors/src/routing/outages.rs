@@ -1,5 +1,4 @@
-//! Pure. Tracks how long each peer's inbound link has been down. A session owner's events for remote connections are lost meanwhile. After
-//! a short outage the session replays them (`session/replay.rs`); after a long one the connections get a full refresh.
+//! Pure. Tracks how long the links with each peer have been down.
 
 use std::collections::{HashMap, HashSet};
 use std::time::{Duration, Instant};
@@ -9,6 +8,28 @@ use cluster::NodeId;
 /// Together with the time to detect an outage, shorter than a session's default idle timeout.
 const LONG_OUTAGE: Duration = Duration::from_secs(6);
 
+/// A room whose owner has been out of reach for this long counts as stalled. An ordinary failover is shorter.
+pub const STALL_SECONDS: u32 = 5;
+
+/// For how many consecutive seconds the outbound link to each slot owner has been down. A pause of this process counts as one.
+#[derive(Debug, Default)]
+pub struct UnreachableOwners(HashMap<NodeId, u32>);
+
+impl UnreachableOwners {
+    /// Must be called once a second.
+    pub fn tick(&mut self, unreachable: HashSet<NodeId>) {
+        self.0 = unreachable.into_iter().map(|node| (node, self.seconds(node) + 1)).collect();
+    }
+    pub fn forget(&mut self, node: NodeId) {
+        self.0.remove(&node);
+    }
+    pub fn seconds(&self, node: NodeId) -> u32 {
+        self.0.get(&node).copied().unwrap_or(0)
+    }
+}
+
+/// Outages of inbound links, during which a session owner's events for remote connections are lost. After a short outage the session
+/// replays them (`session/replay.rs`); after a long one the connections get a full refresh.
 #[derive(Debug, Default)]
 pub struct PeerOutages(HashMap<NodeId, Instant>);
 

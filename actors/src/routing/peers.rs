@@ -19,7 +19,7 @@ use super::forwarded_markers::ForwardedMarkers;
 use super::handovers::{HandoverBudget, RoomHandovers};
 use super::lookup_batches::LookupBatches;
 use super::notifications::NotificationTracker;
-use super::outages::PeerOutages;
+use super::outages::{PeerOutages, UnreachableOwners};
 use super::remote_connections::RemoteConnections;
 use super::session_requests::PendingSessionRequests;
 use super::tail_users::TailUsers;
@@ -45,6 +45,7 @@ pub struct Peers {
     pub(crate) session_requests: Mutex<PendingSessionRequests>,
     pub(crate) forwarded_markers: Mutex<ForwardedMarkers>,
     pub(crate) outages: Mutex<PeerOutages>,
+    pub(crate) unreachable_owners: Mutex<UnreachableOwners>,
     pub(crate) notifications: Mutex<NotificationTracker>,
     pub(crate) tail_users: Mutex<TailUsers>,
     forwarded_changes: Mutex<ForwardedChanges>,
@@ -162,6 +163,17 @@ impl Peers {
     pub(crate) fn reachable_nodes(&self) -> Vec<NodeId> {
         self.transport.get().map(|transport| transport.up()).unwrap_or_default()
     }
+    /// The nodes with a link in both directions, which a subscription needs.
+    pub(crate) fn linked_nodes(&self) -> Vec<NodeId> {
+        let mut nodes = self.reachable_nodes();
+        let notifications = self.notifications.lock();
+        nodes.retain(|node| notifications.is_receiving_from(*node));
+        nodes
+    }
+    /// For how long a node that owns slots has been unreachable, or 0.
+    pub(crate) fn unreachable_seconds(&self, owner: NodeId) -> u32 {
+        self.unreachable_owners.lock().seconds(owner)
+    }
     pub(crate) fn set_table_version(&self, version: u64) {
         self.transport.get().inspect(|transport| transport.knows_table(version));
     }
@@ -205,6 +217,7 @@ impl LinkHandler for Peers {
 
 impl ConnectionObserver for Peers {
     fn up(&self, node: NodeId, _: u64) {
+        self.unreachable_owners.lock().forget(node);
         self.dispatch(LinkEvent::OutboundUp(node));
     }
     fn away(&self, node: NodeId) {

@@ -1,6 +1,7 @@
 //! Maps users to slots and session owners, and slots to their actors.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use cluster::{Kind, NodeId, Ring};
 use parking_lot::RwLock;
@@ -8,7 +9,9 @@ use ractor::ActorRef;
 use schema::{SlotId, UserId};
 
 use crate::journal::SlotMessage;
-use crate::routing::Peers;
+use crate::routing::{Peers, STALL_SECONDS};
+
+const OWNER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Locates slot actors and sessions. A room's slot and owner come from `Reader::slot` and `Reader::owner` instead.
 pub struct Router {
@@ -25,6 +28,16 @@ impl Router {
     }
     pub fn slot(&self, slot: SlotId) -> ActorRef<SlotMessage> {
         self.slots.read()[usize::from(slot.0)].clone()
+    }
+    /// Waits while the slot's owner is unreachable and a failover is still likely. Returns false if it stays unreachable.
+    pub(crate) async fn wait_for_owner(&self, slot: SlotId) -> bool {
+        loop {
+            match self.peers.unreachable_seconds(self.ring.placement(slot).owner) {
+                0 => return true,
+                1..STALL_SECONDS => tokio::time::sleep(OWNER_POLL_INTERVAL).await,
+                _ => return false,
+            }
+        }
     }
     pub fn session_slot(&self, user: UserId) -> SlotId {
         self.ring.slot(Kind::User, user.as_bytes())

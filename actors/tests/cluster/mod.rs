@@ -16,5 +16,6 @@ mod reconnects;
 mod rooms;
 mod seeds;
 mod sessions;
+mod unavailable;
 mod viewers;
 mod zombie;

@@ -26,7 +26,7 @@ async fn session_move_keeps_a_room_that_is_between_owners() {
     cluster.node(1).wait_for_broadcast(room, 2).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn resume_waits_for_an_unlisted_room_that_is_between_owners() {
     let mut cluster = TestCluster::without_projection(3).await;
     let ada = cluster.user_owned_by(2);
@@ -37,7 +37,7 @@ async fn resume_waits_for_an_unlisted_room_that_is_between_owners() {
     check_resume_waits_for_failover(&cluster, ada, room, cluster.node(1).wait_for_tail_request(room)).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn resume_waits_for_a_listed_room_that_is_between_owners() {
     let mut cluster = TestCluster::without_projection(3).await;
     let ada = cluster.user_owned_by(2);

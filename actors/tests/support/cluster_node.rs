@@ -129,7 +129,7 @@ impl ClusterNode {
     /// Waits for a matching message among those that `take_sent` has not taken.
     pub async fn wait_for_sent(&self, filter: impl Fn(NodeId, &PeerMessage) -> bool) {
         while !self.traffic.messages.lock().iter().any(|(to, message)| filter(*to, message)) {
-            tokio::task::yield_now().await;
+            tokio::time::sleep(Duration::from_millis(1)).await; // poll: a yield would keep paused time from advancing
         }
     }
 

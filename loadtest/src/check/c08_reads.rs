@@ -2,7 +2,7 @@
 //! others. A page contains every seq from `from` to `to`, and none above the head.
 
 use super::Tolerances;
-use super::index::{Index, highest_before, name};
+use super::index::{Index, current_heads, highest_before, name};
 use crate::history::Entry;
 use schema::RoomId;
 
@@ -15,10 +15,11 @@ pub fn check(index: &Index<'_>, tolerances: Tolerances, violations: &mut Vec<Str
             others.max(highest_before(own_acks.get(room), requested_us))
         };
         let mut hello_us = 0;
-        for line in &device.lines {
+        for (position, line) in device.lines.iter().enumerate() {
             match &line.1 {
                 Entry::Hello { .. } => hello_us = line.0,
                 Entry::Ready { heads } => {
+                    let heads = current_heads(heads, &device.lines[position + 1..]);
                     for it in heads.iter().filter(|it| it.seq < min_head(&it.room, hello_us)) {
                         violations.push(format!(
                             "device {} received the stale head {}; later events were already acknowledged",

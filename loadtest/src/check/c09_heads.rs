@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use schema::RoomId;
 
 use super::Tolerances;
-use super::index::{Index, name};
+use super::index::{Index, current_heads, name};
 use crate::history::{Device, Entry};
 
 /// For each room, the heads that a device learned, as ascending `(time, head)` pairs.
@@ -20,12 +20,12 @@ pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
 fn check_device(device: &Device, violations: &mut Vec<String>) {
     let mut known = KnownHeads::new();
     let mut hello_us = 0;
-    for line in &device.lines {
+    for (position, line) in device.lines.iter().enumerate() {
         let at_us = line.0;
         match &line.1 {
             Entry::Hello { .. } => hello_us = at_us,
             Entry::Ready { heads } => {
-                for it in heads {
+                for it in current_heads(heads, &device.lines[position + 1..]) {
                     check_response(&mut known, device, (it.room, it.seq), hello_us, at_us, violations);
                 }
             }
@@ -81,6 +81,21 @@ mod tests {
         let mut script = script();
         script.hello(2, 5, 4);
         script.assert_violates(Rule::C9);
+    }
+
+    #[test]
+    fn accepts_a_lower_head_only_if_the_room_is_marked_at_once() {
+        let behind = || Entry::Behind { room: room(), head: 3 };
+        let mut marked = script();
+        marked.hello(2, 5, 3);
+        let mut marked_late = marked.clone();
+        marked.add(2, behind());
+        marked.assert_holds(Rule::C8);
+        marked.assert_holds(Rule::C9);
+        marked_late.delivered(2, 5);
+        marked_late.add(2, behind());
+        marked_late.assert_violates(Rule::C8);
+        marked_late.assert_violates(Rule::C9);
     }
 
     #[test]

@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use schema::client::RoomCommand;
+use schema::client::{Resume, RoomCommand};
 use schema::{Cmid, ErrorCode, Event, RoomId, UserId};
 
 use crate::client::request;
-use crate::history::{Device, Entry, ObservedEvent, RequestKey, Run};
+use crate::history::{Device, Entry, Line, ObservedEvent, RequestKey, Run};
 
 pub struct Index<'a> {
     pub run: &'a Run,
@@ -149,6 +149,24 @@ pub fn highest_before(acks: Option<&Vec<(u64, u64)>>, time_us: u64) -> u64 {
     let Some(acks) = acks else { return 0 };
     let count = acks.partition_point(|(at_us, _)| *at_us < time_us);
     count.checked_sub(1).map_or(0, |last| acks[last].1)
+}
+
+/// The heads of a `ready` that claim to be current. `later` are the lines after it, in which `behind` first marks the unavailable rooms.
+pub(super) fn current_heads(heads: &[Resume], later: &[Line]) -> Vec<Resume> {
+    let mut current = heads.to_vec();
+    for line in later {
+        match &line.1 {
+            Entry::Behind { room, head } => current.retain(|it| (it.room, it.seq) != (*room, *head)),
+            Entry::Delivered { .. }
+            | Entry::Joined { .. }
+            | Entry::Gap { .. }
+            | Entry::Page { .. }
+            | Entry::Lost {}
+            | Entry::Hello { .. } => break,
+            _ => {}
+        }
+    }
+    current
 }
 
 /// Formats an event's position for a violation message.

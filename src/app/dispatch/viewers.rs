@@ -58,7 +58,7 @@ impl Dispatcher {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let id = request.id;
-            let page = this.limited_read(this.node.message_page(user, request)).await;
+            let page = this.limited_read(request.room, this.node.message_page(user, request)).await;
             this.respond(connection, id, page.map(ServerEvent::Messages));
         });
     }

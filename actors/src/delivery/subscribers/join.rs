@@ -6,7 +6,8 @@ use schema::peer::SessionRoom;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 use tokio::time::Instant;
 
-use super::{Entry, Subscribers};
+use super::replay::Replay;
+use super::{DeferredRoom, Entry, Subscribers};
 use crate::delivery::room_state;
 use crate::delivery::worker_queue::WorkerCommand;
 use crate::history::{Reader, View};
@@ -31,6 +32,31 @@ impl Subscribers {
         room: RoomId,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
+        self.join_with_replay(reader, (user, since), room, connection, None).await
+    }
+
+    /// Like `join`, but first sends the room's state and what the client has missed.
+    pub(crate) async fn join_deferred(
+        &self,
+        reader: &Reader,
+        user: UserId,
+        deferred: &DeferredRoom,
+        connection: ConnectionId,
+    ) -> Result<Option<View>, store::Error> {
+        let (room, since) = (deferred.session_room.room, deferred.session_room.since);
+        let view = self.join_with_replay(reader, (user, since), room, connection, Some(Replay::new(deferred))).await?;
+        self.deferred.lock().remove(connection, room);
+        Ok(view)
+    }
+
+    async fn join_with_replay(
+        &self,
+        reader: &Reader,
+        (user, since): (UserId, u64),
+        room: RoomId,
+        connection: ConnectionId,
+        mut replay: Option<Replay<'_>>,
+    ) -> Result<Option<View>, store::Error> {
         let (pending, deadline) = (self.start_join(room), Instant::now() + CATCH_UP_TIMEOUT);
         loop {
             // Taken before the role is read, so that any removal that the read misses is detected or broadcast after the join.
@@ -48,8 +74,12 @@ impl Subscribers {
             {
                 wait_for_events(deadline).await?;
             }
+            if let Some(replay) = &mut replay {
+                // Boxed, so that the future of an ordinary join is small.
+                Box::pin(replay.read(reader, &pending)).await?;
+            }
             if is_owner_unchanged()
-                && let Some(view) = pending.join(user, connection, state.removals)
+                && let Some(view) = pending.join(user, connection, state.removals, replay.as_ref())
             {
                 return Ok(Some(view));
             }
@@ -151,11 +181,15 @@ impl PendingJoin<'_> {
     }
 
     /// Returns `None` if the room has no view or a member has been removed since `removals` was read.
-    fn join(&self, user: UserId, connection: ConnectionId, removals: u64) -> Option<View> {
+    fn join(&self, user: UserId, connection: ConnectionId, removals: u64, replay: Option<&Replay<'_>>) -> Option<View> {
         let room = self.room;
         self.with(|entry| {
             let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
             self.add(entry, connection, WorkerCommand::Join { connection, user, room });
+            // Queued under the lock, so that they precede the next broadcast.
+            for frame in replay.map(|replay| replay.frames(user, &view)).unwrap_or_default() {
+                self.subscribers.send(connection, frame);
+            }
             Some(view)
         })
     }

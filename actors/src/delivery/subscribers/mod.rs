@@ -6,6 +6,7 @@
 //! A room has one entry, whatever its size. It lives while the room has local or remote subscribers, and a while longer (`idle.rs`).
 
 mod audience;
+mod deferred;
 pub mod idle;
 mod join;
 mod pressure;
@@ -15,6 +16,7 @@ mod receipt_log;
 mod receipts;
 mod remote;
 pub mod remote_state;
+mod replay;
 mod subscribe;
 mod window;
 
@@ -37,6 +39,7 @@ use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
 use audience::Audience;
 pub(super) use audience::NodeInfo;
+pub(crate) use deferred::{DeferredJoins, DeferredRoom, WaitingConnection};
 use idle::IdleRooms;
 pub(crate) use pressure::PRESSURE_NOTICE;
 pub(crate) use pressure::Pressure;
@@ -59,6 +62,7 @@ pub struct Subscribers {
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
     pub(crate) pressure: Pressure,
+    pub(crate) deferred: Mutex<DeferredJoins>,
 }
 
 /// A response, addressed to a local connection or to the node that forwarded the request.
@@ -154,6 +158,7 @@ impl Subscribers {
             buffered: Arc::default(),
             idle: IdleRooms::default(),
             pressure: Pressure::default(),
+            deferred: Mutex::default(),
         }
     }
     pub fn with_tracer(self, tracer: Tracer) -> Self {

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use schema::peer::PeerMessage;
-use schema::server::{Online, Typing};
+use schema::server::{Behind, Online, Typing};
 use schema::{ConnectionId, Event, RoomId, ServerEvent, limits};
 use tokio::sync::Notify;
 
 use super::join::PendingJoin;
-use super::remote_state::{EventsAction, RemoteSubscriptions, ViewAction};
+use super::remote_state::{EventsAction, RemoteSubscriptions, StallTimer, ViewAction};
 use super::{Entry, Outgoing, Subscribers};
 use crate::history::{Confirmation, Reader, View};
 use crate::routing::{FRAME_BYTES, Peers};
@@ -40,6 +40,7 @@ pub(super) struct RemoteEntry {
     pub subscriptions: RemoteSubscriptions,
     /// Notified when the owner responds or the room becomes local.
     responded: Arc<Notify>,
+    stall: StallTimer,
 }
 
 /// Sends applied events to remote subscribers, in frames of bounded size that are encoded once.
@@ -283,14 +284,31 @@ impl Subscribers {
         is_needed
     }
 
-    /// Resends unconfirmed subscription requests. The owner may have been releasing the room, or may have failed to read it.
+    /// Resends unconfirmed subscription requests: the owner may have been releasing the room, or may have failed to read it. Must be called
+    /// once a second.
+    ///
+    /// A subscription that stays unconfirmed or without a link is reported with `behind`. Closing its connections would cost them their
+    /// other rooms, and would turn every slow failover into a reconnect storm.
     pub fn retry_subscriptions(&self) {
+        let linked = self.peers.linked_nodes();
+        let mut reported = 0;
         for shard in &self.shards {
-            for (room, entry) in shard.lock().iter() {
-                if let Some((owner, request_id)) = entry.remote.as_ref().and_then(|remote| remote.subscriptions.pending_subscription()) {
+            for (room, entry) in shard.lock().iter_mut() {
+                let Some(remote) = entry.remote.as_deref_mut() else { continue };
+                let pending = remote.subscriptions.pending_subscription();
+                let is_unlinked = remote.subscriptions.owner().is_some_and(|owner| !linked.contains(&owner));
+                let is_report_due = remote.stall.tick(pending.is_some() || is_unlinked);
+                if let Some((owner, request_id)) = pending {
                     self.peers.send(owner, &entry.subscribe_message(*room, request_id));
                 }
+                if let Some(head) = entry.head().filter(|_| is_report_due && !entry.workers.is_empty()) {
+                    self.push_to_workers(entry, *room, ServerEvent::Behind(Behind { room: *room, head }), None);
+                    reported += 1;
+                }
             }
+        }
+        if reported > 0 {
+            tracing::warn!(rooms = reported, "rooms receive no events from their owners; told their clients that they are behind");
         }
     }
 
@@ -340,7 +358,7 @@ impl Entry {
     fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
         PeerMessage::Follow { room, known: self.head(), ask: request_id, view: self.view.as_deref().cloned().map(Into::into) }
     }
-    fn head(&self) -> Option<u64> {
+    pub(super) fn head(&self) -> Option<u64> {
         self.view.as_deref().map(|view| view.head)
     }
     fn on_subscribed(&mut self, sender: NodeId, owner_head: u64, request_id: u64) -> Option<ViewAction> {

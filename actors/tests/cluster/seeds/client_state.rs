@@ -45,7 +45,8 @@ impl ClientState {
             ServerEvent::Event(event) => return self.apply_events(std::slice::from_ref(event)),
             ServerEvent::Events(many) => return self.apply_events(&many.events),
             ServerEvent::Gap(gap) => self.room(gap.room)?.head = gap.to,
-            ServerEvent::Behind(behind) => return Err(format!("`behind` although no client is slow: {behind:?}")),
+            // The room is unavailable. These clients read no history, so the node must deliver the missed events by itself.
+            ServerEvent::Behind(behind) => _ = self.room(behind.room)?,
             ServerEvent::Online(online) => self.room(online.room)?.online = online.count,
             ServerEvent::Presence(presence) => self.statuses.extend(presence.users.iter().map(|user| (user.user, user.status))),
             ServerEvent::Read(read) => {

@@ -100,6 +100,7 @@ impl IoWorker {
             ServerEvent::Online(_) => Recipients::Attentive { typist: None },
             ServerEvent::Read(_) => Recipients::Unfocused,
             ServerEvent::Viewers(_) => Recipients::Flagged(Subscriber::VIEWER | Subscriber::SHOWN),
+            ServerEvent::Behind(_) => Recipients::Flagged(Subscriber::MEMBER | Subscriber::VIEWER),
             ServerEvent::Authors(_) => Recipients::Flagged(Subscriber::VIEWER),
             _ => Recipients::Members { except },
         };
