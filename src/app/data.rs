@@ -163,9 +163,15 @@ pub async fn open_embedded(config: &Config, data_dir: &Path) -> anyhow::Result<A
     if restore_marker(data_dir).exists() {
         bail!("the restore into {} did not finish; restore again, or empty the directory", data_dir.display());
     }
-    let (folder, settings) = (store_dir(data_dir), config.store.settings(memory::limit_bytes(&config.limits)));
+    let (folder, settings) = (store_dir(data_dir), embedded_settings(config));
     make_private(&folder)?;
-    Ok(Arc::new(tokio::task::spawn_blocking(move || Embedded::open(folder, settings)).await??))
+    // Only a repair needs the key here. A node reports an invalid one when it unlocks the data.
+    let master = config.encryption.master_key().ok().flatten();
+    Ok(Arc::new(tokio::task::spawn_blocking(move || Embedded::open_with_key(folder, settings, master.as_ref())).await??))
+}
+
+pub(crate) fn embedded_settings(config: &Config) -> store::EmbeddedConfig {
+    config.store.settings(memory::limit_bytes(&config.limits))
 }
 
 pub fn backup_of(store: &Arc<Embedded>) -> Backup {

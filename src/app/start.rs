@@ -180,6 +180,8 @@ impl Startup<'_> {
         let (projecting, trimming) = (node.clone(), node.clone());
         self.health.note_while("projection", move || projecting.check_projection());
         self.health.note_while("trim", move || trimming.check_trim());
+        let halting = node.clone();
+        self.health.ready_while("journal", move || halting.check_journals());
         if config.store.backend == Backend::Remote {
             let posting = node.clone();
             self.health.note_while("disk", move || posting.check_store_space());

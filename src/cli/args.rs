@@ -165,6 +165,14 @@ pub enum StoreCommand {
     },
     /// Remove deleted data from the files of a stopped embedded store or store process now
     Scrub,
+    /// Repair a stopped embedded store or store process that refuses to start, keep every intact message, and list what is lost
+    Repair {
+        /// Only list what is lost
+        #[arg(long)]
+        dry_run: bool,
+    },
+    /// Accept a store that has gone back in time, such as to a disk snapshot, and give it a new installation ID; stop all nodes first
+    Resume,
     /// Run a store process for nodes with store.backend = "remote", until SIGTERM or Ctrl-C
     Serve {
         /// Data directory; a single node's existing data directory also works

@@ -19,6 +19,7 @@ mod import;
 mod import_actions;
 mod output;
 mod plan;
+mod repair;
 mod restore;
 mod room_list;
 mod scan;
@@ -157,6 +158,14 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         Command::Store { command: StoreCommand::Scrub } => {
             logs::start(&loaded.config.log.quiet())?;
             return Box::pin(scrub::scrub(&loaded.config, cli.json)).await;
+        }
+        Command::Store { command: StoreCommand::Repair { dry_run } } => {
+            logs::start(&loaded.config.log.quiet())?;
+            return Box::pin(repair::repair(&loaded.config, dry_run, cli.json)).await;
+        }
+        Command::Store { command: StoreCommand::Resume } => {
+            logs::start(&loaded.config.log.quiet())?;
+            return Box::pin(repair::resume(&loaded.config, cli.json)).await;
         }
         Command::Apikey { command } => return api_keys::run(command, &loaded.config, cli.json).await,
         Command::Files { command } => return Box::pin(sync::run(command, cli.json)).await,

@@ -22,6 +22,8 @@ pub mod limited;
 mod metrics;
 pub mod op;
 pub mod records;
+#[doc(hidden)]
+pub mod recovery;
 pub mod remote;
 mod requeue;
 mod retry;

@@ -37,6 +37,22 @@ fn store_process_keeps_a_private_secret_and_stops_cleanly() {
 }
 
 #[test]
+fn resume_changes_the_installation_and_repair_needs_a_stopped_store() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut store = StoreProcess::start(&folder.path().join("store"));
+    let report = |output: Output| serde_json::from_slice::<serde_json::Value>(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    let resume = || report(node_command(&folder, &store, &["--json", "store", "resume"]).output().unwrap())["installation"].clone();
+    assert_ne!(resume(), resume());
+    let mut repair = Command::new(BINARY);
+    repair.args(["--json", "store", "repair"]).env("HUBBUB_NODE_DATA_DIR", &store.folder);
+    assert!(String::from_utf8_lossy(&repair.output().unwrap().stderr).contains("is in use by process"));
+    assert!(store.stop().success());
+    assert!(report(repair.output().unwrap())["damage"].is_null());
+    std::fs::remove_file(store.folder.join("store/mark")).unwrap();
+    assert!(report(repair.output().unwrap())["installation"].is_string());
+}
+
+#[test]
 fn locked_data_and_public_plaintext_listeners_are_rejected() {
     let folder = tempfile::tempdir().unwrap();
     let store = StoreProcess::start(&folder.path().join("store"));

@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::RwLock;
@@ -36,6 +36,8 @@ pub struct Tail {
     confirmation_lock: tokio::sync::Mutex<()>,
     pub(crate) projection_failure: LastFailure,
     pub(crate) trim_failure: LastFailure,
+    /// Why this process never serves the slot again.
+    pub(crate) halt: OnceLock<String>,
 }
 
 #[derive(Debug, Default)]
@@ -76,6 +78,7 @@ impl Tail {
             confirmation_lock,
             projection_failure: LastFailure::default(),
             trim_failure: LastFailure::default(),
+            halt: OnceLock::new(),
         }
     }
 
@@ -170,6 +173,12 @@ impl Tail {
         self.inner.write().handover = Some((block, heads));
     }
 
+    /// The highest block that this node or the slot's previous owner has seen in the journal.
+    #[doc(hidden)]
+    pub fn acknowledged(&self) -> u64 {
+        let inner = self.inner.read();
+        inner.upto.max(inner.handover.as_ref().map_or(0, |(block, _)| *block))
+    }
     pub fn watermark(&self) -> u64 {
         self.inner.read().watermark
     }

@@ -22,6 +22,13 @@ impl Node {
         self.check_slots(|tail| tail.trim_failure.get())
     }
 
+    /// Fails for good once a slot is halted because the store has lost acknowledged events.
+    #[doc(hidden)]
+    pub fn check_journals(&self) -> Result<(), String> {
+        let reader = self.reader();
+        (0..reader.slots()).find_map(|slot| reader.slot_tail(SlotId(slot)).halt.get().cloned()).map_or(Ok(()), Err)
+    }
+
     fn check_slots(&self, failure: fn(&Tail) -> Option<store::Error>) -> Result<(), String> {
         let reader = self.reader();
         let served = (0..reader.slots()).map(SlotId).filter(|slot| reader.is_serving(*slot));

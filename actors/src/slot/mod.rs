@@ -14,6 +14,7 @@
 //! 7. **Handover.** Before a planned move, the old owner saves its sessions and projects what it can. Once the table has changed, it sends
 //!    snapshots of recently used rooms, and the new owner asks it for the watermark and the room heads. These only save reads: anything
 //!    missing comes from the store.
+//! 8. **Halt.** A takeover that confirms a head below an acknowledged block stops the slot for good (`actor/halt.rs`).
 //!
 //! A new table reaches the slot actor through `remote::apply_table`. `actor/takeover.rs` performs a takeover's I/O, and `journal::core`
 //! makes its decisions.

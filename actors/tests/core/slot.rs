@@ -144,6 +144,34 @@ fn watermark_above_the_fenced_head_causes_another_fence() {
 }
 
 #[test]
+fn one_low_head_may_be_stale() {
+    check(
+        "start
+         -> read the watermark
+         -> fence 7
+         watermark 5
+         fenced 3
+         -> fence 7
+         fenced 5
+         -> serving above 5:",
+    );
+}
+
+#[test]
+fn a_confirmed_low_head_stops_the_slot() {
+    check(
+        r#"start
+         -> read the watermark
+         -> fence 7
+         watermark 5
+         fenced 3
+         -> fence 7
+         fenced 3
+         -> stopped: Broken(Corrupt("the journal of slot 3 has gone backwards: it ends at block 3, but 5 were acknowledged"))"#,
+    );
+}
+
+#[test]
 fn higher_epoch_ends_a_takeover() {
     check(
         "start

@@ -19,6 +19,7 @@ mod power_cut;
 mod presence;
 mod reactions;
 mod receipts;
+mod recovery;
 mod restart;
 mod rooms;
 mod session_cache;

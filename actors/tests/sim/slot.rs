@@ -192,7 +192,13 @@ impl Slot {
 
     pub fn step(&mut self, input: Input, out: &mut StepOutput) {
         let mut effects = Vec::new();
+        // An injected bug may acknowledge a block that the journal lacks, which the oracle has to find by itself.
+        let is_correct = self.env.bug.is_none();
+        if is_correct && matches!(input, Input::WatermarkRead(_)) {
+            self.core.expect_block(self.env.reader.slot_tail(self.id).acknowledged());
+        }
         self.core.handle(input, &mut effects);
+        assert!(!(is_correct && self.core.has_regressed()), "a slot halted although the store lost nothing: {effects:?}");
         for effect in effects {
             self.perform(effect, out);
         }

@@ -8,7 +8,7 @@ use std::io::{BufReader, BufWriter, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::Ordering;
 
-use fjall::{Keyspace, KvPair, PersistMode, Readable};
+use fjall::{Keyspace, KvPair, OwnedWriteBatch, PersistMode, Readable};
 use schema::InstallationId;
 use schema::record::{Installation, Key, KnownStorage, Record, Restored, SLOTS};
 use uuid::Uuid;
@@ -227,14 +227,15 @@ pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) 
     let (id, now) = (InstallationId(Uuid::now_v7()), now_ms());
     // The slot count must be preserved, because it determines each room's slot.
     let slots = |previous: Option<Installation>| previous.map_or(SLOTS, |previous| previous.slots);
-    rewrite(&tables, &Installation::key_of(), |previous| Installation { id, created_at: now, slots: slots(previous) })?;
+    let mut batch = tables.db.batch();
+    rewrite(&tables, &mut batch, &Installation::key_of(), |previous| Installation { id, created_at: now, slots: slots(previous) })?;
     // No event lies between the backup and the restore. The middle tolerates the most clock skew on either side.
     let restored = Restored { seqs_reused_after: created_at.min(now).midpoint(now) };
-    rewrite(&tables, &Restored::key_of(), |first: Option<Restored>| first.unwrap_or(restored))?;
+    rewrite(&tables, &mut batch, &Restored::key_of(), |first: Option<Restored>| first.unwrap_or(restored))?;
     if let Some(identity) = file_storage {
-        rewrite(&tables, &KnownStorage::key_of(), |_| KnownStorage { identity })?;
+        rewrite(&tables, &mut batch, &KnownStorage::key_of(), |_| KnownStorage { identity })?;
     }
-    tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("restoring", error))?;
+    batch.commit().and_then(|()| tables.db.persist(PersistMode::SyncAll)).map_err(|error| storage_error("restoring", error))?;
     drop(tables);
     let done = std::fs::remove_file(to.join(RESTORE_MARKER)).and_then(|()| File::open(to)?.sync_all());
     done.map_err(|error| cannot_write(to, &error))?;
@@ -266,15 +267,21 @@ fn read_part(tables: &Tables, keyspace: &Keyspace, path: &Path) -> Result<(), Er
 }
 
 /// Replaces a row that is never encrypted.
-fn rewrite<R: Record>(tables: &Tables, key: &Key, change: impl FnOnce(Option<R>) -> R) -> Result<(), Error> {
+pub fn rewrite<R: Record>(
+    tables: &Tables,
+    batch: &mut OwnedWriteBatch,
+    key: &Key,
+    change: impl FnOnce(Option<R>) -> R,
+) -> Result<(), Error> {
     let key = layout::record_key(key);
     let before = tables.records.get(&key).map_err(|error| storage_error("reading the installation", error))?;
     let before = before.map(|value| layout::decode_cell(&key, &value)).transpose()?;
     let version = before.as_ref().map_or(0, |cell| cell.stamp);
     let previous = before.and_then(|cell| cell.value).map(|value| R::decode_row(&value)).transpose();
-    let previous = previous.map_err(|error| unusable(format!("cannot read the backup's installation record: {error}")))?;
+    let previous = previous.map_err(|error| unusable(format!("cannot read the installation record: {error}")))?;
     let value = layout::encode_cell(&key, version + 1, Some(&change(previous).encode_row()));
-    tables.records.insert(key, value).map_err(|error| storage_error("writing the installation", error))
+    batch.insert(&tables.records, key, value);
+    Ok(())
 }
 
 /// Returns the time of the backup.

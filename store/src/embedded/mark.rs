@@ -11,7 +11,7 @@ use super::backup::cannot_write;
 use super::open::{sync_folder, unusable};
 use crate::Error;
 
-pub const FILE: &str = "mark";
+const FILE: &str = "mark";
 /// A number and its checksum.
 const ENTRY_BYTES: usize = 12;
 const TABLES_AT: u64 = 0;

@@ -19,6 +19,7 @@ mod open;
 mod queue;
 mod read;
 mod readers;
+mod repair;
 mod replies;
 mod rows;
 mod scan;
@@ -43,8 +44,11 @@ pub use backup_rows::{backup_partitions, verify_backup, visit_backup_rows};
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
+#[doc(hidden)]
+pub use repair::{Repair, repair};
 pub use scan::{FileMatches, Matches, scan_words};
 
+use crate::encryption::keyring::MasterKey;
 use crate::metrics::{Metrics, ReadCounters};
 use crate::op::Op;
 use crate::{Append, AppendCallback, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
@@ -72,14 +76,20 @@ pub struct Embedded {
 
 impl Embedded {
     /// Opens the store, and creates the directory if necessary. Blocks, for seconds after a crash. Only one process may open a directory.
-    pub fn open(path: impl AsRef<Path>, mut config: EmbeddedConfig) -> Result<Self, Error> {
+    pub fn open(path: impl AsRef<Path>, config: EmbeddedConfig) -> Result<Self, Error> {
+        Self::open_with_key(path, config, None)
+    }
+
+    /// Like [`Self::open`]. The key is used only to repair encrypted data, after the operator has deleted the mark file.
+    #[doc(hidden)]
+    pub fn open_with_key(path: impl AsRef<Path>, mut config: EmbeddedConfig, master: Option<&MasterKey>) -> Result<Self, Error> {
         let folder = path.as_ref().to_owned();
         create_folder(&folder)?;
         let lock = lock::Lock::take(&folder)?;
         backup::check_finished(&folder)?;
         let space = Arc::new(disk::Space::new(std::mem::replace(&mut config.free_bytes, Box::new(disk::free_bytes)), config.reserve_bytes));
         space.check_start(&folder)?;
-        let Opened { tables, journals, grant } = open::open(&folder, &config)?;
+        let Opened { tables, journals, grant } = open::open(&folder, &config, master)?;
         let metrics = Metrics::new();
         let disk = disk::Disk::new(&folder, space.clone(), config.ballast_bytes, config.disk_interval, metrics.clone());
         let spawn_error = |error: std::io::Error| unusable(format!("cannot start a thread: {error}"));

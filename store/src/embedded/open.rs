@@ -12,8 +12,10 @@ use schema::wire::from_msgpack;
 use super::commit::Committer;
 use super::journals::{self, Journals};
 use super::log::Log;
-use super::{EmbeddedConfig, layout, mark, scrub, wal};
+use super::mark::{Mark, Marked};
+use super::{EmbeddedConfig, layout, scrub, wal};
 use crate::Error;
+use crate::encryption::keyring::MasterKey;
 
 /// Rises when bytes written by this code cannot be read by older code. Format 4 adds the journal log, which older code would ignore.
 const FORMAT: u64 = 4;
@@ -136,9 +138,8 @@ pub fn lower_priority() {
     }
 }
 
-pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
-    let (mark, marked) = mark::Mark::open(folder)?;
-    wal::check(&database_folder(folder), marked.tables)?;
+/// The tables' log must have been checked. Also returns the mark, which now counts as absent only if it was deleted.
+pub fn open_tables(folder: &Path, config: &EmbeddedConfig, marked: Marked) -> Result<(Tables, Marked), Error> {
     let tables = Tables::open(folder, config)?;
     let format = tables.counter(FORMAT_COUNTER)?;
     if format > FORMAT {
@@ -147,19 +148,17 @@ pub fn open(folder: &Path, config: &EmbeddedConfig) -> Result<Opened, Error> {
             folder.display()
         )));
     }
-    let group = tables.counter("group")?;
-    if marked.tables > group {
-        return Err(Error::Corrupt(format!(
-            "the data in {} ends at write {group}, but {} were acknowledged: a file was truncated or replaced; restore \
-             the last backup, or delete the file \"{}\" there to accept the data loss",
-            folder.display(),
-            marked.tables,
-            mark::FILE
-        )));
-    }
-    let loaded = journals::load(folder, &tables, marked)?;
+    // New and restored data has neither a mark nor this format before its first start.
+    Ok((tables, Marked { is_absent: marked.is_absent && format == FORMAT, ..marked }))
+}
+
+pub fn open(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>) -> Result<Opened, Error> {
+    let (mark, marked) = Mark::open(folder)?;
+    wal::check(&database_folder(folder), marked.tables)?;
+    let (tables, marked) = open_tables(folder, config, marked)?;
+    let loaded = journals::load(folder, &tables, marked, master)?;
     let grant = tables.counter("starts")?.max(loaded.highest_epoch() >> 16).max(last_remote_grant(&tables)?) + 1;
-    let group = group + 1;
+    let group = tables.counter("group")? + 1;
     let mut batch = tables.db.batch().durability(Some(PersistMode::SyncAll));
     for (name, number) in [(FORMAT_COUNTER, FORMAT), ("starts", grant), ("group", group)] {
         tables.set_counter(&mut batch, name, number);

@@ -12,6 +12,7 @@ use xxhash_rust::xxh3::Xxh3;
 
 use super::layout;
 use super::open::unusable;
+use super::repair::ADVICE;
 use crate::Error;
 
 const MAGIC: [u8; 4] = [b'F', b'J', b'L', 3];
@@ -50,10 +51,11 @@ pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
         return Ok(());
     }
     if last_group.is_some_and(|group| group < marked) {
-        return Err(damaged(&active, format!("unreadable from byte {}, and {marked} writes were acknowledged", scan.end)));
+        let why = format!("unreadable from byte {}, and {marked} writes were acknowledged", scan.end);
+        return Err(Error::Corrupt(format!("the log file {} is damaged: {why}; {ADVICE}", active.display())));
     }
-    if last_group.is_none() && marked > 0 {
-        // The acknowledged writes may be in the tables or in this file. The caller checks that after opening the tables, so keep a copy.
+    if last_group.is_none() || marked == 0 {
+        // The rest of the file may hold acknowledged writes, which the caller finds out only after opening the tables, so keep a copy.
         let copy = active.with_extension("cut");
         std::fs::copy(&active, &copy).map_err(|error| unusable(format!("cannot write {}: {error}", copy.display())))?;
     }

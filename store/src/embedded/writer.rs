@@ -10,6 +10,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use fjall::PersistMode;
+use schema::record::Table;
 
 use super::commit::{Batch, Committed};
 use super::disk::{Disk, SpaceStatus};
@@ -57,6 +58,7 @@ struct Group<'a> {
     bytes: usize,
     space_status: SpaceStatus,
     now_ms: u64,
+    has_watermark: bool,
 }
 
 impl Writer {
@@ -104,7 +106,7 @@ impl Writer {
 
     fn write_group(&mut self, journals: &mut State, space_status: SpaceStatus) -> Result<(), Error> {
         journals.is_uncommitted = true;
-        let mut group = Group { journals, batch: Batch::new(&self.tables), bytes: 0, space_status, now_ms: now_ms() };
+        let mut group = Group { journals, batch: Batch::new(&self.tables), bytes: 0, space_status, now_ms: now_ms(), has_watermark: false };
         self.logged.reserve(self.urgent.len());
         while group.bytes < self.group_bytes_max
             && let Some(job) = self.urgent.pop_front()
@@ -122,7 +124,10 @@ impl Writer {
             self.admit(&mut group, job);
         }
         self.admit_syncs(&mut group, appends > 0);
-        let Group { journals, batch, bytes, .. } = group;
+        let Group { journals, mut batch, bytes, has_watermark, .. } = group;
+        if has_watermark {
+            journals.checkpoint(&mut batch);
+        }
         if self.commit(journals, batch)? != Committed::Nothing || appends > 0 {
             self.disk.record_write(bytes);
             self.metrics.group_ops.record((appends + self.others.len()) as f64);
@@ -179,6 +184,7 @@ impl Writer {
         if group.space_status > required_status && op != Op::Sync {
             return Err(self.disk.refusal());
         }
+        group.has_watermark |= matches!(&op, Op::PutMax { key, .. } if key.table == Table::Watermarks);
         let (Group { journals, batch, now_ms, .. }, rows) = (group, &mut self.rows);
         match op {
             Op::Fence { slot, epoch } => Ok(Done::Fenced(journals.fence(batch, slot, epoch))),

@@ -91,8 +91,8 @@ async fn a_corrupt_block_is_reported_at_startup() {
     let folder = tempfile::tempdir().unwrap();
     fill_tables(folder.path(), 5).await;
     tamper(folder.path(), "journal", |journal| flip_last_byte(journal, &block_key(3)));
-    let Err(error) = open(folder.path()) else { panic!("the store opened") };
-    assert_eq!(error, Error::Corrupt("block 3 of slot 9's journal does not match its checksum".into()));
+    let Err(Error::Corrupt(message)) = open(folder.path()) else { panic!("the store opened") };
+    assert!(message.contains("block 3 of slot 9's journal does not match its checksum; restore the last backup, or run"), "{message}");
 }
 
 #[tokio::test]
@@ -100,8 +100,8 @@ async fn a_missing_block_is_reported_at_startup() {
     let folder = tempfile::tempdir().unwrap();
     fill_tables(folder.path(), 5).await;
     tamper(folder.path(), "journal", |journal| journal.remove(block_key(2)).unwrap());
-    let Err(error) = open(folder.path()) else { panic!("the store opened") };
-    assert_eq!(error, Error::MissingBlock { slot: 9, block: 2 });
+    let Err(Error::Corrupt(message)) = open(folder.path()) else { panic!("the store opened") };
+    assert!(message.contains("slot 9: block 2 is neither in the journal nor trimmed; restore the last backup, or run"), "{message}");
 }
 
 #[tokio::test]

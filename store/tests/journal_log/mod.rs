@@ -3,6 +3,7 @@
 mod model;
 mod reclaim;
 mod recovery;
+mod repair;
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};

@@ -7,7 +7,7 @@ use store::{Error, RecordsExt};
 
 use super::*;
 
-fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
+pub(super) fn edit(path: &Path, change: impl FnOnce(&mut Vec<u8>)) {
     let mut bytes = std::fs::read(path).unwrap();
     change(&mut bytes);
     std::fs::write(path, bytes).unwrap();
@@ -70,7 +70,7 @@ async fn the_tables_reveal_damage_that_a_lagging_mark_does_not() {
     let (store, mark) = (open(folder.path()), folder.path().join("mark"));
     let lagging = std::fs::read(&mark).unwrap();
     fill(&store, SLOT, EPOCH, 1..=2, LARGE).await;
-    store.raise(&Watermark { slot: SLOT, block: 2 }, 2).await.unwrap();
+    store.raise(&Watermark { slot: SLOT, block: 1 }, 1).await.unwrap();
     store.sync().await.unwrap();
     drop(store);
     std::fs::write(mark, lagging).unwrap();
@@ -79,8 +79,10 @@ async fn the_tables_reveal_damage_that_a_lagging_mark_does_not() {
 }
 
 #[tokio::test]
-async fn deleting_the_mark_keeps_the_blocks_that_follow_the_watermark() {
-    for (case, head) in [(Damage::Flip { block: 2 }, 10), (Damage::Flip { block: 7 }, 6), (Damage::RemoveFolder, 5)] {
+async fn deleting_the_mark_keeps_every_intact_block_above_the_watermark() {
+    let cases =
+        [(Damage::Flip { block: 2 }, vec![6, 7, 8, 9, 10]), (Damage::Flip { block: 7 }, vec![6, 8, 9, 10]), (Damage::RemoveFolder, vec![])];
+    for (case, kept) in cases {
         let folder = tempfile::tempdir().unwrap();
         let store = open(folder.path());
         fill(&store, SLOT, EPOCH, 1..=10, LARGE).await;
@@ -90,10 +92,14 @@ async fn deleting_the_mark_keeps_the_blocks_that_follow_the_watermark() {
         damage(folder.path(), case);
         std::fs::remove_file(folder.path().join("mark")).unwrap();
         let store = open(folder.path());
-        assert_blocks(&store, SLOT, 6..=head).await;
+        let head = 5 + kept.len() as u64;
         fill(&store, SLOT, store.grant() << 16, head + 1..=head + 1, SMALL).await;
         drop(store);
-        assert_blocks(&open(folder.path()), SLOT, 6..=head + 1).await;
+        let blocks = open(folder.path()).read(SLOT, 1, 100).await.unwrap();
+        assert_eq!(blocks.iter().map(|block| block.number).collect::<Vec<_>>(), (6..=head + 1).collect::<Vec<_>>());
+        for (block, written_as) in blocks.iter().zip(kept.into_iter().chain([head + 1])) {
+            assert!(block.block.starts_with(label(SLOT, written_as).as_bytes()), "{case:?}: block {}", block.number);
+        }
     }
 }
 

@@ -5,12 +5,15 @@ mod erasure;
 mod history;
 mod member;
 mod projector;
+mod resume;
 mod round;
 mod trim;
 
 use std::collections::HashMap;
 
 pub use projector::Projector;
+#[doc(hidden)]
+pub use resume::{Resumed, resume};
 use schema::record::{Key, RequestKey, RoomHead};
 use schema::{Event, SlotId};
 use store::Write;

@@ -77,7 +77,8 @@ pub enum Effect {
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Stop {
-    /// The journal's head is not the expected one, although no higher epoch exists. A new activation reads it again.
+    /// The journal's head is not the expected one, although no higher epoch exists. A new activation reads it again,
+    /// and finds out whether the journal has gone backwards.
     Moved,
     /// A higher epoch owns the slot.
     Superseded {
@@ -124,6 +125,11 @@ pub struct Core {
     replayed: Vec<(u64, Vec<Arc<Event>>)>,
     /// Whether a missing block has already restarted this takeover once.
     has_refenced: bool,
+    /// The highest block that was acknowledged before this activation, as far as this node knows.
+    acknowledged: u64,
+    /// Whether the fence in flight was requested after the watermark and `acknowledged` were known, so that its head cannot be stale.
+    is_confirming: bool,
+    has_regressed: bool,
     /// (block, events, bytes) above the watermark.
     tail: VecDeque<(u64, usize, usize)>,
     tail_events: usize,
@@ -143,12 +149,25 @@ impl Core {
             in_flight: None,
             replayed: Vec::new(),
             has_refenced: false,
+            acknowledged: 0,
+            is_confirming: false,
+            has_regressed: false,
             tail: VecDeque::new(),
             tail_events: 0,
             tail_bytes: 0,
         }
     }
 
+    /// Tells the takeover that the journal must reach this block. Call it before each `Input::WatermarkRead`.
+    #[doc(hidden)]
+    pub fn expect_block(&mut self, block: u64) {
+        self.acknowledged = self.acknowledged.max(block);
+    }
+    /// Whether the activation stopped because the journal has lost acknowledged blocks. No other activation may follow.
+    #[doc(hidden)]
+    pub fn has_regressed(&self) -> bool {
+        self.has_regressed
+    }
     pub fn is_serving(&self) -> bool {
         self.mode == Mode::Serving
     }

@@ -12,17 +12,13 @@ impl Core {
     /// Issues both requests at once, because each costs a store round trip while the slot's rooms wait.
     pub(super) fn fence(&mut self, effects: &mut Vec<Effect>) {
         self.mode = Mode::Fencing { watermark: None, head: None };
+        self.is_confirming = false;
         effects.extend([Effect::ReadWatermark, Effect::Fence { epoch: self.epoch }]);
     }
 
     pub(super) fn on_watermark_read(&mut self, result: Result<u64, Error>, effects: &mut Vec<Effect>) {
         let Mode::Fencing { head, .. } = self.mode else { return };
         match result {
-            Ok(block) if head.is_some_and(|head| head < block) => {
-                // Another owner must have fenced and written since this fence. Fencing again reports its epoch.
-                self.mode = Mode::Fencing { watermark: Some(block), head: None };
-                effects.push(Effect::Fence { epoch: self.epoch });
-            }
             Ok(block) => self.replay_when_ready(Some(block), head, effects),
             Err(error) => self.on_takeover_error(error, Effect::ReadWatermark, effects),
         }
@@ -31,11 +27,7 @@ impl Core {
     pub(super) fn on_fenced(&mut self, result: Result<Fenced, Error>, effects: &mut Vec<Effect>) {
         let Mode::Fencing { watermark, .. } = self.mode else { return };
         match result {
-            Ok(Fenced::Ok { head }) => {
-                let projected = watermark.unwrap_or(0);
-                assert!(head >= projected, "the watermark {projected} of {:?} is above its journal's head {head}", self.slot);
-                self.replay_when_ready(watermark, Some(head), effects);
-            }
+            Ok(Fenced::Ok { head }) => self.replay_when_ready(watermark, Some(head), effects),
             Ok(Fenced::Stale { epoch }) => self.stop(Stop::Superseded { epoch }, effects),
             Err(error) => self.on_takeover_error(error, Effect::Fence { epoch: self.epoch }, effects),
         }
@@ -43,11 +35,28 @@ impl Core {
 
     fn replay_when_ready(&mut self, watermark: Option<u64>, head: Option<u64>, effects: &mut Vec<Effect>) {
         self.mode = Mode::Fencing { watermark, head };
-        if let (Some(watermark), Some(upto)) = (watermark, head) {
-            (self.watermark, self.head) = (watermark, watermark);
-            self.mode = Mode::Replaying { upto };
-            self.continue_replay(effects);
+        let (Some(watermark), Some(upto)) = (watermark, head) else { return };
+        let acknowledged = self.acknowledged.max(watermark);
+        if upto < acknowledged {
+            return self.on_low_head(watermark, upto, acknowledged, effects);
         }
+        (self.watermark, self.head) = (watermark, watermark);
+        self.mode = Mode::Replaying { upto };
+        self.continue_replay(effects);
+    }
+
+    /// Usually another owner has fenced and written since this fence, and fencing again reports its epoch. If that fence succeeds with a
+    /// low head too, the store has lost blocks.
+    fn on_low_head(&mut self, watermark: u64, head: u64, acknowledged: u64, effects: &mut Vec<Effect>) {
+        if !std::mem::replace(&mut self.is_confirming, true) {
+            self.mode = Mode::Fencing { watermark: Some(watermark), head: None };
+            return effects.push(Effect::Fence { epoch: self.epoch });
+        }
+        self.has_regressed = true;
+        let slot = self.slot.0;
+        let reason =
+            format!("the journal of slot {slot} has gone backwards: it ends at block {head}, but {acknowledged} were acknowledged");
+        self.stop(Stop::Broken(Error::Corrupt(reason)), effects);
     }
 
     pub(super) fn on_tail_read(&mut self, result: Result<Vec<(u64, Block)>, Error>, effects: &mut Vec<Effect>) {

@@ -2,6 +2,7 @@
 
 mod append;
 mod direct;
+mod halt;
 mod rooms;
 mod takeover;
 
@@ -96,6 +97,9 @@ impl Actor for SlotActor {
         match message {
             SlotMessage::Step { activation, input } if activation == state.activation => {
                 state.refuse_if_full(&input);
+                if matches!(*input, Input::WatermarkRead(_)) {
+                    state.core.expect_block(state.ctx.reader.slot_tail(state.slot).acknowledged());
+                }
                 state.step(&myself, *input).await;
             }
             SlotMessage::Submit { activation, from, room, events } if activation == state.activation && state.is_active(room, from) => {
@@ -112,6 +116,7 @@ impl Actor for SlotActor {
             SlotMessage::WakeRoom(room) if !state.core.is_serving() && state.refusal == ErrorCode::ReadOnly => state.refuse(room),
             // The request was routed here before the slot moved.
             SlotMessage::WakeRoom(room) if state.grant.is_none() => state.ctx.rooms.reroute_queued(room),
+            SlotMessage::WakeRoom(room) if state.halt_reason().is_some() => state.refuse(room),
             SlotMessage::WakeRoom(room) => {
                 state.pending_rooms.insert(room);
                 state.activate_pending_rooms(&myself).await;
@@ -125,7 +130,10 @@ impl Actor for SlotActor {
             // Another node owns the slot now.
             SlotMessage::WhenServing(answer) if state.grant.is_none() => drop(answer.send(Ok(()))),
             SlotMessage::WhenServing(answer) if state.core.is_serving() => drop(answer.send(Ok(()))),
-            SlotMessage::WhenServing(answer) => state.serving_waiters.push(answer),
+            SlotMessage::WhenServing(answer) => match state.halt_reason().cloned() {
+                Some(reason) => drop(answer.send(Err(reason))),
+                None => state.serving_waiters.push(answer),
+            },
             // The caller has a newer table, which this node will receive soon.
             SlotMessage::WhenLeft { grant, answer } if state.grant == Some(grant) => drop(answer.send(state.sessions_stopping.subscribe())),
             SlotMessage::WhenLeft { answer, .. } => drop(answer.send(state.sessions_stopped.clone())),

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
+use futures_util::future::try_join;
 use ractor::ActorRef;
 use schema::block::Block;
 use schema::{ErrorCode, Event};
@@ -11,7 +12,7 @@ use store::{Error, StoredBlock};
 use tokio::time::Instant;
 
 use super::append::for_each_room;
-use super::{BACKOFF_MS, SlotMessage, State, sleep_ms};
+use super::{BACKOFF_MS, SlotMessage, State, halt, sleep_ms};
 use crate::journal::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
 use crate::room::RoomMessage;
 use crate::session::SessionMessage;
@@ -30,6 +31,10 @@ impl State {
         if previous_grant.is_some_and(|previous| previous != grant) {
             // Another node may have owned the sessions in between.
             self.stop_sessions();
+        }
+        if let Some(reason) = self.halt_reason().cloned() {
+            self.stop_rooms();
+            return self.stop_halted(&reason);
         }
         self.step(myself, Input::Start { epoch: grant << 16 | u64::from(self.activation) }).await;
     }
@@ -102,7 +107,10 @@ impl State {
         tokio::spawn(async move {
             sleep_ms(delay_ms).await;
             let input = match step {
-                Effect::ReadWatermark => Input::WatermarkRead(ctx.reader.watermark(slot, previous_owner).await),
+                Effect::ReadWatermark => {
+                    let read = try_join(ctx.reader.watermark(slot, previous_owner), halt::check_recorded(&ctx, slot)).await;
+                    Input::WatermarkRead(read.map(|(watermark, ())| watermark))
+                }
                 Effect::Fence { epoch } => {
                     ctx.reader.slot_tail(slot).record_fence(epoch >> 16, Instant::now());
                     Input::Fenced(ctx.journal.fence(slot, epoch).await)
@@ -110,7 +118,7 @@ impl State {
                 Effect::ReadTail { from } => Input::TailRead(ctx.journal.read(slot, from, READ_BLOCKS).await.and_then(decode)),
                 _ => return,
             };
-            if let Some(error) = step_error(&input) {
+            if let Some(error) = step_error(&input).filter(|_| ctx.reader.slot_tail(slot).halt.get().is_none()) {
                 tracing::warn!(slot = slot.0, %error, "slot takeover failed; retrying");
             }
             let _ = myself.cast(SlotMessage::Step { activation, input: Box::new(input) });
@@ -147,6 +155,14 @@ impl State {
         metrics().slot_stops.increment(1);
         self.refusal = if stop == Stop::ReadOnly { ErrorCode::ReadOnly } else { ErrorCode::Unavailable };
         self.stop_rooms();
+        if let Stop::Broken(error) = &stop
+            && self.core.has_regressed()
+        {
+            self.record_regression(error);
+        }
+        if let Some(reason) = self.halt_reason().cloned() {
+            return self.stop_halted(&reason);
+        }
         let delay_ms = match stop {
             Stop::Moved => 0,
             Stop::ReadOnly => {

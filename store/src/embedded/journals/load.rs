@@ -8,14 +8,16 @@ use schema::SlotId;
 use schema::record::Watermark;
 
 use super::slot::Slot;
-use super::{LOG_RELEASED, salvage};
+use super::{LOG_RELEASED, Salvage};
 use crate::Error;
 use crate::embedded::commit::LOG_END;
 use crate::embedded::layout::{self, StoredHead};
 use crate::embedded::log::frame::Block;
 use crate::embedded::log::{Location, recover};
-use crate::embedded::mark::{self, Marked};
+use crate::embedded::mark::Marked;
 use crate::embedded::open::{Tables, storage_error};
+use crate::embedded::repair::ADVICE;
+use crate::encryption::keyring::MasterKey;
 use crate::ledger::{Ledger, Segment};
 
 pub struct Loaded {
@@ -29,27 +31,43 @@ impl Loaded {
     }
 }
 
-/// Changes nothing on disk, unless the log is damaged and the operator has accepted the loss.
-pub fn load(folder: &Path, tables: &Tables, marked: Marked) -> Result<Loaded, Error> {
+/// Repairs damage that loses nothing, and any damage if the operator has deleted the mark. Otherwise it changes nothing on disk.
+pub fn load(folder: &Path, tables: &Tables, marked: Marked, master: Option<&MasterKey>) -> Result<Loaded, Error> {
+    let damage = match examine(folder, tables, marked)? {
+        Ok(loaded) => return Ok(loaded),
+        Err(damage) => damage,
+    };
+    let salvage = Salvage::read(folder, tables, marked)?;
+    if salvage.is_lossy() && !marked.is_absent {
+        return Err(Error::Corrupt(format!("{damage}; {ADVICE}")));
+    }
+    salvage.apply(folder, tables, master, false)?.log(&damage);
+    replay(folder, tables, marked)
+}
+
+/// Returns the journals, or a description of the first damage.
+pub fn examine(folder: &Path, tables: &Tables, marked: Marked) -> Result<Result<Loaded, String>, Error> {
+    let (shown, group) = (folder.display(), tables.counter("group")?);
+    if marked.tables > group {
+        let acknowledged = marked.tables;
+        return Ok(Err(format!("the data in {shown} ends at write {group}, but {acknowledged} were acknowledged")));
+    }
+    match replay(folder, tables, marked) {
+        Ok(_) if marked.is_absent => Ok(Err(format!("the mark file in {shown} was deleted"))),
+        Ok(loaded) => Ok(Ok(loaded)),
+        Err(error @ (Error::Corrupt(_) | Error::MissingBlock { .. })) => Ok(Err(format!("the journal in {shown} is damaged: {error}"))),
+        Err(error) => Err(error),
+    }
+}
+
+fn replay(folder: &Path, tables: &Tables, marked: Marked) -> Result<Loaded, Error> {
     let mut replays = stored(tables)?;
     let acknowledged = marked.log.max(tables.counter(LOG_END)?);
     let scan = recover::scan(folder, tables.counter(LOG_RELEASED)?, acknowledged, |block, location| {
         replays.entry(block.slot).or_default().push(block, location)
     })?;
-    match &scan.damage {
-        None => {}
-        Some(damage) if marked.is_absent => {
-            tracing::warn!(%damage, "the journal log is damaged; accepting the data loss because the mark file was deleted");
-            salvage::salvage(folder, tables)?;
-            return load(folder, tables, Marked { is_absent: false, ..marked });
-        }
-        Some(damage) => {
-            return Err(Error::Corrupt(format!(
-                "the journal in {} is damaged: {damage}; restore the last backup, or delete the file \"{}\" there to accept the data loss",
-                folder.display(),
-                mark::FILE
-            )));
-        }
+    if let Some(damage) = &scan.damage {
+        return Err(Error::Corrupt(damage.clone()));
     }
     let mut slots = BTreeMap::new();
     for (id, Replay { slot, next }) in replays {
@@ -114,12 +132,13 @@ fn stored_slot(tables: &Tables, id: SlotId, stored: StoredHead) -> Result<Replay
     if let Some(row) = tables.journal.prefix(layout::blocks_prefix(id)).next_back() {
         let (key, value) = row.into_inner().map_err(reading)?;
         last_stored = layout::number_of(&key).unwrap_or(0);
-        let (epoch, batch, _) = layout::decode_block(&key, &value)?;
-        if epoch > stored.epoch {
+        // Damage to this block is reported by `verify`, unless history holds it.
+        let intact = layout::decode_block(&key, &value).ok();
+        if let Some((epoch, ..)) = intact.filter(|(epoch, ..)| *epoch > stored.epoch) {
             return Err(Error::Corrupt(format!("{} has epoch {epoch}, which was never fenced", layout::block_name(&key))));
         }
         if last_stored >= head {
-            (head, last_batch) = (last_stored, Some(batch));
+            (head, last_batch) = (last_stored, intact.map(|(_, batch, _)| batch));
         }
     }
     let ledger = Ledger::load(stored.epoch, head, last_batch, segments);

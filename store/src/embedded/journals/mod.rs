@@ -3,6 +3,7 @@
 //!
 //! Invariant: a group's log write precedes its commit to the tables, so the tables never refer to a block that a crash could lose.
 
+mod holes;
 mod load;
 mod reclaim;
 mod salvage;
@@ -22,13 +23,16 @@ use super::log::Log;
 use super::open::{Tables, unusable};
 use crate::clock::now_ms;
 use crate::{Append, Appended, Error, Fenced};
-pub use load::{Loaded, load};
+pub use load::{Loaded, examine, load};
+pub use salvage::Salvage;
 use slot::Slot;
 use thresholds::TrimThresholds;
 pub use view::Moment;
 
 /// The counter that holds the last group whose log file is no longer needed.
 const LOG_RELEASED: &str = "log released";
+/// The counter that holds a group up to which the tables have every slot's head.
+const CHECKPOINT: &str = "log checkpoint";
 
 /// The writer holds the lock from a group's first decision to its commit, so other threads see only committed state.
 pub struct Journals {
@@ -109,6 +113,16 @@ impl State {
         batch.needs_sync = true;
         self.thresholds.update(id, &slot.ledger);
         self.may_release = true;
+    }
+
+    /// Saves the heads that have changed. A batch that raises a watermark must do so, after [`Self::write_log`]: damage to a projected
+    /// block is then always below the checkpoint, where a start can prove that it is harmless.
+    pub fn checkpoint(&mut self, batch: &mut Batch) {
+        for (id, slot) in self.slots.iter_mut().filter(|(_, slot)| slot.saved_head != slot.ledger.head()) {
+            slot.save(*id).for_each(|(key, value)| batch.rows.insert(&self.tables.journal, key, value));
+        }
+        self.tables.set_counter(&mut batch.rows, CHECKPOINT, self.log.last_group());
+        self.committer.add_log_end(batch);
     }
 
     /// Makes the applied appends durable. Returns the bytes by which the log grew.

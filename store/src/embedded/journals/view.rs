@@ -7,7 +7,7 @@ use fjall::{Readable, Snapshot};
 use schema::SlotId;
 
 use super::slot::{Row, Slot};
-use super::{Journals, LOG_RELEASED};
+use super::{CHECKPOINT, Journals, LOG_RELEASED};
 use crate::embedded::commit::LOG_END;
 use crate::embedded::layout;
 use crate::embedded::log::{Files, Location};
@@ -66,7 +66,8 @@ impl Journals {
 impl Moment {
     /// Whether this row of the snapshot's journal keyspace is one that [`Self::journal_rows`] replaces, or that describes the log.
     pub fn supersedes(key: &[u8]) -> bool {
-        layout::is_ledger_key(key) || matches!(key, [0, name @ ..] if name == LOG_END.as_bytes() || name == LOG_RELEASED.as_bytes())
+        let log_counters = [LOG_END, LOG_RELEASED, CHECKPOINT].map(str::as_bytes);
+        layout::is_ledger_key(key) || matches!(key, [0, name @ ..] if log_counters.contains(&name))
     }
 
     /// The rows that complete the snapshot's journal keyspace, as if every block had moved to the tables. Checksums are not verified.

@@ -3,8 +3,7 @@
 //! A group is `XXH3 of the rest (8) ‖ number (8) ‖ length of the entries (4) ‖ entries`. An entry is `length of the value (4) ‖ opening
 //! time of the segment that it starts, or 0 (8) ‖ key ‖ value`, with the key and value that the block would have in the tables.
 //!
-//! Invariant: a reader reaches a group only through the lengths of those before it. It never searches for one, so it cannot mistake the
-//! text inside a block for a group.
+//! Invariant: an intact log is read only by following lengths, so the text inside a block cannot be mistaken for a group.
 
 use std::ops::Range;
 
@@ -17,7 +16,7 @@ use crate::embedded::layout;
 use crate::ledger::Entry;
 
 const CHECKSUM_BYTES: usize = 8;
-const GROUP_HEADER_BYTES: usize = CHECKSUM_BYTES + 8 + 4;
+pub(super) const GROUP_HEADER_BYTES: usize = CHECKSUM_BYTES + 8 + 4;
 
 /// Adds a block to a group, which starts empty. Returns the position of the entry's value.
 pub fn put_block(group: &mut Vec<u8>, append: &Append, entry: Entry) -> Range<usize> {
@@ -67,7 +66,7 @@ pub fn groups(file: &[u8]) -> impl Iterator<Item = Group<'_>> {
     std::iter::successors(group_at(file, 0), move |previous| group_at(file, previous.end))
 }
 
-fn group_at(file: &[u8], start: usize) -> Option<Group<'_>> {
+pub(super) fn group_at(file: &[u8], start: usize) -> Option<Group<'_>> {
     let mut rest = file.get(start..)?;
     let (checksum, number) = (u64::from_be_bytes(take(&mut rest)?), u64::from_be_bytes(take(&mut rest)?));
     let length = u32::from_be_bytes(take(&mut rest)?) as usize;
@@ -77,7 +76,12 @@ fn group_at(file: &[u8], start: usize) -> Option<Group<'_>> {
 
 impl<'a> Group<'a> {
     pub fn is_intact(&self) -> bool {
-        xxh3_64(&self.file[self.start + CHECKSUM_BYTES..]) == self.checksum && self.blocks().last().is_some_and(|last| last.end == self.end)
+        xxh3_64(&self.file[self.start + CHECKSUM_BYTES..]) == self.checksum && self.is_framed()
+    }
+
+    /// Whether the lengths of the entries add up to that of the group.
+    pub fn is_framed(&self) -> bool {
+        self.blocks().last().is_some_and(|last| last.end == self.end)
     }
 
     /// Ends early at a malformed entry.
@@ -87,7 +91,7 @@ impl<'a> Group<'a> {
     }
 }
 
-fn block_at(file: &[u8], start: usize) -> Option<Block<'_>> {
+pub(super) fn block_at(file: &[u8], start: usize) -> Option<Block<'_>> {
     let mut rest = file.get(start..)?;
     let (length, opened_at) = (u32::from_be_bytes(take(&mut rest)?), u64::from_be_bytes(take(&mut rest)?));
     let (key, value) = (rest.split_off(..layout::BLOCK_KEY_BYTES)?, rest.split_off(..length as usize)?);

@@ -9,6 +9,7 @@
 mod appender;
 pub mod frame;
 pub mod recover;
+pub mod remains;
 
 use std::collections::BTreeMap;
 use std::fs::{File, OpenOptions};

@@ -1,5 +1,5 @@
-//! Reads the log at startup. The log ends at the first group that is not intact. If that group was acknowledged, or a later file exists,
-//! the log is damaged. Otherwise a crash tore the group, and [`repair`] removes all of its pages.
+//! Reads the log at startup. The log ends at the first group that is not intact. If that group was acknowledged, or a later group or file
+//! exists, the log is damaged. Otherwise a crash tore the group, and [`repair`] removes all of its pages.
 
 use std::fs::OpenOptions;
 use std::path::{Path, PathBuf};
@@ -57,10 +57,15 @@ pub fn scan(
             }
             (scan.last_group, end) = (group.number, group.end);
         }
+        // Each group is durable before the next is written, so a later one proves an acknowledgement that the mark may lack.
+        let is_continued = frame::groups(&bytes).any(|group| group.number > scan.last_group + 1 && group.is_intact());
         if end == 0 {
             scan.obsolete.push(path);
         } else {
             scan.files.push(ScannedFile { first_group, path, end, is_torn: bytes[end..].iter().any(|byte| *byte != 0) });
+        }
+        if is_continued {
+            return Ok(scan.damaged());
         }
     }
     Ok(if scan.last_group < acknowledged { scan.damaged() } else { scan })
