@@ -55,9 +55,15 @@ pub fn standalone_reason(config: &Config) -> StandaloneReason {
     }
 }
 
-/// Limits the store calls that users wait for. Background work and the journal have their own limits.
-pub fn limited_records(config: &Config, records: Arc<dyn Records>) -> Arc<dyn Records> {
-    Arc::new(LimitedRecords::new(records, config.store.calls_max, Duration::from_millis(config.store.call_ms.into())))
+/// Limits the store calls that users wait for, and makes the store's check fail while they are paused. Background work and the journal have
+/// their own limits.
+pub fn limit_calls(config: &Config, store: &mut data::Opened) -> Arc<dyn Records> {
+    let timeout = Duration::from_millis(config.store.call_ms.into());
+    let records = Arc::new(LimitedRecords::new(store.records.clone(), config.store.calls_max, timeout));
+    let check_backend = std::mem::replace(&mut store.check, Box::new(|| Ok(())));
+    let limited = records.clone();
+    store.check = Box::new(move || check_backend().and_then(|()| limited.check()));
+    records
 }
 
 pub fn actors(config: &Config, installation: InstallationId, slots: u16) -> actors::Config {

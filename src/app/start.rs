@@ -19,7 +19,7 @@ use tokio::task::JoinSet;
 use super::active::ActiveUserTracker;
 use super::address::{listen, reserve};
 use super::cluster::{ClusterHandle, Invites, placement};
-use super::configured::{self, certificates, limited_records, origins, standalone_reason, worker_count};
+use super::configured::{self, certificates, limit_calls, origins, standalone_reason, worker_count};
 use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
 use super::wiring::{self, Wiring};
@@ -69,10 +69,10 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let socket = reserve(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
 
-    let store = open_store(config, &health).await?;
+    let (store, records) = open_store(config, &health).await?;
     let (memory, peers) = (watch_memory(config, &health), Arc::<Peers>::default());
     let cluster = join_cluster(config, &health, &store, peers.clone()).await?;
-    let (records, ephemeral) = (limited_records(config, store.records.clone()), data::ephemeral(config, store.installation, &health)?);
+    let ephemeral = data::ephemeral(config, store.installation, &health)?;
     let startup = Startup { config, health, store, records, ephemeral, cluster };
     let auth = startup.open_auth().await?;
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
@@ -112,11 +112,13 @@ fn connection_budget(config: &Config) -> ConnectionBudget {
     budget
 }
 
-async fn open_store(config: &Config, health: &Health) -> anyhow::Result<Opened> {
+/// Also returns the records with the limits on concurrent calls.
+async fn open_store(config: &Config, health: &Health) -> anyhow::Result<(Opened, Arc<dyn Records>)> {
     let mut store = data::until_writable(|| data::open_serving(config, health)).await?;
+    let records = limit_calls(config, &mut store);
     health.ready_while("store", std::mem::replace(&mut store.check, Box::new(|| Ok(()))));
     store.findings.drain(..).for_each(|finding| health.note_while("database", move || Err(finding.clone())));
-    Ok(store)
+    Ok((store, records))
 }
 
 fn watch_memory(config: &Config, health: &Health) -> Memory {

@@ -1,6 +1,6 @@
 //! A `Records` decorator that limits latency-sensitive calls (reads and conditional writes). It applies a concurrency limit, one timeout
 //! for queueing and one for the call, and a circuit breaker. A queueing timeout does not count against the backend, so a slow backend still
-//! gets as many calls as it can serve.
+//! gets as many calls as it can serve. While the breaker is open, a task probes the backend, so that recovery depends on no caller.
 //!
 //! A cancelled call releases its permit, so a caller can apply a shorter deadline. Plain writes and syncs bypass the limits: no request
 //! waits for them, and each backend limits its own queue.
@@ -10,16 +10,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::StreamExt;
+use futures_util::stream::FuturesUnordered;
 use metrics::{Counter, Gauge, counter, gauge};
 use parking_lot::Mutex;
-use schema::record::Key;
+use schema::record::{Installation, Key};
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::breaker::Breaker;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
 pub use crate::deprecated::limited::*;
+
+const SELF_PROBE_INTERVAL: Duration = Duration::from_millis(250);
+const PAUSED: &str = "the store is not responding and calls are paused";
 
 pub struct LimitedRecords {
     records: Arc<dyn Records>,
@@ -27,11 +33,11 @@ pub struct LimitedRecords {
     permits_max: usize,
     utilisation: Gauge,
     timeout: Duration,
-    breaker: Mutex<Breaker>,
-    started: Instant,
+    circuit: Arc<Circuit>,
+    /// Holds the latest probing task, which ends when it is replaced or dropped.
+    prober: Mutex<JoinSet<()>>,
     timed_out: Counter,
     rejected: Counter,
-    breaker_open: Gauge,
 }
 
 impl LimitedRecords {
@@ -45,18 +51,27 @@ impl LimitedRecords {
                 "hubbub_queue_used_ratio", "queue" => "store_calls"
             ),
             timeout,
-            breaker: Mutex::default(),
-            started: Instant::now(),
+            circuit: Arc::new(Circuit {
+                breaker: Mutex::default(),
+                started: Instant::now(),
+                open: gauge!(description: "1 while the store's circuit breaker is open.", "hubbub_store_calls_stopped"),
+            }),
+            prober: Mutex::default(),
             timed_out: counter!(description: "Store calls that timed out.", "hubbub_store_calls_late_total"),
             rejected: counter!(description: "Store calls rejected by the circuit breaker.", "hubbub_store_calls_refused_total"),
-            breaker_open: gauge!(description: "1 while the store's circuit breaker is open.", "hubbub_store_calls_stopped"),
         }
     }
 
+    /// Returns an error message while the circuit breaker is open.
+    #[doc(hidden)]
+    pub fn check(&self) -> Result<(), String> {
+        if self.circuit.is_open() { Err(PAUSED.into()) } else { Ok(()) }
+    }
+
     async fn run<T>(&self, call: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-        if !self.breaker.lock().admits(self.now_ms()) {
+        if !self.circuit.admits() {
             self.rejected.increment(1);
-            return Err(Error::Unknown("the store is not responding and calls are paused; retry later".into()));
+            return Err(Error::Unknown(format!("{PAUSED}; retry later")));
         }
         // The semaphore is never closed, so only the timeout can fail.
         let Ok(_permit) = tokio::time::timeout(self.timeout, self.permits.acquire()).await else {
@@ -71,11 +86,41 @@ impl LimitedRecords {
             self.timed_out.increment(1);
             Err(Error::Unknown("store call timed out".into()))
         });
-        self.record_outcome(matches!(result, Err(Error::Unknown(_))));
+        if matches!(result, Err(Error::Unknown(_))) {
+            self.record_failure();
+        } else {
+            self.circuit.record(false);
+        }
         result
     }
 
-    fn record_outcome(&self, failed: bool) {
+    fn record_failure(&self) {
+        if self.circuit.record(true) {
+            let mut prober = JoinSet::new();
+            prober.spawn(self.circuit.clone().probe_until_closed(self.records.clone(), self.timeout));
+            *self.prober.lock() = prober;
+        }
+    }
+}
+
+/// The breaker and what reports its state. Callers and the prober share it.
+struct Circuit {
+    breaker: Mutex<Breaker>,
+    started: Instant,
+    open: Gauge,
+}
+
+impl Circuit {
+    fn admits(&self) -> bool {
+        self.breaker.lock().admits(self.now_ms())
+    }
+
+    fn is_open(&self) -> bool {
+        self.breaker.lock().is_open()
+    }
+
+    /// Returns whether this outcome opened or closed the breaker.
+    fn record(&self, failed: bool) -> bool {
         let now_ms = self.now_ms();
         let mut breaker = self.breaker.lock();
         let was_open = breaker.is_open();
@@ -84,9 +129,29 @@ impl LimitedRecords {
         } else {
             breaker.record_success()
         }
-        if breaker.is_open() != was_open {
-            self.breaker_open.set(if was_open { 0.0 } else { 1.0 });
+        let has_changed = breaker.is_open() != was_open;
+        if has_changed {
+            self.open.set(if was_open { 0.0 } else { 1.0 });
             tracing::warn!(stopped = !was_open, "store circuit breaker changed state");
+        }
+        has_changed
+    }
+
+    /// Probes overlap, so that one which the outage swallowed does not delay the next. A failed probe is not recorded: callers then still
+    /// get their turn, which closes the breaker if only the probed row is unavailable.
+    async fn probe_until_closed(self: Arc<Self>, records: Arc<dyn Records>, timeout: Duration) {
+        let mut ticks = tokio::time::interval(SELF_PROBE_INTERVAL);
+        ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
+        let mut probes = FuturesUnordered::new();
+        while self.is_open() {
+            tokio::select! {
+                _ = ticks.tick() => probes.push(tokio::time::timeout(timeout, records.get(Installation::key_of()))),
+                Some(result) = probes.next() => {
+                    if !matches!(result, Err(_) | Ok(Err(Error::Unknown(_)))) {
+                        self.record(false);
+                    }
+                }
+            }
         }
     }
 

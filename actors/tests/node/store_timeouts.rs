@@ -64,6 +64,7 @@ async fn timeouts_while_queued_do_not_mark_the_store_unavailable() {
     assert!(poll_once(&mut slow).is_pending());
     let waiting = futures_util::future::join_all((0..100).map(|_| records.get(key()))).await;
     assert!(waiting.iter().all(is_unknown), "queued calls time out");
+    assert_eq!(records.check(), Ok(()));
     drop(slow);
     store.stall_reads(false);
     assert_eq!(records.get(key()).await, Ok(None));
@@ -78,4 +79,46 @@ async fn request_fails_in_time_when_its_read_stalls() {
     store.stall_reads(true);
     let query = actors::PageQuery { room: schema::RoomId::from_bytes([1; 16]), ..actors::PageQuery::default() };
     assert_eq!(node.history(crate::support::user(1), query).await.unwrap_err().code, schema::ErrorCode::Unavailable);
+}
+
+/// Returns records whose breaker is open, on a store that stalls every read.
+async fn open_breaker(store: &SimStore) -> LimitedRecords {
+    let records = LimitedRecords::new(Arc::new(store.clone()), 32, TIMEOUT);
+    store.stall_reads(true);
+    futures_util::future::join_all((0..32).map(|_| records.get(key()))).await;
+    assert!(records.check().is_err(), "an open breaker fails the health check");
+    records
+}
+
+async fn closes_within(records: &LimitedRecords, limit: Duration) -> bool {
+    let closed = async {
+        while records.check().is_err() {
+            tokio::time::sleep(Duration::from_millis(10)).await; // poll
+        }
+    };
+    tokio::time::timeout(limit, closed).await.is_ok()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_breaker_closes_without_any_caller() {
+    let store = SimStore::default();
+    let records = open_breaker(&store).await;
+    store.fail_reads(usize::MAX);
+    store.stall_reads(false);
+    assert!(!closes_within(&records, Duration::from_secs(60)).await);
+    store.fail_reads(0);
+    assert!(closes_within(&records, Duration::from_millis(300)).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_caller_that_cancels_every_admitted_call_does_not_keep_the_breaker_open() {
+    let store = SimStore::default();
+    let records = open_breaker(&store).await;
+    for _ in 0..10 {
+        tokio::time::advance(Duration::from_secs(1)).await;
+        assert!(poll_once(records.get(key())).is_pending(), "the call takes the callers' turn");
+    }
+    store.stall_reads(false);
+    assert!(closes_within(&records, Duration::from_millis(300)).await);
+    assert_eq!(records.get(key()).await, Ok(None));
 }

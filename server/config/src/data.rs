@@ -35,7 +35,7 @@ pub struct Store {
     pub calls_max: usize,
     /// Timeout for queueing a store call, and again for its response. Beyond it: `unavailable`.
     ///
-    /// After 32 consecutive timeouts, a circuit breaker pauses calls for one second.
+    /// After 32 consecutive timeouts, a circuit breaker pauses calls until the store answers a probe.
     pub call_ms: u32,
     /// Blocks per journal segment. The journal is trimmed in whole segments.
     pub segment_blocks: u64,

@@ -138,7 +138,7 @@ impl Cql {
     async fn prepare_table_scan(&self, table: Table) -> Result<PreparedStatement, Error> {
         let stamp = if table.mode() == Mode::Conditional { "version" } else { "WRITETIME(value)" };
         let text = format!("SELECT partition_key, sort_key, value, {stamp} FROM {}", self.config.table(&table_name(table)));
-        let mut statement = self.session.prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
+        let mut statement = self.link.session().prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
         statement.set_page_size(PAGE_ROWS.min(self.statements.paging.rows as i32));
         statement.set_is_idempotent(true);
         Ok(statement)
@@ -151,7 +151,7 @@ impl Cql {
         paging: PagingState,
     ) -> Result<(Vec<Row>, PagingStateResponse), Error> {
         self.metrics.reads.increment(1);
-        let (result, next) = self.session.execute_single_page(statement, (), paging).await.map_err(|error| self.record_error(error))?;
+        let (result, next) = self.record(self.link.session().execute_single_page(statement, (), paging).await)?;
         let found: Vec<(Bytes, Bytes, Option<Bytes>, Option<i64>)> = super::send::rows(result)?;
         let key_of = |partition, sort| super::request_keys::logical(Key { table, partition, sort });
         let rows = found.into_iter().filter_map(|(partition, sort, value, stamp)| row(key_of(partition, sort), (value, stamp)));

@@ -84,7 +84,7 @@ impl Cql {
         {
             return last.clone();
         }
-        let (started, state, data_center) = (Instant::now(), self.session.get_cluster_state(), &self.config.data_center);
+        let (started, state, data_center) = (Instant::now(), self.link.session().get_cluster_state(), &self.config.data_center);
         let mut queries = Vec::new();
         for node in state.get_nodes_info() {
             if data_center.is_empty() || node.datacenter.as_ref() == Some(data_center) {
@@ -100,16 +100,17 @@ impl Cql {
 
     async fn incarnation(&self, node: &Arc<Node>, known: Option<Incarnation>) -> Result<(Uuid, Incarnation), Error> {
         self.metrics.reads.increment(1);
-        let generation = value(&self.session, Some(node), "SELECT gossip_generation FROM system.local WHERE key = 'local'").await?;
+        let session = self.link.session();
+        let generation = value(&session, Some(node), "SELECT gossip_generation FROM system.local WHERE key = 'local'").await?;
         let generation = generation.and_then(|generation| generation.as_int());
         if let Some(known) = known.filter(|known| known.generation == generation) {
             return Ok((node.host_id, known));
         }
-        let mode = setting(&self.session, Some(node), "commitlog_sync").await?;
+        let mode = setting(&session, Some(node), "commitlog_sync").await?;
         let sync_period = if matches!(mode.as_deref(), Some("batch" | "group")) {
             Duration::ZERO
         } else {
-            let period = setting(&self.session, Some(node), "commitlog_sync_period_in_ms").await?;
+            let period = setting(&session, Some(node), "commitlog_sync_period_in_ms").await?;
             period.and_then(|ms| ms.parse::<u64>().ok()).filter(|ms| *ms > 0).map_or(DEFAULT_PERIOD, Duration::from_millis)
         };
         Ok((node.host_id, Incarnation { generation, sync_period, first_seen: Instant::now() }))

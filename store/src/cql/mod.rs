@@ -3,6 +3,7 @@
 //!
 //! ```text
 //! connect.rs     the session; consistency, timeout and retry policy per kind of statement
+//! link.rs        pings and reconnection
 //! statements.rs  prepared statements                reply.rs    conditional results and error mapping
 //! journal/       fence, append, read and trim       gate.rs     the concurrency limit for conditional statements
 //! send.rs        statement execution and counting   records.rs  the record tables
@@ -21,6 +22,7 @@ mod deep;
 mod gate;
 mod inspect;
 mod journal;
+mod link;
 mod metrics;
 mod migrate;
 mod records;
@@ -39,7 +41,6 @@ use std::sync::atomic::AtomicBool;
 use parking_lot::Mutex;
 use schema::SlotId;
 use schema::record::Table;
-use scylla::client::session::Session;
 
 pub use self::connect::CqlConfig;
 pub use self::deep::{CheckResult, verify_deep};
@@ -48,6 +49,7 @@ use crate::Error;
 use crate::grant::take_grant;
 use gate::Gate;
 use journal::{Position, Segment};
+use link::Link;
 use metrics::Metrics;
 use statements::Statements;
 
@@ -64,9 +66,15 @@ pub async fn verify(config: &CqlConfig) -> Result<Vec<String>, Error> {
     Ok(inspect::findings(&session, &config.keyspace).await)
 }
 
+/// Returns a warning if the keyspace uses ScyllaDB's tablets.
+#[doc(hidden)]
+pub async fn tablets_finding(config: &CqlConfig) -> Result<Option<String>, Error> {
+    Ok(inspect::tablets_finding(&connect::connect(config).await?, &config.keyspace).await)
+}
+
 /// A node's connection to the database. It never creates or alters a table: see [`migrate`].
 pub struct Cql {
-    session: Session,
+    link: Link,
     statements: Statements,
     /// The cached append position of each slot. It may be out of date.
     positions: Mutex<HashMap<SlotId, Position>>,
@@ -95,20 +103,16 @@ impl Cql {
         let gate = Gate::new(metrics.clone());
         let (positions, oldest, backup_lock, last_survey) = Default::default();
         let config = config.clone();
+        let link = Link::start(session, config.clone());
         let mut cql =
-            Self { session, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings };
+            Self { link, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings };
         cql.grant = take_grant(&cql, 0).await?;
         Ok(cql)
     }
 
-    /// Returns an error message if no database node is connected. It sends no query, so a health probe may call it often.
+    /// Returns an error message if no database node is connected or answers. It sends no query, so a health probe may call it often.
     pub fn check(&self) -> Result<(), String> {
-        let state = self.session.get_cluster_state();
-        let nodes = state.get_nodes_info();
-        if nodes.iter().any(|node| node.is_connected()) {
-            return Ok(());
-        }
-        Err(format!("none of the database's {} nodes can be reached", nodes.len()))
+        self.link.check()
     }
 
     /// Warnings about database settings that can lose data or reject writes, one sentence each.

@@ -112,13 +112,13 @@ impl Cql {
                     values.push(marker(&write.key));
                 }
             }
-            self.session.batch(&batch, values).await
+            self.link.session().batch(&batch, values).await
         } else {
             let values: Vec<_> =
                 writes.iter().map(|write| (&write.key.partition, &write.key.sort, &write.value, stamp(write.stamp))).collect();
-            self.session.batch(&batch, values).await
+            self.link.session().batch(&batch, values).await
         };
-        result.map_err(|error| self.record_error(error)).map(drop)
+        self.record(result).map(drop)
     }
 
     async fn write_plain(&self, mut writes: Vec<Write>) -> Result<(), Error> {
@@ -227,7 +227,7 @@ impl Records for Cql {
 
     fn refuse_base_level(&self) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async {
-            super::migrate::refuse_base_level(&self.session, &self.config).await?;
+            super::migrate::refuse_base_level(&self.link.session(), &self.config).await?;
             self.upgraded.store(true, Ordering::Relaxed);
             Ok(())
         })

@@ -59,7 +59,7 @@ impl Cql {
         let filter = if partition.is_empty() { "" } else { " WHERE token(partition_key) > token(?)" };
         let (name, limit) = (self.config.table(&table_name(table)), limit.clamp(1, self.statements.paging.rows));
         let text = format!("SELECT DISTINCT partition_key FROM {name}{filter} LIMIT {limit}");
-        let mut statement = self.session.prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
+        let mut statement = self.link.session().prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
         statement.set_is_idempotent(true);
         let found: Vec<(Bytes,)> =
             if partition.is_empty() { self.select(&statement, ()).await? } else { self.select(&statement, (partition,)).await? };

@@ -19,7 +19,7 @@ use crate::Error;
 impl Cql {
     pub(super) async fn table(&self, table: Table) -> Result<&TableStatements, Error> {
         // The schema was checked at start-up, so a failure is worth a retry.
-        self.statements.for_table(&self.session, &self.config, table).await.map_err(|error| Error::Unknown(error.to_string()))
+        self.statements.for_table(&self.link.session(), &self.config, table).await.map_err(|error| Error::Unknown(error.to_string()))
     }
 
     /// Waits for a permit from the gate. Returns `Ok(None)` if the statement was applied.
@@ -46,15 +46,15 @@ impl Cql {
     async fn conditional_in(&self, lane: Lane, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
         let sent = async {
             self.metrics.conditional.increment(1);
-            let result = self.session.execute_unpaged(statement, values).await.map_err(|error| self.record_error(error))?;
-            refusal(result)
+            let result = self.link.session().execute_unpaged(statement, values).await;
+            refusal(self.record(result)?)
         };
         self.gate.run(lane, sent).await
     }
 
     pub(super) async fn write(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<(), Error> {
         self.metrics.writes.increment(1);
-        self.session.execute_unpaged(statement, values).await.map_err(|error| self.record_error(error)).map(drop)
+        self.record(self.link.session().execute_unpaged(statement, values).await).map(drop)
     }
 
     pub(super) async fn select_serial<R>(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Vec<R>, Error>
@@ -73,13 +73,14 @@ impl Cql {
         self.rows(statement, values).await
     }
 
-    /// Converts the error of any statement, and counts unknown outcomes.
-    pub(super) fn record_error(&self, error: ExecutionError) -> Error {
-        let error = to_store_error(error);
-        if matches!(error, Error::Unknown(_)) {
+    /// Takes note of any statement's result, and converts its error.
+    pub(super) fn record<T>(&self, result: Result<T, ExecutionError>) -> Result<T, Error> {
+        self.link.observe(&result);
+        let result = result.map_err(to_store_error);
+        if matches!(result, Err(Error::Unknown(_))) {
             self.metrics.unknown.increment(1);
         }
-        error
+        result
     }
 
     async fn rows<R>(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Vec<R>, Error>
@@ -89,8 +90,7 @@ impl Cql {
         // ScyllaDB limits the memory of unpaged reads, and may return short or empty pages.
         let (mut found, mut state) = (Vec::new(), PagingState::start());
         loop {
-            let (page, next) =
-                self.session.execute_single_page(statement, &values, state).await.map_err(|error| self.record_error(error))?;
+            let (page, next) = self.record(self.link.session().execute_single_page(statement, &values, state).await)?;
             found.extend(rows::<R>(page)?);
             match next.into_paging_control_flow() {
                 ControlFlow::Continue(next) => state = next,

@@ -12,15 +12,20 @@ use super::reply::to_store_error;
 use super::send::rows;
 use crate::Error;
 
-/// The one value that a query returns, from `node` or else from any node. `None`: it does not exist, or this role may not read it.
-pub async fn value(session: &Session, node: Option<&Arc<Node>>, text: &str) -> Result<Option<CqlValue>, Error> {
+/// A query for `node`, or else for any node.
+pub fn statement(node: Option<&Arc<Node>>, text: &str) -> Statement {
     let mut statement = Statement::new(text);
     if let Some(node) = node {
         statement.set_load_balancing_policy(Some(SingleTargetLoadBalancingPolicy::new(NodeIdentifier::Node(node.clone()), None)));
     }
     statement.set_consistency(Consistency::One);
     statement.set_is_idempotent(true);
-    match session.query_unpaged(statement, ()).await.map_err(to_store_error) {
+    statement
+}
+
+/// The one value that a query returns. `None`: it does not exist, or this role may not read it.
+pub async fn value(session: &Session, node: Option<&Arc<Node>>, text: &str) -> Result<Option<CqlValue>, Error> {
+    match session.query_unpaged(statement(node, text), ()).await.map_err(to_store_error) {
         Ok(result) => Ok(rows::<(Option<CqlValue>,)>(result)?.pop().and_then(|(value,)| value)),
         Err(Error::Unusable(_)) => Ok(None),
         Err(error) => Err(error),

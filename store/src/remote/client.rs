@@ -107,9 +107,11 @@ impl Remote {
         self.connection.core.lock().is_connected()
     }
 
-    /// Returns an error message if the connection is down. It sends nothing, so a health probe may call it often.
+    /// Returns an error message if the connection is down or silent. It sends nothing, so a health probe may call it often.
     pub fn check(&self) -> Result<(), String> {
+        let is_unresponsive = self.connection.core.lock().is_unresponsive();
         match &*self.connection.status.borrow() {
+            Status::Connected(_) if is_unresponsive => Err("the store process is unreachable: no response".into()),
             Status::Connected(_) => Ok(()),
             Status::Unreachable(why) => Err(format!("the store process is unreachable: {why}")),
             Status::Refused(why) => Err((*why).to_owned()),

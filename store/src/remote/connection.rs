@@ -4,6 +4,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::select_all;
 use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::{Notify, oneshot, watch};
@@ -23,11 +24,13 @@ pub type Waiter = oneshot::Sender<Result<Response, RequestError>>;
 pub const CHUNK_BYTES: usize = 64 << 10;
 /// Covers dialling and the handshake together.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
+/// An attempt whose packets were dropped only ends at its timeout, so further attempts start beside it at these times.
+const ATTEMPT_OFFSETS_MS: [u64; 4] = [0, 750, 1_500, 2_250];
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(50);
 const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
 /// The delay doubles with each attempt. It is jittered so that the nodes do not all dial a restarted store process at once.
 const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(20);
-const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(1_000);
+const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(500);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
@@ -150,7 +153,9 @@ impl Connection {
             if self.core.lock().wants_ping() {
                 self.wake_writer.notify_one();
             }
-            tokio::time::sleep(LIVENESS_INTERVAL).await;
+            let due = Instant::now() + LIVENESS_INTERVAL;
+            tokio::time::sleep_until(due).await;
+            self.core.lock().discount_pause(due.elapsed().as_millis() as u64, self.now_ms());
         }
         io::Error::new(io::ErrorKind::TimedOut, "connection timed out")
     }
@@ -185,7 +190,14 @@ impl Connection {
     }
 }
 
+/// Returns the result of the attempt that ends first.
 async fn connect(dialer: &Dialer, secret: &Secret) -> Result<(Welcome, Decoder, Box<dyn Stream>), HandshakeError> {
+    let attempts = ATTEMPT_OFFSETS_MS.map(|offset_ms| Box::pin(connect_after(Duration::from_millis(offset_ms), dialer, secret)));
+    select_all(attempts).await.0
+}
+
+async fn connect_after(delay: Duration, dialer: &Dialer, secret: &Secret) -> Result<(Welcome, Decoder, Box<dyn Stream>), HandshakeError> {
+    tokio::time::sleep(delay).await;
     let mut stream = dialer.dial().await?;
     let (welcome, decoder) = client_handshake(&mut stream, secret).await?;
     Ok((welcome, decoder, stream))

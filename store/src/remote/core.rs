@@ -15,7 +15,8 @@ pub struct Limits {
     /// The limit on queued calls of each kind, urgent or plain. Further calls are rejected immediately.
     pub waiting_calls_max: usize,
     pub waiting_bytes_max: usize,
-    /// The connection is dead after this long without a received frame. A ping is sent after a third of it.
+    /// The connection is dead after this long without a received frame. A ping is sent after a sixth of it, and the health check fails after
+    /// two thirds.
     pub silence_ms: u64,
 }
 
@@ -79,6 +80,7 @@ pub struct Core<T> {
     last_received_ms: u64,
     wants_ping: bool,
     pinged: bool,
+    is_unresponsive: bool,
     /// The expiry timer is suspended because no call is pending.
     is_timer_idle: bool,
 }
@@ -101,6 +103,7 @@ impl<T> Core<T> {
             last_received_ms: 0,
             wants_ping: false,
             pinged: false,
+            is_unresponsive: false,
             is_timer_idle: false,
         }
     }
@@ -124,6 +127,7 @@ impl<T> Core<T> {
     pub fn on_connected(&mut self, welcome: Welcome, now_ms: u64) {
         assert!(self.welcome.is_none() && self.sent.is_empty(), "one connection at a time");
         (self.welcome, self.last_received_ms, self.wants_ping, self.pinged) = (Some(welcome), now_ms, false, false);
+        self.is_unresponsive = false;
     }
 
     /// Handles a lost connection. Returns the failed writes, and the number of reads that will be resent.
@@ -195,6 +199,7 @@ impl<T> Core<T> {
     /// Handles a received frame and returns the call that it completes, if any. After an error the connection must be closed.
     pub fn handle_frame(&mut self, frame: Frame, now_ms: u64) -> Result<Option<Completion<T>>, FrameError> {
         (self.last_received_ms, self.pinged) = (now_ms, false);
+        self.is_unresponsive = false;
         match frame {
             Frame::Answer { id, answered } => {
                 let Some(sent) = self.sent.remove(&id) else { return Err(FrameError::OutOfPlace("response without a request")) };
@@ -237,12 +242,23 @@ impl<T> Core<T> {
         self.wants_ping
     }
 
+    /// Whether a ping has gone unanswered for too long. The store process answers pings without touching its disk, so slow calls do not count.
+    pub fn is_unresponsive(&self) -> bool {
+        self.is_unresponsive
+    }
+
+    /// Time in which this process did not run is no evidence against the store process.
+    pub fn discount_pause(&mut self, pause_ms: u64, now_ms: u64) {
+        self.last_received_ms = now_ms.min(self.last_received_ms + pause_ms);
+    }
+
     /// Schedules a ping if one is due. Returns `false` if the connection is dead.
     pub fn check_liveness(&mut self, now_ms: u64) -> bool {
         let silence_ms = now_ms.saturating_sub(self.last_received_ms);
-        if !self.pinged && silence_ms >= self.limits.silence_ms / 3 {
+        if !self.pinged && silence_ms >= self.limits.silence_ms / 6 {
             (self.pinged, self.wants_ping) = (true, true);
         }
+        self.is_unresponsive = silence_ms >= self.limits.silence_ms / 3 * 2;
         silence_ms < self.limits.silence_ms
     }
 }
@@ -354,6 +370,17 @@ mod tests {
         core.handle_frame(Frame::Pong {}, 1_200).unwrap();
         assert!(core.check_liveness(1_499));
         assert!(!core.check_liveness(1_500));
+    }
+
+    #[test]
+    fn only_silence_while_this_process_runs_makes_the_store_unresponsive() {
+        let mut core = core();
+        core.on_connected(WELCOME, 0);
+        core.discount_pause(4_950, 5_000);
+        assert!(core.check_liveness(5_000) && core.wants_ping() && !core.is_unresponsive());
+        assert!(core.check_liveness(5_150) && core.is_unresponsive());
+        core.handle_frame(Frame::Pong {}, 5_160).unwrap();
+        assert!(!core.is_unresponsive());
     }
 
     #[test]

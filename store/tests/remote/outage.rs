@@ -7,6 +7,7 @@ use bytes::Bytes;
 use schema::record::{Key, Table, Watermark};
 use store::{Appended, Error, Fenced, Journal, Records, RecordsExt, Remote, RemoteConfig, SimStore, Write};
 
+use super::proxy::Proxy;
 use super::{Process, SLOT, append, secret};
 
 fn short_timeouts(process: &Process) -> RemoteConfig {
@@ -50,6 +51,26 @@ async fn calls_are_unknown_during_an_outage_and_succeed_after_it() {
     assert_eq!(node.check(), Ok(()));
 }
 
+async fn wait_until(condition: impl Fn() -> bool) {
+    while !condition() {
+        tokio::time::sleep(Duration::from_millis(5)).await; // poll
+    }
+}
+
+#[tokio::test]
+async fn an_idle_node_reports_a_silent_connection_before_it_gives_the_connection_up() {
+    let process = Process::start().await;
+    let proxy = Proxy::start(process.server.address()).await;
+    let node = Remote::open(RemoteConfig::new(proxy.address.to_string(), secret())).await.unwrap();
+    proxy.drop_frames(true);
+    wait_until(|| node.check().is_err()).await;
+    assert!(node.is_connected());
+    wait_until(|| !node.is_connected()).await;
+    proxy.drop_frames(false);
+    wait_until(|| node.check().is_ok()).await;
+    assert_eq!(node.get(row()).await, Ok(None));
+}
+
 /// Simulates a power cut on the store process's machine while the nodes keep running.
 async fn power_cut(process: Process) -> Process {
     let (store, address) = (process.store.clone(), process.server.address());
@@ -84,6 +105,7 @@ async fn a_slow_store_times_out_and_the_client_recovers() {
     let node = Remote::open(short_timeouts(&process)).await.unwrap();
     process.store.stall_reads(true);
     assert!(matches!(node.get(row()).await, Err(Error::Unknown(_))));
+    assert_eq!(node.check(), Ok(()), "slow calls are no outage");
     process.store.stall_reads(false);
     let mut result = node.get(row()).await;
     while matches!(result, Err(Error::Unknown(_))) {

@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use store::remote::{Call, Decoder, Frame, encode};
@@ -23,6 +24,7 @@ type Plan = Arc<Mutex<Option<(Cut, fn(&Call) -> bool)>>>;
 pub struct Proxy {
     pub address: SocketAddr,
     plan: Plan,
+    is_dropping: Arc<AtomicBool>,
 }
 
 impl Proxy {
@@ -31,13 +33,20 @@ impl Proxy {
         let address = listener.local_addr().unwrap();
         let plan = Plan::default();
         let planned = plan.clone();
+        let is_dropping = Arc::<AtomicBool>::default();
+        let drops = is_dropping.clone();
         tokio::spawn(async move {
             while let Ok((node, _)) = listener.accept().await {
                 // When either direction ends, the other is closed too.
-                tokio::spawn(relay(node, process, planned.clone()));
+                tokio::spawn(relay(node, process, planned.clone(), drops.clone()));
             }
         });
-        Self { address, plan }
+        Self { address, plan, is_dropping }
+    }
+
+    /// While this is on, frames vanish and connections stay open.
+    pub fn drop_frames(&self, is_dropping: bool) {
+        self.is_dropping.store(is_dropping, Ordering::Relaxed);
     }
 
     /// Cuts the connection at the next call that `is_target` selects.
@@ -49,11 +58,11 @@ impl Proxy {
     }
 }
 
-async fn relay(node: TcpStream, process: SocketAddr, plan: Plan) {
+async fn relay(node: TcpStream, process: SocketAddr, plan: Plan, is_dropping: Arc<AtomicBool>) {
     let Ok(process) = TcpStream::connect(process).await else { return };
     let ((from_node, to_node), (from_process, to_process)) = (node.into_split(), process.into_split());
     let target_id = Mutex::new(None);
-    let calls = forward(from_node, to_process, |frame| {
+    let calls = forward(from_node, to_process, &is_dropping, |frame| {
         let Frame::Ask { id, call, .. } = frame else { return true };
         let mut plan = plan.lock();
         match *plan {
@@ -68,7 +77,7 @@ async fn relay(node: TcpStream, process: SocketAddr, plan: Plan) {
             _ => true,
         }
     });
-    let responses = forward(from_process, to_node, |frame| {
+    let responses = forward(from_process, to_node, &is_dropping, |frame| {
         let is_target = matches!(frame, Frame::Answer { id, .. } if *target_id.lock() == Some(*id));
         if is_target {
             *plan.lock() = None;
@@ -79,12 +88,15 @@ async fn relay(node: TcpStream, process: SocketAddr, plan: Plan) {
 }
 
 /// Forwards frames until `should_forward` rejects one.
-async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, should_forward: impl Fn(&Frame) -> bool) {
+async fn forward(mut from: OwnedReadHalf, mut to: OwnedWriteHalf, is_dropping: &AtomicBool, should_forward: impl Fn(&Frame) -> bool) {
     let (mut decoder, mut bytes) = (Decoder::default(), vec![0; 1 << 16]);
     decoder.trust();
     while let Ok(count @ 1..) = from.read(&mut bytes).await {
         decoder.push(&bytes[..count]);
         while let Some(frame) = decoder.frame().unwrap() {
+            if is_dropping.load(Ordering::Relaxed) {
+                continue;
+            }
             if !should_forward(&frame) {
                 return;
             }

@@ -52,7 +52,8 @@ export class CountedNode {
     let counted = this.proxy.requests;
     this.proxy.intercept = ({ text }) => {
       const name = `${kindOf(text)} ${/\.(\w+)/.exec(text)?.[1]}`;
-      counts[name] = (counts[name] ?? 0) + this.proxy.requests - counted;
+      // A node pings an idle database, whatever the work costs.
+      if (!text.startsWith('SELECT key FROM system.local')) counts[name] = (counts[name] ?? 0) + this.proxy.requests - counted;
       counted = this.proxy.requests;
       return undefined;
     };
