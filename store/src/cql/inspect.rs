@@ -21,7 +21,21 @@ pub async fn findings(session: &Session, keyspace: &str) -> Vec<String> {
     let state = session.get_cluster_state();
     // Nodes are checked concurrently, so that the timeouts of unreachable nodes overlap.
     let per_node = join_all(state.get_nodes_info().iter().map(|node| node_findings(session, node))).await;
-    replication(session, keyspace).await.iter().filter_map(replication_finding).chain(per_node.into_iter().flatten()).collect()
+    let mut findings: Vec<String> = replication(session, keyspace).await.iter().filter_map(replication_finding).collect();
+    findings.extend(tablets_finding(session, keyspace).await);
+    findings.extend(per_node.into_iter().flatten());
+    findings
+}
+
+/// Only ScyllaDB has this table, and the column is set only for a keyspace with tablets.
+pub async fn tablets_finding(session: &Session, keyspace: &str) -> Option<String> {
+    let name = keyspace.replace('\'', "''");
+    let text = format!("SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = '{name}'");
+    value(session, None, &text).await.ok().flatten()?;
+    Some(format!(
+        "keyspace \"{keyspace}\" uses tablets, on which Hubbub is untested and needs ScyllaDB 2025.4 or later; check it with `hubbub schema \
+         verify --deep`, or use a keyspace without tablets"
+    ))
 }
 
 async fn node_findings(session: &Session, node: &Arc<Node>) -> Vec<String> {

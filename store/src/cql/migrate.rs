@@ -158,7 +158,8 @@ async fn create_keyspace(session: &Session, config: &CqlConfig, replication: u16
     let (keyspace, data_center) = (config.keyspace.replace('"', "\"\""), data_center.replace('\'', "''"));
     let replicas = format!("{{'class': 'NetworkTopologyStrategy', '{data_center}': {replication}}}");
     let create = format!("CREATE KEYSPACE IF NOT EXISTS \"{keyspace}\" WITH replication = {replicas}");
-    // ScyllaDB 6.0 to 2025.3 default to tablets and refuse conditional writes on them. Cassandra does not know the option.
+    // ScyllaDB 6.0 to 2025.3 default to tablets and refuse conditional writes on them. Cassandra does not know the option, and a
+    // ScyllaDB that enforces tablets refuses it, which `inspect::tablets_finding` then reports.
     match run(session, &format!("{create} AND tablets = {{'enabled': false}}")).await {
         Err(Error::Unusable(reason)) if reason.contains("tablets") => run(session, &create).await,
         result => result,

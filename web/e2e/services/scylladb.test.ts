@@ -8,7 +8,7 @@ import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { HubbubNode } from '../src/node';
 import { query } from './cassandra/client';
-import { CODE, error, long, scalar, TYPE, VOID } from './cassandra/protocol';
+import { CODE, error, int, long, scalar, TYPE, VOID } from './cassandra/protocol';
 import { ScyllaProxy } from './cassandra/proxy';
 import { Cassandra, type Env, hex, hubbub } from './cassandra/server';
 
@@ -111,6 +111,12 @@ test('migrate explains a keyspace that uses tablets', async () => {
   await query(proxy.address, `CREATE KEYSPACE "${name}" WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}`);
   await expect(hubbub(['schema', 'migrate'], { ...env, HUBBUB_CQL_KEYSPACE: name })).rejects.toThrow('set cql.keyspace to a new name');
   expect(proxy.violations.splice(0)).toHaveLength(1);
+});
+
+test('verify reports tablets that the database accepts', async () => {
+  expect(await hubbub(['schema', 'verify'], env)).not.toContain('uses tablets');
+  proxy.intercept = ({ text }) => (text.startsWith('SELECT initial_tablets') ? scalar(TYPE.int, int(0)) : undefined);
+  expect(await hubbub(['schema', 'verify'], env)).toContain('uses tablets');
 });
 
 test('a certificate may name the contact point instead of its address', async () => {
