@@ -3,7 +3,7 @@
 //! crash, which yields the state at the time the last block was read.
 //!
 //! Invariant: anything that a row or block refers to is read after it, or is in a block. Names are read before users, and users after all
-//! of their messages.
+//! of their messages. Likewise, work that was pending is either still pending in the backup or has its events in a block.
 
 use std::ops::ControlFlow;
 use std::path::PathBuf;
@@ -37,9 +37,18 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// How long each poll suspends journal trimming.
 const HOLD_MS: u64 = 120_000;
 
-/// Returns whether the table is read while the journals are copied: projections, and names that refer to rows read later.
-fn is_read_first(table: Table) -> bool {
-    table.mode() != Mode::Conditional || matches!(table, Table::Usernames | Table::ChannelNames)
+/// A scheduled message gets its job, is listed, is posted, leaves the list, and then loses its job. Reading the list, then the jobs and
+/// then the last blocks therefore finds it posted, or listed with its job. If it is both, its cmid keeps it from being posted twice.
+const PENDING_WORK: [Table; 5] = [Table::ScheduledMessages, Table::Reminders, Table::JobCursors, Table::JobIndexes, Table::Jobs];
+
+/// Returns the tables to read while the journals are copied, and those to read afterwards, each in order. The first are projections, names
+/// that refer to rows read later, and pending work.
+fn read_order() -> (Vec<Table>, Vec<Table>) {
+    let tables = Table::ALL.iter().copied().filter(|table| *table != Table::Watermarks && !PENDING_WORK.contains(table));
+    let (mut first, last): (Vec<Table>, Vec<Table>) =
+        tables.partition(|table| table.mode() != Mode::Conditional || matches!(table, Table::Usernames | Table::ChannelNames));
+    first.extend(PENDING_WORK);
+    (first, last)
 }
 
 impl Cql {
@@ -60,9 +69,10 @@ impl Cql {
     async fn send_all(&self, slots: u16, chunks: &Sender<Chunk>) -> Result<(), Error> {
         self.hold_trims().await?;
         let mut heads = self.watermarks(slots, chunks).await?;
+        let (first_tables, last_tables) = read_order();
         let rows_done = AtomicBool::new(false);
         let rows = async {
-            self.send_tables(is_read_first, chunks).await?;
+            self.send_tables(&first_tables, chunks).await?;
             rows_done.store(true, Ordering::Release);
             Ok::<_, Error>(())
         };
@@ -79,7 +89,7 @@ impl Cql {
             }
         };
         let ((), heads) = tokio::try_join!(rows, journals)?;
-        self.send_tables(|table| !is_read_first(table), chunks).await?;
+        self.send_tables(&last_tables, chunks).await?;
         send(chunks, Chunk::End(heads)).await
     }
 
@@ -118,8 +128,8 @@ impl Cql {
         }
     }
 
-    async fn send_tables(&self, filter: fn(Table) -> bool, chunks: &Sender<Chunk>) -> Result<(), Error> {
-        for table in Table::ALL.iter().copied().filter(|table| filter(*table) && *table != Table::Watermarks) {
+    async fn send_tables(&self, tables: &[Table], chunks: &Sender<Chunk>) -> Result<(), Error> {
+        for &table in tables {
             let statement = self.prepare_table_scan(table).await?;
             let mut paging = PagingState::start();
             loop {
@@ -166,4 +176,24 @@ async fn send(chunks: &Sender<Chunk>, chunk: Chunk) -> Result<(), Error> {
 /// Reported only if the writer has no more specific error.
 fn cancelled() -> Error {
     Error::Unusable("the backup was cancelled".into())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn scheduled_messages_are_read_before_their_jobs_and_both_before_the_last_blocks() {
+        let (first, last) = read_order();
+        let position = |table| first.iter().position(|other| *other == table).unwrap();
+        let order = [Table::History, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
+        assert!(order.map(position).is_sorted());
+        assert!(last.contains(&Table::Users));
+
+        let mut read = [first, last, vec![Table::Watermarks]].concat();
+        let mut all = Table::ALL.to_vec();
+        read.sort_unstable();
+        all.sort_unstable();
+        assert_eq!(read, all, "every table is read once");
+    }
 }
