@@ -1,8 +1,9 @@
 //! Both sides of joining a cluster.
 //!
 //! 1. A member creates a [`Token`] with its address, the CA fingerprint and a random secret. It commits the secret's hash (`Invite`).
-//! 2. The new node generates a key and tries the seeds, or the token's address if there are none, until any member responds. It sends its
-//!    [`JoinRequest`] only after TLS has shown that the peer is certified by the token's CA. After a rejection it tries no other member.
+//! 2. The new node generates a key and tries the seeds, or the token's address if there are none, until a member admits it. It sends its
+//!    [`JoinRequest`] only after TLS has shown that the peer is certified by the token's CA. A seed that lags may not know the token yet,
+//!    so after a rejection the new node tries the other seeds, and then the token's address.
 //! 3. That member checks the secret against its local state, so that an uninvited peer cannot write to the Raft log.
 //! 4. It commits `Admit`, which uses up the invitation. The entry's log index is the new node's ID, and the leader adds it as a learner.
 //! 5. It responds with the node and cluster IDs, a signed certificate, and the CA's certificate and key. The response may be lost, so until
@@ -13,6 +14,7 @@
 //! Step 1 is `Member::create_token`, step 2 is `join` and steps 3 to 5 are `admit`. Step 6 continues from `join` in `start_membership`, and
 //! step 7 is `Membership::wait_until_active`.
 
+use std::collections::VecDeque;
 use std::io;
 use std::sync::Arc;
 use std::time::Duration;
@@ -73,14 +75,17 @@ pub(super) enum BootstrapResponse {
     Stands(MembershipResponse),
 }
 
-/// Joins through the first address that responds. The received credentials are durable when this returns.
+/// Joins through the first member that admits this node. The received credentials are durable when this returns.
 pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, seeds: &[String], spec: &Spec) -> Result<Identity, Error> {
     let certificate_request = CertificateRequest::generate()?;
     let join_request = JoinRequest { secret: token.secret, spec: spec.clone(), request: certificate_request.pem().to_owned() };
     let mut errors = Vec::new();
     // Configured seeds replace the token's address.
     let names = if seeds.is_empty() { std::slice::from_ref(&token.address) } else { seeds };
-    for address in resolve(transport, names, &spec.address, &mut errors).await {
+    let mut addresses = VecDeque::from(resolve(transport, names, &spec.address, &mut errors).await);
+    let mut has_issuer = addresses.contains(&token.address) || seeds.is_empty();
+    let mut refusals = Vec::new();
+    while let Some(address) = addresses.pop_front() {
         let response = match send_bootstrap_request(transport, &address, token.authority, join_request.to_bytes().into()).await {
             Ok(response) => response,
             Err(error) => {
@@ -89,7 +94,12 @@ pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, 
             }
         };
         match decode(&response)? {
-            BootstrapResponse::Refused { why } => return Err(Error::NotLetIn(why)),
+            BootstrapResponse::Refused { why } => {
+                refusals.push(why);
+                if !std::mem::replace(&mut has_issuer, true) {
+                    addresses.push_back(token.address.clone());
+                }
+            }
             BootstrapResponse::Stands(_) => {
                 return Err(Error::NotLetIn("incompatible node version; run the same release on both nodes".into()));
             }
@@ -100,6 +110,11 @@ pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, 
                 return if matches_token { Ok(Identity { node, cluster }) } else { Err(Error::OtherAuthority) };
             }
         }
+    }
+    // A member that knows the token has the more useful reason.
+    let unknown_token = Refusal::NotInvited.to_string();
+    if let Some(why) = refusals.into_iter().min_by_key(|why| why.contains(&unknown_token)) {
+        return Err(Error::NotLetIn(why));
     }
     if errors.is_empty() {
         errors.push(format!("{} is this node's own address", names.join(", ")));

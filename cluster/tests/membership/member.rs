@@ -151,6 +151,31 @@ async fn nodes_trust_each_other_after_a_full_restart() {
     assert_eq!(after, before[..]);
 }
 
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_seed_that_does_not_know_the_token_yet_is_passed_over() {
+    let (net, dirs) = (SimNet::default(), [temp_dir(), temp_dir(), temp_dir(), temp_dir()]);
+    let first = start_at(&net, "n1", &dirs[0], None).await;
+    // It has the cluster's CA but none of its log, like a member that lags without end.
+    let folder = dirs[1].path().join("cluster");
+    std::fs::create_dir(&folder).unwrap();
+    for name in ["authority.key", "authority.pem"] {
+        std::fs::copy(dirs[0].path().join("cluster").join(name), folder.join(name)).unwrap();
+    }
+    let _lagging = start_at(&net, "lagging", &dirs[1], None).await;
+    let join = |dir: &TempDir, token, seeds: &[&str]| Config {
+        seeds: seeds.iter().map(|seed| (*seed).to_owned()).collect(),
+        ..config(dir.path(), Some(token))
+    };
+
+    let without_issuer = Token { address: "n9".into(), ..first.member.create_token().await.unwrap() };
+    let refused = start_at_with(&net, "n2", join(&dirs[2], without_issuer.clone(), &["lagging"])).await.err().unwrap();
+    assert!(matches!(refused, Error::NotLetIn(_)), "{refused}");
+    let _through_next_seed = start_at_with(&net, "n2", join(&dirs[2], without_issuer, &["lagging", "n1"])).await.unwrap();
+    let token = first.member.create_token().await.unwrap();
+    let through_issuer = start_at_with(&net, "n3", join(&dirs[3], token, &["lagging"])).await.unwrap();
+    wait_for_state(&through_issuer, |state| state.nodes.len() == 3).await;
+}
+
 #[tokio::test]
 async fn non_listening_node_issues_no_token_and_keeps_keys_private() {
     let dir = temp_dir();
