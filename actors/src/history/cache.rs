@@ -27,7 +27,7 @@ type RoleKey = (RoomId, u64, UserId);
 /// Each entry takes 48 bytes plus the cache's overhead.
 const ROLES_MAX: usize = 50_000;
 /// Views of rooms that have no local subscriber. Each takes less than 1 KiB.
-const VIEWS_MAX: usize = 4_096;
+const VIEWS_MAX: usize = 16_384;
 /// Low enough that each shard of the cache can hold several pages of the maximum size.
 const PAGES_EXPECTED: usize = 1_024;
 

@@ -44,15 +44,17 @@ impl Reader {
         if session_room.mentions.is_empty() && session_room.mark.ordinal >= view.ordinal {
             return session_room;
         }
+        self.look_up_mentions(user, &session_room, view).await.unwrap_or(session_room)
+    }
+
+    /// Returns `None` if the lookup fails.
+    pub(super) async fn look_up_mentions(&self, user: UserId, session_room: &SessionRoom, view: &View) -> Option<SessionRoom> {
         // Boxed so that rooms without unread messages do not pay for the size of this future.
-        let found = Box::pin(tokio::time::timeout(LOOKUP_TIMEOUT, self.unread(user, &session_room, view.head))).await;
-        match found.unwrap_or_else(|_| Err(Error::Unknown("timed out".into()))) {
-            Ok(current) => current,
-            Err(error) => {
-                tracing::debug!(%error, room = %session_room.room, "failed to look up mentions; using the session's list");
-                session_room
-            }
-        }
+        let found = Box::pin(tokio::time::timeout(LOOKUP_TIMEOUT, self.unread(user, session_room, view.head))).await;
+        let found = found.unwrap_or_else(|_| Err(Error::Unknown("timed out".into())));
+        found
+            .inspect_err(|error| tracing::debug!(%error, room = %session_room.room, "failed to look up mentions; using the session's list"))
+            .ok()
     }
 
     async fn unread(&self, user: UserId, session_room: &SessionRoom, head: u64) -> Result<SessionRoom, Error> {

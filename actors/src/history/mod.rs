@@ -11,6 +11,7 @@ mod compact;
 mod expired;
 mod floor;
 mod heads;
+mod inbox;
 mod lookup;
 mod mentions;
 mod owner;
@@ -74,6 +75,7 @@ pub struct Reader {
     commits: Arc<Commits>,
     mentions: Arc<mentions::MentionCache>,
     activity: Arc<activity::ActivityCache>,
+    inbox: Arc<inbox::InboxCache>,
     pub(crate) restrictions: SharedSource,
 }
 
@@ -95,6 +97,7 @@ impl Reader {
             commits: Arc::default(),
             mentions: Arc::default(),
             activity: Arc::default(),
+            inbox: Arc::default(),
         }
     }
     /// Sets the peers from which the tails of remote slots are fetched.

@@ -70,7 +70,7 @@ impl Reader {
     }
 
     /// Returns the annotations of a prefix of `messages`, and that prefix's length.
-    async fn annotate(&self, room: RoomId, view: &View, messages: &[Event]) -> Result<(Vec<Event>, usize), Error> {
+    pub(super) async fn annotate(&self, room: RoomId, view: &View, messages: &[Event]) -> Result<(Vec<Event>, usize), Error> {
         let Some(oldest) = messages.iter().min_by_key(|message| message.seq) else { return Ok((Vec::new(), 0)) };
         let newest = messages.iter().map(|message| message.seq).fold(0, u64::max);
         let other_events = view.head.saturating_sub(oldest.seq).saturating_sub(view.ordinal.saturating_sub(oldest.ordinal));

@@ -17,7 +17,7 @@ pub struct Unread {
 }
 
 /// Which of other users' messages an unread count includes.
-#[derive(Clone, Copy, PartialEq, Eq)]
+#[derive(Clone, Copy, PartialEq, Eq, Hash)]
 pub(crate) enum Counted {
     All,
     /// Leaves out the replies that were sent only to a thread, except in direct rooms.

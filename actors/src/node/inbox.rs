@@ -19,7 +19,6 @@ const BATCH_MIN: usize = 8;
 const BATCH_MAX: usize = 32;
 /// The rooms of one list whose unread messages are counted.
 const COUNTED_MAX: usize = 200;
-const PARTICIPANTS_MAX: usize = 10;
 
 /// A room's place in the inbox: the time of its latest event, and its ID to break ties. Higher positions come first.
 pub type InboxPosition = (u64, RoomId);
@@ -123,22 +122,15 @@ impl Node {
         if !view.is_still_member(entry.since) && !reader.has_member(entry.room, &view, user).await.map_err(code_of)? {
             return Ok(None);
         }
-        let state = room_state(user, &reader.with_mentions(user, entry.clone(), &view).await, &view);
-        let Unread { count, uncounted } = reader.count_unread(user, &state, counted).await.map_err(code_of)?;
+        let (entry, Unread { count, uncounted }) = reader.unread_state(user, entry, &view, counted).await.map_err(code_of)?;
+        let state = room_state(user, &entry, &view);
         let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
         Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, view }))
     }
 
     /// Returns the room's last message, and its first members.
     pub async fn inbox_preview(&self, entry: &InboxEntry) -> Result<(AnnotatedMessages, Vec<UserId>), store::Error> {
-        let (reader, room) = (self.reader(), entry.state.room);
-        let last_message = reader.annotated_messages(room, &entry.view, PageStart::NEWEST, 1).await?;
-        let mut members: Vec<UserId> = match entry.view.pair {
-            Some((first, second)) => vec![first.min(second), first.max(second)],
-            None => reader.members(room, None, PARTICIPANTS_MAX).await?.into_iter().map(|(user, _)| user).collect(),
-        };
-        members.dedup();
-        Ok((last_message, members))
+        self.reader().preview(entry.state.room, &entry.view).await
     }
 
     /// Sets `unread` where it is 0, and in the most recently active of the other rooms. A failed count is left unset.

@@ -3,10 +3,11 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use actors::history::PageStart;
+use actors::history::{AnnotatedMessages, PageStart};
 use actors::node::{InboxQuery, UnreadFilter};
 use actors::{Config, Node};
 use schema::client::RoomCommand;
+use schema::fate::Removal;
 use schema::record::{RoomListEntry, Table};
 use schema::server::RoomState;
 use schema::{ErrorCode, Event, Role, RoomId, RoomKind, RoomSettings, UserId, limits};
@@ -210,4 +211,64 @@ async fn a_user_in_too_many_rooms_gets_an_error_when_connecting() {
     let refusal = fixture.connect(user(1), 1, Vec::new()).await.unwrap_err();
     assert_eq!(refusal.code, ErrorCode::TooLong);
     assert!(refusal.message.contains("is in 55001 rooms"), "{}", refusal.message);
+}
+
+async fn previews(node: &Node, user: UserId) -> Vec<(RoomState, AnnotatedMessages, Vec<UserId>)> {
+    let mut rows = Vec::new();
+    for entry in node.inbox(user, page_of(50)).await.unwrap().0 {
+        let (last, members) = node.inbox_preview(&entry).await.unwrap();
+        rows.push((entry.state, last, members));
+    }
+    rows
+}
+
+#[tokio::test]
+async fn unchanged_rooms_with_one_unread_mention_each_are_not_read_again() {
+    let fixture = TestNode::new().await;
+    for _ in 0..27 {
+        let room = fixture.create_group(user(1), &[user(2)]).await;
+        append(&fixture, 1, room, post(&format!("<@{}>", user(2)))).await;
+    }
+    fixture.node.flush().await.unwrap();
+    fixture.store.with(|core| core.restart());
+    let counting = CountingStore::new(&fixture.store);
+    counting.may_read.add_permits(10_000);
+    let config = Config { slots: 4, ..Config::default() };
+    let node = Node::start(config, Arc::new(fixture.store.clone()), counting.clone(), Vec::new()).await.unwrap();
+    let first = previews(&node, user(2)).await;
+    assert_eq!(first.len(), 27);
+    assert!(first.iter().all(|(state, last, _)| state.unread == Some(1) && state.mentions == [2] && seqs(&last.messages) == [2]));
+
+    let before = counting.total_reads();
+    assert_eq!(previews(&node, user(2)).await, first);
+    let reads = counting.total_reads() - before;
+    assert!(reads < 10, "{reads} reads; only loading the user's session may cost any");
+}
+
+#[tokio::test]
+async fn a_cached_row_follows_reads_edits_erasure_deletion_and_removal() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2), user(3)]).await;
+    let row = async |member: u8| {
+        fixture.node.flush().await.unwrap();
+        previews(&fixture.node, user(member)).await.remove(0)
+    };
+    let (older, newer) = (append(&fixture, 1, room, post("older")).await, append(&fixture, 3, room, post("newer")).await);
+    assert_eq!((row(2).await.0.unread, row(3).await.0.unread), (Some(2), Some(1)));
+    fixture.node.read(user(2), room, older, 1).await.unwrap();
+    assert_eq!(row(2).await.0.unread, Some(1));
+
+    let edited = append(&fixture, 3, room, edit(newer)).await;
+    assert_eq!(seqs(&row(2).await.1.annotations), [edited]);
+    append(&fixture, 1, room, RoomCommand::React { target: newer, emoji: "private".into(), on: true }).await;
+    let reaction = row(2).await.1.annotations.pop().unwrap();
+    fixture.node.reader().redact(vec![(&reaction, reaction.redacted(Removal::Erasure).unwrap())]).await.unwrap();
+    assert_eq!(seqs(&row(2).await.1.annotations), [edited]);
+
+    append(&fixture, 3, room, delete(newer)).await;
+    let (state, last, _) = row(2).await;
+    assert_eq!((state.unread, seqs(&last.messages)), (Some(0), vec![older]));
+    append(&fixture, 1, room, RoomCommand::Kick { user: user(3) }).await;
+    assert_eq!(row(2).await.2, [user(1), user(2)]);
+    assert!(previews(&fixture.node, user(3)).await.is_empty());
 }

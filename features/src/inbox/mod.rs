@@ -11,7 +11,6 @@ use schema::{RoomId, UserId};
 pub use finish::finish;
 
 use crate::Host;
-use crate::platform::rows::get_all;
 use crate::tenants::split_issuer;
 
 const ROWS_PER_CALL: usize = 256;
@@ -33,13 +32,13 @@ pub async fn participants(
     let (users, mut found) = (Vec::from_iter(users), HashMap::new());
     for batch in users.chunks(ROWS_PER_CALL) {
         let keys = batch.iter().map(|user| User::key_of(*user)).collect();
-        let accounts = get_all::<User>(host, keys).await?;
+        let accounts = host.labels::<User>(keys).await?;
         for User { id, name, display, .. } in accounts.into_iter().flatten() {
             found.insert(id, Participant { user: id, name, display, external_id: None });
         }
         let disclosed = batch.iter().filter(|user| visible == ExternalIds::All || visible == ExternalIds::Only(**user));
         let keys = disclosed.map(|user| ManagedAccount::key_of(*user)).collect();
-        let accounts = get_all::<ManagedAccount>(host, keys).await?;
+        let accounts = host.labels::<ManagedAccount>(keys).await?;
         for account in accounts.into_iter().flatten() {
             if let Some(participant) = found.get_mut(&account.user) {
                 let identity = account.identities.into_iter().max_by_key(|identity| split_issuer(&identity.issuer).1 == issuer);
@@ -53,6 +52,6 @@ pub async fn participants(
 /// The external ID and custom data of each room, in the same order.
 pub async fn room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<RoomAppData>, store::Error> {
     let keys = rooms.iter().map(|room| RoomAppData::key_of(*room)).collect();
-    let rows = get_all::<RoomAppData>(host, keys).await?;
+    let rows = host.labels::<RoomAppData>(keys).await?;
     Ok(rows.into_iter().map(Option::unwrap_or_default).collect())
 }

@@ -23,6 +23,7 @@ const RECIPIENTS_MAX: u32 = 2_000;
 
 /// Must follow the write. The user's session owner does the work, so that changes through different nodes are merged too.
 pub fn publish(host: &Host, user: UserId) {
+    host.labels_changed(user.0);
     host.send_to_session_owners([user], TOPIC, &user.to_string());
 }
 

@@ -157,6 +157,10 @@ impl<K: Eq + Hash, V: Clone> Expiring<K, V> {
         self.if_fresh(self.entries.remove(key)?.1)
     }
 
+    pub(crate) fn clear(&self) {
+        self.entries.clear();
+    }
+
     fn if_fresh(&self, (value, read_at): (V, Instant)) -> Option<V> {
         (read_at.elapsed() < self.lifetime).then_some(value)
     }

@@ -47,7 +47,13 @@ impl AppData {
 
     pub async fn set_room(&self, room: RoomId, custom: Custom) -> Result<(), Error> {
         let change = |data: Option<RoomAppData>| Ok(RoomAppData { room, custom: Some(custom.clone()), ..data.unwrap_or_default() });
-        rows::update(&self.host, RoomAppData::key_of(room), change).await.map(drop)
+        self.update_room(room, change).await
+    }
+
+    async fn update_room(&self, room: RoomId, change: impl Fn(Option<RoomAppData>) -> Result<RoomAppData, Error>) -> Result<(), Error> {
+        let updated = rows::update(&self.host, RoomAppData::key_of(room), change).await;
+        self.host.labels_changed(room.0);
+        updated.map(drop)
     }
 
     /// Sets the external id, and the custom data unless the room already has some.
@@ -56,7 +62,7 @@ impl AppData {
             let custom = data.and_then(|data| data.custom).or_else(|| custom.clone());
             Ok(RoomAppData { room, external_id: Some(external_id.to_owned()), custom })
         };
-        rows::update(&self.host, RoomAppData::key_of(room), change).await.map(drop)
+        self.update_room(room, change).await
     }
 
     pub(crate) async fn external_id(&self, room: RoomId) -> Result<Option<String>, Error> {
@@ -91,6 +97,10 @@ impl RoomData for AppData {
     /// The external id stays, so that webhooks can name the deleted room.
     fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
         let empty = RoomAppData { room, ..RoomAppData::default() };
-        Box::pin(async move { Ok(rows::edit(&self.host, empty, |data| data.custom = None).await.map(drop)?) })
+        Box::pin(async move {
+            rows::edit(&self.host, empty, |data| data.custom = None).await?;
+            self.host.labels_changed(room.0);
+            Ok(())
+        })
     }
 }

@@ -8,6 +8,7 @@ mod feed;
 mod fixture;
 mod inboxes;
 mod jobs;
+mod labels;
 mod moderation;
 mod notify;
 mod push_budget;

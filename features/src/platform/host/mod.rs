@@ -7,6 +7,7 @@ mod commands;
 mod errors;
 mod floor;
 mod history;
+mod labels;
 mod notices;
 mod rooms;
 mod rpc;
@@ -32,6 +33,7 @@ use store::Records;
 pub struct Host {
     node: Node,
     views: Arc<views::Views>,
+    labels: Arc<labels::Labels>,
     pub(super) agenda: Arc<super::jobs::Agenda>,
     pub(crate) tenancies: Arc<tenancies::Tenancies>,
 }
@@ -50,7 +52,8 @@ impl std::error::Error for Rejected {}
 
 impl Host {
     pub fn new(node: Node) -> Self {
-        Self { node, views: Arc::new(views::Views::new()), agenda: Arc::default(), tenancies: Arc::default() }
+        let labels = Arc::new(labels::Labels::new(node.subscribe(labels::TOPIC)));
+        Self { node, labels, views: Arc::new(views::Views::new()), agenda: Arc::default(), tenancies: Arc::default() }
     }
 
     /// Under overload, waits for the tenth of each second in which deferred work may run.

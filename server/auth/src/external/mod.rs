@@ -143,7 +143,11 @@ impl Auth {
             }
             Ok(ManagedAccount { user, identities })
         };
-        self.update(ManagedAccount::key_of(user), apply).await.map(drop)
+        let updated = self.update(ManagedAccount::key_of(user), apply).await;
+        if let Some(host) = self.0.host.get() {
+            host.labels_changed(user.0);
+        }
+        updated.map(drop)
     }
 
     /// The caller must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.

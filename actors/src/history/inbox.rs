@@ -1,0 +1,121 @@
+//! Caches what the inbox shows of a room: its preview, and a member's unread state.
+//!
+//! An entry is valid only at the head at which it was read. Edits, deletions, expiry and changes of membership all append an event, so they
+//! need no invalidation. The caller checks membership on every request.
+
+use std::sync::Arc;
+
+use quick_cache::Weighter;
+use quick_cache::sync::Cache;
+use schema::fate::Removal;
+use schema::peer::SessionRoom;
+use schema::{RoomId, UserId};
+use store::Error;
+
+use super::{AnnotatedMessages, Counted, PageStart, Reader, Unread, View};
+use crate::delivery::room_state;
+use crate::journal::weight;
+
+const PARTICIPANTS_MAX: usize = 10;
+/// For each of the two caches.
+const CACHE_BYTES_MAX: u64 = 16 << 20;
+const ENTRIES_EXPECTED: usize = 4_096;
+/// An entry's key, its fixed fields and the cache's own overhead.
+const ENTRY_BYTES: usize = 384;
+
+struct Preview {
+    head: u64,
+    last_message: AnnotatedMessages,
+    members: Vec<UserId>,
+}
+
+struct UnreadState {
+    head: u64,
+    /// What the session knew. The entry is valid only while that is unchanged.
+    from_session: SessionRoom,
+    with_mentions: SessionRoom,
+    unread: Unread,
+}
+
+type UnreadKey = (RoomId, UserId, Counted);
+
+pub(super) struct InboxCache {
+    previews: Cache<RoomId, Arc<Preview>, EntryBytes>,
+    unread: Cache<UnreadKey, Arc<UnreadState>, EntryBytes>,
+}
+
+impl Default for InboxCache {
+    fn default() -> Self {
+        Self {
+            previews: Cache::with_weighter(ENTRIES_EXPECTED, CACHE_BYTES_MAX, EntryBytes),
+            unread: Cache::with_weighter(ENTRIES_EXPECTED, CACHE_BYTES_MAX, EntryBytes),
+        }
+    }
+}
+
+impl Reader {
+    /// Returns the room's last message, and its first members.
+    pub(crate) async fn preview(&self, room: RoomId, view: &View) -> Result<(AnnotatedMessages, Vec<UserId>), Error> {
+        if let Some(cached) = self.inbox.previews.get(&room).filter(|cached| cached.head == view.head) {
+            let mut last_message = cached.last_message.clone();
+            // Erasure can remove the text of a reaction without an event.
+            if last_message.annotations.iter().any(|annotation| annotation.redacted(Removal::Erasure).is_some()) {
+                last_message.annotations = self.annotate(room, view, &last_message.messages).await?.0;
+            }
+            return Ok((last_message, cached.members.clone()));
+        }
+        let last_message = self.annotated_messages(room, view, PageStart::NEWEST, 1).await?;
+        let mut members: Vec<UserId> = match view.pair {
+            Some((first, second)) => vec![first.min(second), first.max(second)],
+            None => self.members(room, None, PARTICIPANTS_MAX).await?.into_iter().map(|(user, _)| user).collect(),
+        };
+        members.dedup();
+        let preview = Preview { head: view.head, last_message: last_message.clone(), members: members.clone() };
+        self.inbox.previews.insert(room, Arc::new(preview));
+        Ok((last_message, members))
+    }
+
+    /// Returns `entry` with its mentions as of `view`, and the member's unread messages.
+    pub(crate) async fn unread_state(
+        &self,
+        user: UserId,
+        entry: &SessionRoom,
+        view: &View,
+        counted: Counted,
+    ) -> Result<(SessionRoom, Unread), Error> {
+        if entry.mark.ordinal >= view.ordinal && entry.unread_from.is_none() && entry.mentions.is_empty() {
+            return Ok((entry.clone(), Unread::default()));
+        }
+        let key = (entry.room, user, counted);
+        if let Some(cached) = self.inbox.unread.get(&key).filter(|cached| cached.head == view.head && cached.from_session == *entry) {
+            return Ok((cached.with_mentions.clone(), cached.unread.clone()));
+        }
+        let looked_up = self.look_up_mentions(user, entry, view).await;
+        let is_complete = looked_up.is_some();
+        let with_mentions = looked_up.unwrap_or_else(|| entry.clone());
+        let unread = self.count_unread(user, &room_state(user, &with_mentions, view), counted).await?;
+        if is_complete {
+            let state =
+                UnreadState { head: view.head, from_session: entry.clone(), with_mentions: with_mentions.clone(), unread: unread.clone() };
+            self.inbox.unread.insert(key, Arc::new(state));
+        }
+        Ok((with_mentions, unread))
+    }
+}
+
+#[derive(Clone)]
+struct EntryBytes;
+
+impl Weighter<RoomId, Arc<Preview>> for EntryBytes {
+    fn weight(&self, _: &RoomId, preview: &Arc<Preview>) -> u64 {
+        let events = preview.last_message.messages.iter().chain(&preview.last_message.annotations);
+        (ENTRY_BYTES + size_of_val(&preview.members[..]) + events.map(weight).sum::<usize>()) as u64
+    }
+}
+
+impl Weighter<UnreadKey, Arc<UnreadState>> for EntryBytes {
+    fn weight(&self, _: &UnreadKey, state: &Arc<UnreadState>) -> u64 {
+        let bytes = |room: &SessionRoom| room.draft.len() + size_of_val(&room.mentions[..]);
+        (ENTRY_BYTES + bytes(&state.from_session) + bytes(&state.with_mentions) + size_of_val(&state.unread.uncounted[..])) as u64
+    }
+}
