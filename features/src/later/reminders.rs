@@ -73,9 +73,10 @@ impl Reminders {
             timer::before_write(&self.queue, user, at).await?;
             Ok((Some(row), ()))
         };
-        rows::transact(self.host.records(), empty(user).key(), upsert).await?;
+        let written = rows::transact(self.host.records(), empty(user).key(), upsert).await;
+        timer::after_write(&self.queue, user, at, written).await?;
         self.host.signal_user(user, SIGNAL, "");
-        timer::after_write(&self.queue, user, at).await
+        Ok(())
     }
 
     pub async fn delete(&self, user: UserId, room: RoomId, seq: u64) -> Result<(), Error> {

@@ -63,8 +63,8 @@ impl Scheduled {
             ScheduledMessage { id, room, at, text, reply, attachments, thread, custom, state: ScheduledState::Waiting, failure: None };
         self.check(user, &message).await?;
         let change = |row: Option<ScheduledRow>| self.prepare(row.unwrap_or_else(|| empty(user)), &message);
-        let unused = rows::transact(self.host.records(), empty(user).key(), change).await?;
-        timer::after_write(&self.queue, user, at).await?;
+        let written = rows::transact(self.host.records(), empty(user).key(), change).await;
+        let unused = timer::after_write(&self.queue, user, at, written).await?;
         self.host.signal_user(user, SIGNAL, "");
         self.files.end_hold(user, room, &unused).await?;
         Ok(message)
@@ -130,9 +130,10 @@ impl Scheduled {
             row.messages.sort_by_key(|message| message.at);
         };
         timer::before_write(&self.queue, user, now).await?;
-        rows::edit(&self.host, empty(user), make_due).await?;
+        let written = rows::edit(&self.host, empty(user), make_due).await.map(drop).map_err(Error::from);
+        timer::after_write(&self.queue, user, now, written).await?;
         self.host.signal_user(user, SIGNAL, "");
-        timer::after_write(&self.queue, user, now).await
+        Ok(())
     }
 }
 

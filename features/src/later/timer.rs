@@ -9,8 +9,8 @@ use crate::{Error, now_ms};
 const AHEAD_MAX_MS: u64 = 366 * 86_400_000;
 /// Allows for a slow client clock and for retries.
 const BEHIND_MAX_MS: u64 = 5 * 60_000;
-/// Longer than a row write normally takes, plus the difference between node clocks.
-const WRITE_MARGIN_MS: u64 = 60_000;
+/// Longer than a store call's default timeout, plus the difference between node clocks. An entry that is due sooner costs a second job.
+const WRITE_MARGIN_MS: u64 = 15_000;
 
 pub fn validate(at: u64) -> Result<(), Error> {
     let now = now_ms();
@@ -25,9 +25,13 @@ pub async fn before_write(queue: &Queue, user: UserId, at: u64) -> Result<(), Er
     schedule(queue, user, at.max(now_ms() + WRITE_MARGIN_MS)).await
 }
 
-/// Must follow the row's write: for a near time, the job of [`before_write`] is late or may already have run.
-pub async fn after_write(queue: &Queue, user: UserId, at: u64) -> Result<(), Error> {
-    if is_near(at) { schedule(queue, user, at).await } else { Ok(()) }
+/// Must follow the row's write, whose result it passes on: for a near time, the job of [`before_write`] is late or may already have run.
+/// A write that timed out may have happened, so it gets its job too.
+pub async fn after_write<T>(queue: &Queue, user: UserId, at: u64, written: Result<T, Error>) -> Result<T, Error> {
+    if is_near(at) && !written.as_ref().is_err_and(|error| error.code != ErrorCode::Unavailable) {
+        schedule(queue, user, at).await?;
+    }
+    written
 }
 
 pub fn is_near(at: u64) -> bool {

@@ -66,9 +66,9 @@ impl Source for Watchers {
             let Some(last) = users.last() else { break };
             let Some(view) = host.room(room).await? else { break };
             let keys = users.iter().copied().map(NotifyAccount::key_of).collect();
-            let (accounts, roles) = tokio::try_join!(rows::get_all::<NotifyAccount>(host, keys), host.roles(room, &users))?;
-            watchers
-                .extend(accounts.into_iter().zip(roles).filter_map(|(account, role)| Watcher::of(&role.and(account)?, room, view.kind)));
+            let (accounts, are_members) = tokio::try_join!(rows::get_all::<NotifyAccount>(host, keys), host.are_members(room, &users))?;
+            let members = accounts.into_iter().zip(are_members).filter_map(|(account, is_member)| account.filter(|_| is_member));
+            watchers.extend(members.filter_map(|account| Watcher::of(&account, room, view.kind)));
             if users.len() < PAGE {
                 break;
             }

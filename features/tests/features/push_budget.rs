@@ -155,6 +155,34 @@ fn a_prompt_push_costs_one_write_and_no_job() {
 }
 
 #[test]
+fn a_push_that_is_alone_in_its_room_stays_within_its_budget() {
+    const ROOMS: usize = 10;
+    let (world, service) = (World::start(), Service::start(201));
+    let mut rooms = Vec::new();
+    for recipient in (10..).take(ROOMS).map(user) {
+        world.subscribe(recipient, &service);
+        rooms.push((recipient, chat::direct(world.node(), ANN, recipient)));
+    }
+    let round = || {
+        world.node().runtime.block_on(feed::barrier(&world.node().host, "notify")).unwrap();
+        world.cluster.project();
+        world.counting.take();
+        rooms.iter().for_each(|(recipient, room)| world.push(*recipient, *room));
+        world.cluster.project();
+        let counts = world.counting.take();
+        let mut statements = [counts.reads, counts.writes, counts.conditional].concat();
+        // Idle job workers poll.
+        statements.retain(|table| !table.name().starts_with("Job"));
+        statements.sort_unstable();
+        statements
+    };
+    let (first, second) = (round(), round());
+    println!("{first:?}\n{second:?}");
+    assert!(first.len() <= 30 * ROOMS, "{first:?}");
+    assert!(second.len() <= 12 * ROOMS, "{second:?}");
+}
+
+#[test]
 fn an_unsubscription_or_sign_out_on_another_node_stops_the_next_push() {
     let (world, service, cy) = (World::start(), Service::start(201), user(3));
     let (id, _) = (world.subscribe(BOB, &service), world.subscribe(cy, &service));

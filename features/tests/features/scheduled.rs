@@ -1,20 +1,22 @@
-//! A scheduled message whose node stops after the post, before the completion is stored.
+//! What a scheduled message costs, and one whose node stops after the post, before the completion is stored.
 
 use features::files::{Files, Settings};
 use features::integrations::Registry;
+use features::jobs;
 use features::later::Scheduled;
 use features::server_api::AppData;
 use features::webhooks::BeforeSend;
 use schema::client::RoomCommand;
 use schema::id::ScheduledId;
-use schema::record::{Record, ScheduledRow};
+use schema::record::{JobMigration, Record, ScheduledRow, Table};
 use schema::rest::{ScheduleMessage, ScheduledState};
 use schema::{ErrorCode, RoomId};
+use store::RecordsExt;
 use tokio::task::JoinSet;
 
 use crate::chat::{group, post, submit, user};
 use crate::counting::Counting;
-use crate::fixture::{Cluster, Process};
+use crate::fixture::{Cluster, Process, until};
 use crate::webhooks::outbound;
 
 fn serve(node: &Process) -> Scheduled {
@@ -92,4 +94,36 @@ fn a_posted_message_is_not_reported_as_failed_after_its_author_leaves() {
     retry_after_the_post(|cluster, room| {
         submit(&cluster.nodes[0], user(2), room, RoomCommand::Leave);
     });
+}
+
+#[test]
+fn a_message_for_the_next_minute_costs_one_job_and_seven_conditional_writes() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = Counting::new(crate::embedded(&folder));
+    let cluster = Cluster::start(1, || store.store());
+    let (node, scheduled) = (&cluster.nodes[0], serve(&cluster.nodes[0]));
+    let room = group(node, user(1), Vec::new());
+    let queue = jobs::Queue::new(node.host.clone(), "scheduled").with_clock(|| features::now_ms() + 600_000);
+    // A first run of the worker migrates the jobs of earlier releases.
+    let migrating = node.runtime.spawn(jobs::run(queue.clone(), scheduled.clone()));
+    let migration = || node.runtime.block_on(store.inner.fetch::<JobMigration>(JobMigration::key_of())).unwrap();
+    until("the job migration is done", || migration().is_some_and(|(state, _)| state.is_done));
+    migrating.abort();
+    node.runtime.block_on(migrating).unwrap_err();
+    store.take();
+
+    let at = features::now_ms() + 55_000;
+    let request = ScheduleMessage { room, at, text: "soon".into(), reply: None, attachments: Vec::new(), thread: None, custom: None };
+    node.runtime.block_on(scheduled.put(user(1), ScheduledId::from_bytes([7; 16]), request)).unwrap();
+    let (job, index, list) = (Table::Jobs, Table::JobIndexes, Table::ScheduledMessages);
+    assert_eq!(store.take().conditional, [job, index, list]);
+
+    node.runtime.spawn(jobs::run(queue, scheduled.clone()));
+    let mut sending = Vec::new();
+    until("the job's bucket is unlisted", || {
+        sending.extend(store.take().conditional);
+        sending.contains(&index)
+    });
+    assert_eq!(sending, [list, list, job, index]);
+    assert_eq!(node.runtime.block_on(node.host.room(room)).unwrap().unwrap().ordinal, 1);
 }
