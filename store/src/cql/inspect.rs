@@ -33,8 +33,8 @@ pub async fn tablets_finding(session: &Session, keyspace: &str) -> Option<String
     let text = format!("SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = '{name}'");
     value(session, None, &text).await.ok().flatten()?;
     Some(format!(
-        "keyspace \"{keyspace}\" uses tablets, on which Hubbub is untested and needs ScyllaDB 2025.4 or later; check it with `hubbub schema \
-         verify --deep`, or use a keyspace without tablets"
+        "keyspace \"{keyspace}\" uses tablets, on which Hubbub is untested and needs ScyllaDB 2025.4 or later; check it with \
+         `hubbub schema verify --deep`, or use a keyspace without tablets"
     ))
 }
 

@@ -15,8 +15,8 @@ pub struct Limits {
     /// The limit on queued calls of each kind, urgent or plain. Further calls are rejected immediately.
     pub waiting_calls_max: usize,
     pub waiting_bytes_max: usize,
-    /// The connection is dead after this long without a received frame. A ping is sent after a sixth of it, and the health check fails after
-    /// two thirds.
+    /// The connection is dead after this long without a received frame. A ping is sent after a sixth of it, and the health check fails
+    /// after two thirds.
     pub silence_ms: u64,
 }
 
@@ -242,7 +242,7 @@ impl<T> Core<T> {
         self.wants_ping
     }
 
-    /// Whether a ping has gone unanswered for too long. The store process answers pings without touching its disk, so slow calls do not count.
+    /// Whether a ping has gone unanswered for too long. The answer needs no disk access, so slow calls do not count.
     pub fn is_unresponsive(&self) -> bool {
         self.is_unresponsive
     }
