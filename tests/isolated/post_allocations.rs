@@ -1,6 +1,7 @@
 //! Counts the allocations of a post on a complete node with the default features, from the socket read to both deliveries.
 //!
-//! The median leaves out periodic work, which depends on the machine's speed; `hubbub-bench regression --only counts` includes it.
+//! The node passes commits to the features in timed batches, whose size depends on the machine's speed. The test makes each post a batch
+//! of its own. The lower quartile leaves out other periodic work; `hubbub-bench regression --only counts` includes it.
 
 use actors::{Command, Reply};
 use loadtest::client::{Received, Socket};
@@ -13,8 +14,8 @@ use uuid::Uuid;
 use crate::support::server::TestServer;
 
 const POSTS: u32 = 200;
-/// Includes the allocations of the two clients, which run in this process.
-const ALLOCATIONS_MAX: usize = 64;
+/// Includes the features' work for one batch, and the allocations of the two clients, which run in this process.
+const ALLOCATIONS_MAX: usize = 68;
 
 /// `idle_memory` installs the counting allocator.
 fn allocations() -> usize {
@@ -67,10 +68,11 @@ async fn a_post_in_a_room_of_two_stays_within_its_allocation_limit() {
         let before = allocations();
         after = receive(&mut author, cmid).await;
         assert_eq!(receive(&mut member, cmid).await, after);
+        server.node.node.reader().commits().drain();
         counts.push(allocations() - before);
     }
     counts.sort_unstable();
-    let median = counts[counts.len() / 2];
-    println!("{median} allocations per post");
-    assert!((1..=ALLOCATIONS_MAX).contains(&median), "{median} allocations per post");
+    let quartile = counts[counts.len() / 4];
+    println!("{quartile} allocations per post: {counts:?}");
+    assert!((1..=ALLOCATIONS_MAX).contains(&quartile), "{quartile} allocations per post");
 }
