@@ -6,6 +6,8 @@
 #[rustfmt::skip]
 mod deprecated;
 pub mod detector;
+#[doc(hidden)]
+pub mod fitness;
 pub mod link;
 pub mod member;
 pub mod membership;

@@ -41,8 +41,13 @@ pub async fn serve(config: &Config) -> anyhow::Result<()> {
         _ = interrupt.recv() => {}
         removed = member.removed() => {
             tracing::error!("{removed}");
-            running.stop_after_removal().await;
+            running.stop_as_outsider().await;
             return Err(removed.into());
+        }
+        stopped = member.membership().stopped() => {
+            tracing::error!("{stopped}; exiting, so that the node can be restarted");
+            running.stop_as_outsider().await;
+            return Err(stopped.into());
         }
     }
     tracing::info!("draining");
@@ -87,8 +92,8 @@ impl Running {
         Ok(())
     }
 
-    /// Stops a node that the cluster has removed. Other nodes own its slots by now, so there is nothing to hand over or save.
-    async fn stop_after_removal(self) {
+    /// Stops a node that was removed, or whose membership has stopped. Its slots fail over, so there is nothing to hand over or save.
+    async fn stop_as_outsider(self) {
         self.health.draining();
         self.listener.drain();
         self.listener.close();

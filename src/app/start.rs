@@ -18,7 +18,7 @@ use tokio::task::JoinSet;
 
 use super::active::ActiveUserTracker;
 use super::address::{listen, reserve};
-use super::cluster::{ClusterHandle, Invites, placement};
+use super::cluster::{ClusterHandle, Invites, clock, exclusions, fitness, placement};
 use super::configured::{self, certificates, limit_calls, origins, standalone_reason, worker_count};
 use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
@@ -93,6 +93,8 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
     listener.set_capacity(budget, move || hellos.is_full());
     usage::sample_usage(memory, node.clone(), &listener, &workers);
+    let membership = startup.cluster.member.membership().clone();
+    features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));
     let (serving, socket) = (listener.clone(), listen(socket, config.listen.http, "listen.http")?);
     features::task::spawn(async move { serving.serve(socket).await });
     let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
@@ -136,10 +138,12 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     let member = Arc::new(cluster::start(config, standalone, (store.slots, highest_grant), &invites, peers).await?);
     if standalone.is_none() && !config.cluster.listen.is_empty() {
         features::task::spawn(invites.publish_tokens(member.clone()));
+        features::task::spawn(exclusions::exchange(member.membership().clone(), store.records.clone()));
     }
     logs::set_node_id(member.ring().node().0);
     feature_level::start(member.clone(), store.records.clone(), level).await;
     cluster::add_health_checks(&member, health);
+    fitness::connect(member.membership(), health);
     let handle = ClusterHandle { member, alone: standalone, news: Arc::default() };
     features::task::spawn(cluster::record_history(handle.member.clone(), handle.news.clone()));
     Ok(handle)
@@ -172,6 +176,7 @@ impl Startup<'_> {
             actors::Config { cache, tail_events_max, tail_bytes_max, ..configured::actors(config, store.installation, store.slots) };
         let (context, initial_table) = (placement::cluster_context(member, peers, *alone), member.ring().table());
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
+        clock::compare_with_cluster(member.membership().clone(), node.clone());
         let host = features::Host::new(node.clone());
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
         // Other nodes forward posts as soon as the first slot is served.

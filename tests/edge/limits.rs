@@ -203,6 +203,23 @@ fn drain_notifies_clients_waits_for_responses_and_rejects_upgrades() {
 }
 
 #[test]
+fn node_that_is_fit_again_accepts_clients_after_its_drain() {
+    let edge = TestEdge::new();
+    let (mut client, _) = edge.member(user(1), &[]);
+    edge.listener.set_unfit(true);
+    edge.send_command(WorkerCommand::Drain(Drain { within_ms: 0, spread_ms: 0, in_turn: false }));
+    assert!(matches!(client.event(), ServerEvent::Draining {}));
+    assert!(matches!(client.event(), ServerEvent::Reconnect(_)));
+    let mut refused = Client::open(edge.address);
+    refused.write(request(edge.address, "/v1/ws", &UPGRADE).as_bytes());
+    assert_eq!(&refused.read_head()[9..12], "503");
+    edge.listener.set_unfit(false);
+    let (mut client, _) = edge.member(user(2), &[]);
+    client.send_text(r#"{"ping":{"id":1}}"#);
+    assert!(matches!(client.event(), ServerEvent::Pong(_)));
+}
+
+#[test]
 fn staggered_drain_serves_clients_until_they_must_reconnect() {
     let staggered = |spread_ms| WorkerCommand::Drain(Drain { within_ms: 600_000, spread_ms, in_turn: true });
     // Only the drain schedule wakes the worker.

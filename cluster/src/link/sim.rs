@@ -45,12 +45,19 @@ type SharedIdentity = Arc<OnceLock<(NodeId, Mutex<[u8; 32]>, Arc<Trust>)>>;
 #[derive(Clone, Default)]
 struct Faults {
     cut: HashSet<(NodeId, NodeId)>,
+    /// Diallers and their targets.
+    blocked: HashSet<(NodeId, NodeId)>,
     /// How often each pair was broken. A connection closes when its pair's count changes.
     broken: HashMap<(NodeId, NodeId), u64>,
     delay: Duration,
 }
 
 impl Faults {
+    /// Whether bytes pass from `from` to `to` on a connection with these `ends`: its dialler and its target.
+    fn passes(&self, from: NodeId, to: NodeId, ends: (NodeId, NodeId)) -> bool {
+        !self.cut.contains(&(from, to)) && !self.blocked.contains(&ends)
+    }
+
     fn breaks(&self, a: NodeId, b: NodeId) -> u64 {
         self.broken.get(&(a.min(b), a.max(b))).copied().unwrap_or(0)
     }
@@ -97,6 +104,11 @@ impl SimNet {
     pub fn heal(&self, from: NodeId, to: NodeId) {
         self.0.faults.send_modify(|faults| _ = faults.cut.remove(&(from, to)));
     }
+    /// Holds all bytes of the connections that `from` dials to `to`, like a firewall in front of `to`'s port.
+    #[doc(hidden)]
+    pub fn block_dialling(&self, from: NodeId, to: NodeId) {
+        self.0.faults.send_modify(|faults| _ = faults.blocked.insert((from, to)));
+    }
     /// Sets the one-way latency of all connections.
     pub fn set_latency(&self, delay: Duration) {
         self.0.faults.send_modify(|faults| faults.delay = delay);
@@ -125,20 +137,28 @@ impl SimNet {
     ) -> io::Result<DuplexStream> {
         let mut faults = self.0.faults.subscribe();
         // A handshake needs both directions.
-        let is_open = |faults: &Faults| !faults.cut.contains(&(local_node, to)) && !faults.cut.contains(&(to, local_node));
+        let ends = (local_node, to);
+        let is_open = |faults: &Faults| faults.passes(local_node, to, ends) && faults.passes(to, local_node, ends);
         let _ = faults.wait_for(is_open).await;
         let (client, client_pipe) = tokio::io::duplex(PIPE_BYTES);
         let (server_pipe, server) = tokio::io::duplex(PIPE_BYTES);
         let ((client_read, client_write), (server_read, server_write)) = (tokio::io::split(client_pipe), tokio::io::split(server_pipe));
-        tokio::spawn(self.clone().forward(local_node, to, client_read, server_write));
-        tokio::spawn(self.clone().forward(to, local_node, server_read, client_write));
+        tokio::spawn(self.clone().forward(local_node, to, ends, client_read, server_write));
+        tokio::spawn(self.clone().forward(to, local_node, ends, server_read, client_write));
         let incoming = SimIncoming { from, lane, to: endpoint.identity, stream: server };
         endpoint.backlog.send(incoming).await.map_err(|_| io::ErrorKind::ConnectionRefused)?;
         Ok(client)
     }
 
     /// Copies bytes in one direction until either end closes or the pair is broken.
-    async fn forward(self, from: NodeId, to: NodeId, mut read: ReadHalf<DuplexStream>, mut write: WriteHalf<DuplexStream>) {
+    async fn forward(
+        self,
+        from: NodeId,
+        to: NodeId,
+        ends: (NodeId, NodeId),
+        mut read: ReadHalf<DuplexStream>,
+        mut write: WriteHalf<DuplexStream>,
+    ) {
         let mut faults = self.0.faults.subscribe();
         let breaks = faults.borrow().breaks(from, to);
         let mut broken = self.0.faults.subscribe();
@@ -149,7 +169,7 @@ impl SimNet {
                 if !delay.is_zero() {
                     tokio::time::sleep(delay).await;
                 }
-                let is_open = faults.wait_for(|faults| !faults.cut.contains(&(from, to))).await.is_ok();
+                let is_open = faults.wait_for(|faults| faults.passes(from, to, ends)).await.is_ok();
                 if !is_open || write.write_all(&bytes).await.is_err() {
                     break;
                 }

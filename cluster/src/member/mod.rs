@@ -173,24 +173,15 @@ impl Member {
         if files.is_removed() {
             return Err(Error::Removed(config.folder));
         }
-        let (seeds, lifetime) = (config.seeds.clone(), config.certificates_last);
+        let lifetime = config.certificates_last;
         let (thread_transport, thread_config, thread_files) = (transport.clone(), config.clone(), files.clone());
         let started = Membership::start_on_thread(move || start_membership(thread_transport, thread_config, thread_files)).await;
-        let (membership, spec) = started?;
+        let (membership, (spec, prober)) = started?;
         let handler = ClusterLaneHandler { membership: membership.clone(), files: files.clone(), certificate_lifetime: lifetime };
         let lanes = Arc::new(Lanes { group: Arc::new(handler), chat });
         let (local_node, dialler) = (membership.node(), transport.clone());
         let listener = Listener::listen(transport, local_node, Limits::default(), lanes);
         let (removed_tx, mut removed) = watch::channel(false);
-        let authority = fingerprint(&files.credentials()?.authority);
-        let prober = MembershipProber {
-            transport: dialler.clone(),
-            membership: membership.clone(),
-            files: files.clone(),
-            authority,
-            seeds,
-            address: spec.address.clone(),
-        };
         let tasks = Mutex::new(vec![tokio::spawn(prober.run(removed_tx))]);
         let active = tokio::select! {
             active = membership.wait_until_active() => active.map_err(Error::from),
@@ -289,9 +280,14 @@ async fn wait_until_set(flag: &mut watch::Receiver<bool>) {
 }
 
 /// Loads the node's identity, or obtains one by joining or founding a cluster, and starts Raft. Runs on the membership thread.
-async fn start_membership<T: Transport>(transport: Arc<T>, config: Config, files: KeyFiles) -> Result<(Membership, Spec), Error> {
+async fn start_membership<T: Transport>(
+    transport: Arc<T>,
+    config: Config,
+    files: KeyFiles,
+) -> Result<(Membership, (Spec, MembershipProber<T>)), Error> {
     let mut storage = RaftStorage::open(&config.folder)?;
     let mut spec = Spec { address: config.advertise, zone: config.zone, weight: config.weight, release: config.release, ..Spec::default() };
+    let is_restart = storage.identity().is_some();
     let identity = match storage.identity() {
         Some(identity) => identity,
         None => match acquire_identity(&*transport, &files, config.join.as_ref(), &config.seeds, &spec, config.certificates_last).await {
@@ -310,8 +306,20 @@ async fn start_membership<T: Transport>(transport: Arc<T>, config: Config, files
     let mesh = Arc::new(Mesh::new(transport.clone(), identity.node, Lane::Group, Limits::default(), Arc::new(())));
     let membership_config = membership::Config { spec: spec.clone(), above: config.above, slots: config.slots };
     let membership = Membership::start(storage, membership_config, mesh).await?;
+    let prober = MembershipProber {
+        transport: transport.clone(),
+        membership: membership.clone(),
+        files,
+        authority: fingerprint(&credentials.authority),
+        seeds: config.seeds,
+        address: spec.address.clone(),
+    };
+    if is_restart && let Err(error) = membership.before_connecting(prober.refuse_copy()).await {
+        membership.stop().await;
+        return Err(error);
+    }
     transport.appear(identity.node, &credentials, join::trust(membership.watch()))?;
-    Ok((membership, spec))
+    Ok((membership, (spec, prober)))
 }
 
 async fn acquire_identity<T: Transport>(

@@ -1,4 +1,4 @@
-//! Detects removal and changed addresses after a node has lost its quorum.
+//! Detects removal and changed addresses after a node has lost its quorum, and a copied data directory before a node starts.
 //!
 //! The node asks every known address for its membership status. It uses bootstrap requests, because a removed node's links are rejected and
 //! it would wait for ever. Each response carries the responder's ID, so nodes whose addresses changed find each other again.
@@ -9,8 +9,9 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::sleep;
+use tokio::time::{Instant, sleep, timeout};
 
+use super::Error;
 use super::files::KeyFiles;
 use super::join::{BootstrapResponse, SEEDS_MAX, resolve};
 use crate::link::{Transport, send_bootstrap_request};
@@ -21,6 +22,11 @@ use crate::state::MembershipStatus;
 
 /// The delay between rounds. Each round queries every address once.
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a starting node waits for a round. Nodes that are starting too do not respond.
+const START_ROUND_TIMEOUT: Duration = Duration::from_secs(1);
+const START_RETRY_DELAY: Duration = Duration::from_millis(100);
+/// Longer than it takes a connection to a dead process to time out.
+const COPY_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Asks whether `node` is still a member. The cluster ID, which only members know, authorises the query.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +41,9 @@ pub struct MembershipResponse {
     us: NodeId,
     /// The status of the querying node.
     standing: MembershipStatus,
+    /// Whether the responder is connected to a process with the querying node's ID.
+    #[serde(default)]
+    is_running: bool,
 }
 
 impl MembershipQuery {
@@ -50,7 +59,11 @@ impl MembershipQuery {
     pub fn respond(&self, membership: &Membership) -> Option<MembershipResponse> {
         let identity = membership.identity();
         let status = || membership.membership_status(self.node);
-        (self.cluster == identity.cluster).then(|| MembershipResponse { us: identity.node, standing: status() })
+        (self.cluster == identity.cluster).then(|| MembershipResponse {
+            us: identity.node,
+            standing: status(),
+            is_running: membership.is_connected_to(self.node),
+        })
     }
 }
 
@@ -74,7 +87,7 @@ impl<T: Transport> MembershipProber<T> {
             let mut is_removed = state.borrow_and_update().membership_status(local_node) == MembershipStatus::Removed;
             let is_lost = quorum.borrow_and_update().is_some();
             if !is_removed && is_lost {
-                is_removed = self.probe().await;
+                is_removed = self.any_response(|response| response.standing == MembershipStatus::Removed).await;
             }
             if is_removed {
                 if let Err(error) = self.files.mark_removed() {
@@ -91,8 +104,30 @@ impl<T: Transport> MembershipProber<T> {
         }
     }
 
-    /// Runs one round. Returns whether any node reports that this one was removed.
-    async fn probe(&self) -> bool {
+    /// Fails if another process runs with this node's identity. Must be called before this process accepts connections or votes.
+    pub async fn refuse_copy(&self) -> Result<(), Error> {
+        let deadline = Instant::now() + COPY_TIMEOUT;
+        let mut is_running = false;
+        loop {
+            let mut last_response = None;
+            let round = self.any_response(|response| *last_response.insert(response.is_running));
+            _ = timeout(START_ROUND_TIMEOUT, round).await;
+            // A round without any response changes nothing.
+            is_running = last_response.unwrap_or(is_running);
+            if !is_running {
+                return Ok(());
+            }
+            if Instant::now() >= deadline {
+                let (node, dir) = (self.membership.node().0, self.files.dir().display());
+                let why = format!("node {node} is already running, so {dir} is a copy of its directory; delete it to join as a new node");
+                return Err(std::io::Error::other(why).into());
+            }
+            sleep(START_RETRY_DELAY).await;
+        }
+    }
+
+    /// Runs one round, until a response satisfies `predicate`.
+    async fn any_response(&self, mut predicate: impl FnMut(&MembershipResponse) -> bool) -> bool {
         let identity = self.membership.identity();
         let mut addresses: Vec<_> =
             self.membership.addresses().into_iter().filter(|(id, _)| *id != identity.node).map(|(_, address)| address).collect();
@@ -107,11 +142,11 @@ impl<T: Transport> MembershipProber<T> {
         }
         while let Some(result) = responses.join_next().await {
             let Ok((Ok(response), address)) = result else { continue };
-            let Ok(BootstrapResponse::Stands(MembershipResponse { us: responder, standing: status })) = decode(&response) else { continue };
-            if responder != identity.node {
-                self.membership.on_node_discovered(responder, address);
+            let Ok(BootstrapResponse::Stands(response)) = decode(&response) else { continue };
+            if response.us != identity.node {
+                self.membership.on_node_discovered(response.us, address);
             }
-            if status == MembershipStatus::Removed {
+            if predicate(&response) {
                 return true;
             }
         }

@@ -4,6 +4,7 @@
 //! was paused therefore waits a full timeout first. A starting node waits longer, because even an election that it cannot win deposes the
 //! leader. The timeout grows when a replaced leader proves to be alive or elections keep failing, but never when a leader has died.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use super::Membership;
@@ -131,12 +132,12 @@ impl Membership {
                 let mut backoff = self.inner.election_backoff.lock();
                 let may_stand = backoff.check(term, leader, rand::random(), self.now_ms());
                 backoff.on_heartbeat((self.node(), self.incarnation()), self.now_ms());
-                may_stand
+                may_stand && !self.inner.is_abstaining.load(Ordering::Relaxed)
             };
             self.inner.raft.runtime_config().elect(may_stand || is_alone);
             if may_stand && leader.is_some_and(|(leader, _)| self.is_successor_of_crashed(leader)) && early_term.replace(term) != Some(term)
             {
-                // This fails only if Raft has stopped, which `track_cluster` reports.
+                // This fails only if Raft has stopped, which `stopped` reports.
                 _ = self.inner.raft.trigger().elect().await;
             }
             self.sleep_while_alone().await;

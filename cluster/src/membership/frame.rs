@@ -6,6 +6,7 @@ use openraft::raft::{
 };
 use serde::{Deserialize, Serialize};
 
+use crate::fitness::{Fault, Report};
 use crate::raft::TypeConfig;
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome};
@@ -21,6 +22,17 @@ pub struct Request {
     /// Set by a leader: its adaptive failure detection timeout.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub silence_ms: Option<u64>,
+    /// Set by a leader.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub notice: Option<Notice>,
+}
+
+/// The leader's findings for one node.
+#[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
+pub struct Notice {
+    pub fault: Option<Fault>,
+    /// The majority's Unix time in milliseconds.
+    pub wall_ms: Option<u64>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -49,5 +61,8 @@ pub enum Response {
 pub struct Heartbeat {
     pub cluster: u128,
     pub node: NodeId,
+    /// 0 until the cluster has registered the process.
     pub incarnation: u64,
+    #[serde(default)]
+    pub report: Option<Report>,
 }

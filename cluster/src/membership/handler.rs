@@ -32,6 +32,7 @@ impl LinkHandler for Membership {
         {
             self.inner.detector.lock().on_heartbeat(heartbeat.node, heartbeat.incarnation, self.now_ms());
             self.inner.election_backoff.lock().on_heartbeat((heartbeat.node, heartbeat.incarnation), self.now_ms());
+            self.inner.fitness.on_heartbeat(heartbeat.node, heartbeat.incarnation, heartbeat.report);
         }
     }
 
@@ -53,7 +54,7 @@ impl Membership {
         request.cluster == self.inner.identity.cluster && request.to == self.node()
     }
 
-    async fn handle_request(&self, Request { ask: body, quorum_ago_ms, silence_ms, .. }: Request) -> Response {
+    async fn handle_request(&self, Request { ask: body, quorum_ago_ms, silence_ms, notice, .. }: Request) -> Response {
         let raft = &self.inner.raft;
         match body {
             RequestBody::Append(request) => {
@@ -63,7 +64,10 @@ impl Membership {
                 if let Some(silence_ms) = silence_ms {
                     self.inner.detector.lock().adopt_timeout(silence_ms, now_ms);
                 }
+                // Before the entries, so that this node knows its fault when it sees that it is marked down.
+                self.inner.fitness.on_append_started(notice.unwrap_or_default());
                 let response = raft.append_entries(request).await;
+                self.inner.fitness.on_append_completed();
                 // Ignore the quorum age from a deposed leader, whose append is rejected.
                 if let (Ok(AppendEntriesResponse::Success | AppendEntriesResponse::PartialSuccess(_)), Some(ago_ms)) =
                     (&response, quorum_ago_ms)
@@ -108,19 +112,6 @@ impl Membership {
                 tracing::warn!(%error, "failed to write a Raft entry");
                 Response::Elsewhere(None)
             }
-        }
-    }
-
-    /// Commits `Activate` for this process and records the resulting incarnation.
-    pub(super) async fn commit_activation(&self) -> Result<(), super::Error> {
-        let (node, spec, above) = (self.node(), self.inner.spec.lock().clone(), self.inner.grant_floor);
-        match self.propose(Command::Activate { node, spec, above }).await? {
-            Outcome::Active { incarnation } => {
-                self.inner.incarnation.fetch_max(incarnation, std::sync::atomic::Ordering::AcqRel);
-                Ok(())
-            }
-            Outcome::Refused(refusal) => Err(refusal.into()),
-            other => Err(super::Error::Stopped(format!("unexpected response: {other:?}"))),
         }
     }
 }

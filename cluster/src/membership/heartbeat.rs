@@ -1,16 +1,14 @@
-//! Sends heartbeats to the leader, or to all voters if none is in contact. Also reactivates this node if it is wrongly marked down.
+//! Sends heartbeats to the leader, or to all voters if none is in contact.
 
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use bytes::Bytes;
 
+use super::Membership;
 use super::frame::Heartbeat;
-use super::{Error, Membership};
 use crate::detector::HEARTBEAT_MS;
 use crate::raft::encode;
 use crate::ring::NodeId;
-use crate::state::State;
 
 /// Covers two of the leader's Raft heartbeats, which openraft sends on its 90 ms tick.
 const LEADER_TIMEOUT_MS: u64 = 200;
@@ -42,45 +40,14 @@ impl Membership {
         let mut ticks = self.ticks(Duration::from_millis(HEARTBEAT_MS));
         loop {
             ticks.tick().await;
-            let incarnation = self.incarnation();
-            if incarnation == 0 {
-                continue;
-            }
-            let heartbeat = Heartbeat { cluster: self.inner.identity.cluster, node: self.node(), incarnation };
+            let report = Some(self.inner.fitness.report());
+            let heartbeat = Heartbeat { cluster: self.inner.identity.cluster, node: self.node(), incarnation: self.incarnation(), report };
             let message = Bytes::from(encode(&heartbeat));
             let leader = self.inner.heartbeat_target.lock().next(self.now_ms());
             for node in leader.map_or_else(|| self.other_voters(), |leader| vec![leader]) {
                 // A lost heartbeat is made up for by the next one.
                 let _ = self.inner.mesh.send(node, message.clone());
             }
-        }
-    }
-
-    /// To the other nodes, a pause or a temporary partition looks like a crash.
-    pub(super) async fn reactivate_when_marked_down(self) {
-        let mut state = self.watch();
-        loop {
-            let current = state.borrow_and_update().clone();
-            self.adopt_incarnation(&current);
-            if !self.is_marked_down(&current) {
-                if state.changed().await.is_err() {
-                    return;
-                }
-                continue;
-            }
-            match self.commit_activation().await {
-                Ok(()) => {}
-                Err(Error::Unavailable) => tracing::warn!("this node is marked down and cannot reach the cluster"),
-                Err(error) => return tracing::warn!(%error, "this node is no longer a cluster member"),
-            }
-        }
-    }
-
-    /// Adopts a higher incarnation from the state. Once this process has activated, only its own repeated `Activate`, retried after a lost
-    /// response, can have raised it.
-    fn adopt_incarnation(&self, state: &State) {
-        if let Some(local) = state.nodes.get(&self.node()).filter(|_| self.incarnation() > 0) {
-            self.inner.incarnation.fetch_max(local.incarnation, Ordering::AcqRel);
         }
     }
 

@@ -1,4 +1,4 @@
-//! The leader's tasks: marking suspects down, committing the slot plan and maintaining the voter set. `detector` and `plan` make the
+//! The leader's tasks: marking silent and unfit nodes down, committing the slot plan and maintaining the voter set. `detector` and `plan` make the
 //! decisions, and the state machine rejects entries that have become stale.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,7 +12,7 @@ use super::pacer::MovePacer;
 use crate::detector::CHECK_INTERVAL_MS;
 use crate::plan::{Plan, in_flight, moves_in_flight_max, plan, voters};
 use crate::ring::NodeId;
-use crate::state::{Command, Outcome, State};
+use crate::state::{Command, Outcome, State, Status};
 
 /// A voter change that takes longer is recomputed from the current state and retried.
 const VOTER_CHANGE_TIMEOUT: Duration = Duration::from_secs(3);
@@ -37,8 +37,14 @@ impl Membership {
             if !self.is_leader() {
                 continue;
             }
-            let downs = suspects.iter().map(|suspect| Command::Down { node: suspect.node, incarnation: suspect.incarnation });
-            let mut entries: Vec<_> = downs.collect();
+            let suspects = suspects.iter().filter(|_| !self.is_unreachable());
+            let mut entries: Vec<_> =
+                suspects.map(|suspect| Command::Down { node: suspect.node, incarnation: suspect.incarnation }).collect();
+            let faults = self.inner.fitness.faults();
+            entries.extend(faults.iter().filter_map(|(id, _)| {
+                let node = state.nodes.get(id).filter(|node| node.status != Status::Down)?;
+                Some(Command::Down { node: *id, incarnation: node.incarnation })
+            }));
             if entries.is_empty() && balanced_version != Some(state.version) {
                 let (plan, in_flight) = (plan(&state, moves_in_flight_max(&state)), in_flight(&state).count());
                 balanced_version = (in_flight == 0 && plan == Plan::default()).then_some(state.version);
@@ -51,10 +57,13 @@ impl Membership {
             for entry in entries {
                 let Some(outcome) = self.propose_once(&entry, Instant::now() + ENTRY_TIMEOUT).await else { break };
                 match (&entry, outcome) {
-                    (Command::Down { node, .. }, Outcome::Done) => {
-                        tracing::info!(node = node.0, "node missed its heartbeats");
-                        is_plan_urgent |= self.inner.detector.lock().is_disconnected(*node);
-                    }
+                    (Command::Down { node, .. }, Outcome::Done) => match faults.iter().find(|(id, _)| id == node) {
+                        Some((_, fault)) => tracing::warn!(node = node.0, reason = fault.label(), "marked an unfit node as down"),
+                        None => {
+                            tracing::info!(node = node.0, "node missed its heartbeats");
+                            is_plan_urgent |= self.inner.detector.lock().is_disconnected(*node);
+                        }
+                    },
                     (_, outcome) => tracing::debug!(?entry, ?outcome, "applying the cluster plan"),
                 }
             }

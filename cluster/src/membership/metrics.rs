@@ -4,6 +4,7 @@ use std::sync::OnceLock;
 
 use metrics::{Gauge, gauge};
 
+use crate::fitness::Fault;
 use crate::plan;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
@@ -18,6 +19,7 @@ pub struct Metrics {
     leader: Gauge,
     term: Gauge,
     applied: Gauge,
+    unfit: [(Fault, Gauge); 4],
 }
 
 pub fn metrics() -> &'static Metrics {
@@ -38,6 +40,13 @@ pub fn metrics() -> &'static Metrics {
             description: "Last applied Raft index. A node far below the others is not receiving updates.",
             "hubbub_cluster_group_applied_entries"
         ),
+        unfit: Fault::ALL.map(|fault| {
+            let gauge = gauge!(
+                description: "1 while this node is unfit. Other nodes serve its rooms and clients until the fault ends.",
+                "hubbub_cluster_unfit", "reason" => fault.label()
+            );
+            (fault, gauge)
+        }),
     })
 }
 
@@ -51,6 +60,10 @@ impl Metrics {
         self.slots.set(state.slots.iter().filter(|slot| slot.owner == local_node).count() as f64);
         let plan = plan::plan(state, usize::MAX);
         self.misplaced.set((plan.assign.len() + plan.begin.len() + plan::in_flight(state).count()) as f64);
+    }
+
+    pub fn record_fitness(&self, unfit: Option<Fault>) {
+        self.unfit.iter().for_each(|(fault, gauge)| gauge.set(f64::from(unfit == Some(*fault))));
     }
 
     pub fn record_raft(&self, is_leader: bool, term: u64, applied: u64) {

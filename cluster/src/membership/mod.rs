@@ -15,8 +15,12 @@
 //!    If the leader's connection has closed, one voter stands after 200 to 250 ms.
 //!    The wait grows to almost 8 s when a replaced leader proves to be alive or elections keep failing.
 //! 8. **Quorum loss.** A node without a majority commits nothing. It keeps serving its slots unless a new owner fences them.
+//! 9. **Fitness.** The leader also commits `Down` for a running node that cannot serve, as [`crate::fitness`] decides. An unfit or
+//!    unreachable leader resigns.
 
+mod activation;
 mod election;
+mod fitness;
 mod frame;
 mod handler;
 mod heartbeat;
@@ -27,6 +31,7 @@ mod pacer;
 mod peers;
 mod propose;
 mod quorum;
+mod resign;
 mod start;
 mod status;
 mod thread;
@@ -34,7 +39,7 @@ mod ticks;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use openraft::Raft;
@@ -47,10 +52,11 @@ use tokio::time::Instant;
 
 use crate::detector::Detector;
 use crate::link::Mesh;
-use crate::raft::TypeConfig;
+use crate::raft::{Drains, TypeConfig};
 use crate::ring::{NodeId, Ring};
 use crate::state::{Command, MembershipStatus, Outcome, Refusal, Spec, State, Status};
 use election::ElectionBackoff;
+use fitness::Fitness;
 use heartbeat::HeartbeatTarget;
 use peers::DiscoveredAddress;
 use quorum::Quorum;
@@ -96,6 +102,14 @@ struct Inner {
     detector: Arc<Mutex<Detector>>,
     heartbeat_target: Mutex<HeartbeatTarget>,
     quorum: Arc<Quorum>,
+    fitness: Arc<Fitness>,
+    /// While set, this leader sends no appends.
+    is_resigning: Arc<AtomicBool>,
+    /// While set, this node does not stand for election.
+    is_abstaining: AtomicBool,
+    drains: Drains,
+    /// The log index of the last activation that ended a drain. A later drain is still in force.
+    undrained_at: AtomicU64,
     no_quorum: watch::Sender<Option<SystemTime>>,
     /// The current leader. Watching openraft's metrics instead would wake a task on every heartbeat.
     leader: watch::Sender<Option<NodeId>>,
@@ -240,6 +254,36 @@ impl Membership {
     }
     pub fn identity(&self) -> Identity {
         self.inner.identity
+    }
+
+    /// Waits until Raft has stopped on this node, as it does for good after a failed write. Only a restart helps.
+    #[doc(hidden)]
+    pub async fn stopped(&self) -> Error {
+        let mut role = self.inner.raft.server_metrics();
+        while role.changed().await.is_ok() {}
+        self.check_running().err().unwrap_or_else(|| Error::Stopped("the membership thread exited".into()))
+    }
+
+    #[doc(hidden)]
+    pub fn check_running(&self) -> Result<(), Error> {
+        self.inner.raft.metrics().borrow().running_state.clone().map_err(|fatal| Error::Stopped(fatal.to_string()))
+    }
+
+    /// Awaits a check that must pass before the transport connects to any node. Meanwhile this node does not stand for election.
+    pub(crate) async fn before_connecting<T>(&self, check: impl Future<Output = T>) -> T {
+        self.inner.is_abstaining.store(true, Ordering::Relaxed);
+        // Once Raft responds, it has published the members' addresses.
+        _ = self.inner.raft.is_initialized().await;
+        let result = check.await;
+        *self.inner.election_backoff.lock() = ElectionBackoff::new(self.now_ms());
+        self.inner.is_abstaining.store(false, Ordering::Relaxed);
+        self.addresses().into_keys().for_each(|node| self.inner.mesh.redial_now(node));
+        result
+    }
+
+    /// Whether a process with that node's ID answers on this node's connection to it.
+    pub(crate) fn is_connected_to(&self, node: NodeId) -> bool {
+        self.inner.mesh.connected_nodes().contains(&node)
     }
 
     /// Stops this node's participation without leaving the cluster. Committed state stays on disk.

@@ -1,6 +1,7 @@
 //! openraft's network interface, implemented over the cluster lane.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -13,6 +14,7 @@ use openraft::{AnyError, BasicNode, LogId, Vote};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 
+use super::fitness::Fitness;
 use super::frame::{Request, RequestBody, Response};
 use super::quorum::Quorum;
 use crate::detector::Detector;
@@ -28,29 +30,28 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// appear up to this much more recent than it is.
 const APPEND_TIMEOUT: Duration = Duration::from_millis(1_000);
 
+#[derive(Clone)]
 pub struct Network {
     pub cluster: u128,
     pub mesh: Arc<Mesh>,
     pub quorum: Arc<Quorum>,
     pub detector: Arc<Mutex<Detector>>,
+    pub fitness: Arc<Fitness>,
+    pub is_resigning: Arc<AtomicBool>,
 }
 
 impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, id: u64, _node: &BasicNode) -> Client {
-        let Self { cluster, mesh, quorum, detector } = self;
-        Client { cluster: *cluster, to: NodeId(id), mesh: mesh.clone(), quorum: quorum.clone(), detector: detector.clone(), pending: None }
+        Client { network: self.clone(), to: NodeId(id), pending: None }
     }
 }
 
 /// The Raft client for one node. The mesh resolves its address.
 pub struct Client {
-    cluster: u128,
+    network: Network,
     to: NodeId,
-    mesh: Arc<Mesh>,
-    quorum: Arc<Quorum>,
-    detector: Arc<Mutex<Detector>>,
     /// An append that openraft has timed out on. If openraft resends the same entries, the original response is used. Otherwise a cluster
     /// whose disk or network latency exceeds the heartbeat interval could never commit.
     pending: Option<PendingAppend>,
@@ -78,12 +79,14 @@ impl AppendKey {
 impl Client {
     /// The request is queued before the future is polled.
     fn send(&self, body: RequestBody, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
-        // Only a leader appends. It shares its quorum age and failure timeout with its followers.
+        // Only a leader appends. It shares its quorum age, failure timeout and findings with its followers.
+        let Network { cluster, mesh, quorum, detector, fitness, .. } = &self.network;
         let is_leader = matches!(body, RequestBody::Append(_));
-        let quorum_ago_ms = is_leader.then(|| self.quorum.age_ms());
-        let silence_ms = is_leader.then(|| self.detector.lock().timeout_ms());
-        let request = Request { cluster: self.cluster, to: self.to, ask: body, quorum_ago_ms, silence_ms };
-        self.mesh.request(self.to, encode(&request).into(), timeout)
+        let quorum_ago_ms = is_leader.then(|| quorum.age_ms());
+        let silence_ms = is_leader.then(|| detector.lock().timeout_ms());
+        let notice = is_leader.then(|| fitness.notice_for(self.to));
+        let request = Request { cluster: *cluster, to: self.to, ask: body, quorum_ago_ms, silence_ms, notice };
+        mesh.request(self.to, encode(&request).into(), timeout)
     }
 
     async fn call<E: std::error::Error + 'static>(&self, body: RequestBody, option: &RPCOption) -> Result<Response, Failure<E>> {
@@ -91,6 +94,9 @@ impl Client {
     }
 
     async fn append(&mut self, request: AppendEntriesRequest<TypeConfig>) -> Result<Response, Failure<openraft::error::Infallible>> {
+        if self.network.is_resigning.load(Ordering::Relaxed) {
+            return Err(Unreachable::new(&CallError::Away).into());
+        }
         let key = AppendKey::of(&request);
         if self.pending.as_ref().is_none_or(|pending| pending.key != key) {
             self.pending = Some(PendingAppend { key, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });

@@ -18,8 +18,7 @@ impl Membership {
         loop {
             let (configured, has_leader) = {
                 let (raft, no_quorum) = (metrics.borrow_and_update(), quorum.borrow_and_update());
-                if let Err(fatal) = &raft.running_state {
-                    tracing::error!(%fatal, "cluster membership stopped; this node keeps serving its current slots but must be restarted");
+                if raft.running_state.is_err() {
                     return;
                 }
                 let (leader, applied) = (raft.current_leader.map(NodeId), raft.last_applied.map_or(0, |entry| entry.index));

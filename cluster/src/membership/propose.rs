@@ -21,9 +21,7 @@ impl Membership {
     pub async fn propose(&self, command: Command) -> Result<Outcome, Error> {
         let deadline = Instant::now() + PROPOSE_TIMEOUT;
         loop {
-            if let Err(fatal) = &self.inner.raft.metrics().borrow().running_state {
-                return Err(Error::Stopped(fatal.to_string()));
-            }
+            self.check_running()?;
             if let Some(outcome) = self.propose_once(&command, deadline.min(Instant::now() + ATTEMPT_TIMEOUT)).await {
                 return Ok(outcome);
             }
@@ -71,6 +69,7 @@ impl Membership {
             ask: RequestBody::Propose(command.clone()),
             quorum_ago_ms: None,
             silence_ms: None,
+            notice: None,
         };
         let response = self.inner.mesh.request(node, encode(&request).into(), ATTEMPT_TIMEOUT).await.ok()?;
         decode(&response).ok()

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use openraft::{BasicNode, Raft, SnapshotPolicy};
 use parking_lot::Mutex;
@@ -11,6 +12,7 @@ use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
 use super::election::ElectionBackoff;
+use super::fitness::Fitness;
 use super::network::Network;
 use super::quorum::Quorum;
 use super::{Error, Membership};
@@ -81,9 +83,19 @@ impl Membership {
         let log = LogStore::new(&mut stored, writer.clone());
         let machine = StateMachine::new(&mut stored, writer)?;
         let state = machine.watch();
+        let drains = machine.drains();
         let quorum = Arc::new(Quorum::new());
         let detector = Arc::new(Mutex::new(Detector::new(identity.node, 0)));
-        let network = Network { cluster: identity.cluster, mesh: mesh.clone(), quorum: quorum.clone(), detector: detector.clone() };
+        let fitness = Arc::new(Fitness::new());
+        let is_resigning = Arc::new(AtomicBool::new(false));
+        let network = Network {
+            cluster: identity.cluster,
+            mesh: mesh.clone(),
+            quorum: quorum.clone(),
+            detector: detector.clone(),
+            fitness: fitness.clone(),
+            is_resigning: is_resigning.clone(),
+        };
         let raft = Raft::<TypeConfig>::new(identity.node.0, Arc::new(raft_config()), network, log, machine);
         let is_dormant = watch::Sender::new(false);
         let raft = raft::with_pausable_ticker(is_dormant.subscribe(), raft).await.map_err(|error| Error::Stopped(error.to_string()))?;
@@ -98,6 +110,11 @@ impl Membership {
             detector,
             heartbeat_target: Mutex::default(),
             quorum,
+            fitness,
+            is_resigning,
+            is_abstaining: false.into(),
+            drains,
+            undrained_at: 0.into(),
             no_quorum: watch::Sender::new(None),
             leader: watch::Sender::new(None),
             election_backoff: Mutex::new(ElectionBackoff::new(0)),
@@ -154,6 +171,8 @@ impl Membership {
             tokio::spawn(self.clone().maintain_voters()),
             tokio::spawn(self.clone().monitor_quorum()),
             tokio::spawn(self.clone().gate_elections()),
+            tokio::spawn(self.clone().monitor_fitness()),
+            tokio::spawn(self.clone().resign_when_unfit()),
         ];
         self.inner.tasks.lock().extend(tasks);
     }

@@ -1,5 +1,6 @@
 //! openraft's state machine. It is held in memory, rebuilt at start-up from the last snapshot and the log, and changed only by entries.
 
+use std::collections::BTreeMap;
 use std::io::Cursor;
 use std::sync::Arc;
 
@@ -10,7 +11,8 @@ use tokio::sync::watch;
 
 use super::disk::{Write, decode, encode};
 use super::{Entry, Error, LogId, SnapshotMeta, StorageError, Stored, StoredMembership, TypeConfig, Writer};
-use crate::state::{Outcome, State};
+use crate::ring::NodeId;
+use crate::state::{Command, Outcome, State};
 
 pub struct StateMachine {
     applied: Arc<Mutex<Applied>>,
@@ -26,6 +28,17 @@ struct Applied {
     snapshot: Option<(SnapshotMeta, Vec<u8>)>,
     /// Gives two snapshots of the same entry different IDs.
     snapshots_built: u64,
+    last_drains: BTreeMap<NodeId, u64>,
+}
+
+/// The drains that this process has applied. The state does not show one once its node is marked down.
+pub struct Drains(Arc<Mutex<Applied>>);
+
+impl Drains {
+    /// The log index of the node's last drain, or 0.
+    pub fn last_of(&self, node: NodeId) -> u64 {
+        self.0.lock().last_drains.get(&node).copied().unwrap_or(0)
+    }
 }
 
 impl StateMachine {
@@ -41,6 +54,10 @@ impl StateMachine {
 
     pub fn watch(&self) -> watch::Receiver<Arc<State>> {
         self.published.subscribe()
+    }
+
+    pub fn drains(&self) -> Drains {
+        Drains(self.applied.clone())
     }
 
     fn publish(&self, state: State) {
@@ -67,7 +84,13 @@ impl Applied {
         self.last = Some(entry.log_id);
         match entry.payload {
             EntryPayload::Blank => Outcome::Done,
-            EntryPayload::Normal(command) => self.state.apply(entry.log_id.index, &command),
+            EntryPayload::Normal(command) => {
+                let outcome = self.state.apply(entry.log_id.index, &command);
+                if let (Command::Drain { node }, Outcome::Done) = (command, &outcome) {
+                    self.last_drains.insert(node, entry.log_id.index);
+                }
+                outcome
+            }
             EntryPayload::Membership(membership) => {
                 self.membership = StoredMembership::new(Some(entry.log_id), membership);
                 Outcome::Done

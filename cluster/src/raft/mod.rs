@@ -16,7 +16,7 @@ use crate::state::{Command, Outcome};
 
 pub use disk::{Disk, Identity, Stored, decode, encode};
 pub use log::LogStore;
-pub use machine::StateMachine;
+pub use machine::{Drains, StateMachine};
 pub use runtime::with_pausable_ticker;
 pub use writer::Writer;
 

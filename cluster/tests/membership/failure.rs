@@ -183,13 +183,15 @@ async fn cluster_resumes_after_all_nodes_restart() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn partition_between_followers_marks_no_node_down() {
+async fn brief_partition_between_followers_marks_no_node_down() {
     let cluster = TestCluster::with_nodes(3).await;
     let leader = cluster.leader().unwrap();
     let others: Vec<_> = cluster.nodes.keys().filter(|name| **name != leader).cloned().collect();
     let term = cluster.status(&leader).term;
     cluster.partition_pair(&others[0], &others[1]);
-    cluster.advance(3_000).await;
+    cluster.advance(1_000).await;
+    cluster.heal();
+    cluster.advance(5_000).await;
     assert!(cluster.all_agree(|status| status.term == term && status.state.nodes.values().all(|node| node.status == Status::Active)));
 }
 

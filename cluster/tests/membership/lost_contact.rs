@@ -84,6 +84,26 @@ async fn node_removed_while_stopped_fails_to_start() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copy_of_a_running_node_is_refused() {
+    let (net, dirs) = (SimNet::default(), [temp_dir(), temp_dir(), temp_dir()]);
+    let mut nodes = start_three(&net, &dirs).await;
+    let original = nodes[2].member.membership().node();
+    nodes[2].member.stop().await;
+    let copy = temp_dir();
+    std::fs::create_dir(copy.path().join("cluster")).unwrap();
+    for file in std::fs::read_dir(dirs[2].path().join("cluster")).unwrap().map(Result::unwrap) {
+        std::fs::copy(file.path(), copy.path().join("cluster").join(file.file_name())).unwrap();
+    }
+    nodes[2] = start_at(&net, "n3", &dirs[2], None).await;
+    let error = start_at_with(&net, "n4", config(copy.path(), None)).await.err().unwrap().to_string();
+    assert!(error.contains("is already running"), "{error}");
+    assert_eq!(nodes[0].member.membership().state().nodes[&original].spec.address, "n3");
+    // Without the original, the copy is a node that has moved to another machine.
+    nodes[2].member.stop().await;
+    assert_eq!(start_at(&net, "n4", &copy, None).await.member.membership().node(), original);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn quorum_loss_is_reported_and_cleared_on_recovery() {
     let (net, dirs) = (SimNet::default(), [temp_dir(), temp_dir(), temp_dir()]);
     let nodes = start_three(&net, &dirs).await;

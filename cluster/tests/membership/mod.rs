@@ -3,6 +3,7 @@
 mod detector;
 mod failover;
 mod failure;
+mod fitness;
 mod fixture;
 mod growth;
 mod lost_contact;

@@ -63,6 +63,12 @@ impl Health {
     pub fn ready_while(&self, name: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
         self.0.ready.write().push((name, Box::new(check)));
     }
+    /// Returns a function that says whether the named readiness check passes. It does not keep the checked components alive.
+    #[doc(hidden)]
+    pub fn readiness_of(&self, name: &'static str) -> impl Fn() -> bool + Send + Sync + use<> {
+        let inner = Arc::downgrade(&self.0);
+        move || inner.upgrade().is_some_and(|inner| inner.ready.read().iter().all(|(other, check)| *other != name || check().is_ok()))
+    }
     /// Adds a liveness check. Once it fails, only a restart helps.
     pub fn live_while(&self, name: &'static str, check: impl Fn() -> Result<(), String> + Send + Sync + 'static) {
         self.0.live.write().push((name, Box::new(check)));
@@ -127,6 +133,7 @@ mod tests {
         health.ready_while("store", || Err("the disk is nearly full".into()));
         assert_eq!(health.ready().wrong, ["store: the disk is nearly full"]);
         assert!(health.live().ok, "a readiness failure must not fail liveness");
+        assert!(!health.readiness_of("store")() && health.readiness_of("memory")());
         health.note_while("group", || Err("no quorum".into()));
         assert_eq!((health.ready().wrong.len(), health.ready().notes), (1, vec!["group: no quorum".to_owned()]));
         health.draining();

@@ -1,5 +1,8 @@
 //! Starts this node's cluster membership from the configuration, and rejects invalid setups. `placement.rs` applies the cluster's table.
 
+pub(super) mod clock;
+pub(super) mod exclusions;
+pub(super) mod fitness;
 mod invite;
 pub mod placement;
 

@@ -1,4 +1,4 @@
-//! Drains connections before shutdown: gradually if other nodes can take them, otherwise all at once.
+//! Drains connections before shutdown, or when the node is unfit: gradually if other nodes can take them, otherwise all at once.
 
 use actors::worker_queue::Drain;
 use schema::server::Reconnect;
@@ -32,10 +32,16 @@ impl StaggeredDrain {
 }
 
 impl IoWorker {
+    /// After the deadline the worker accepts connections again, and only the listener keeps them away.
+    pub(super) fn is_draining(&self) -> bool {
+        self.draining.is_some_and(|until| self.now < until)
+    }
+
     /// Announces the drain to the next slice of connections, and closes those without an initial sync. Returns whether all are done.
     pub(super) fn drain_slice(&mut self, drain: Drain, next: &mut u32, budget: &mut usize) -> bool {
-        let until = self.now.after_ms(drain.within_ms);
-        self.draining.get_or_insert(until);
+        if !self.is_draining() {
+            self.draining = Some(self.now.after_ms(drain.within_ms));
+        }
         while *budget > 0 && *next < self.slab.index_count() {
             let (index, phase) = (*next, self.slab.at(*next).phase);
             *next += 1;

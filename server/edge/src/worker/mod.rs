@@ -264,7 +264,7 @@ impl IoWorker {
             return self.drop_socket(index, None);
         }
         tracing::debug!(connection = %self.id(index), %request, "connection opened");
-        if self.draining.is_some() {
+        if self.is_draining() {
             return self.close(index, CloseCode::Drain);
         }
         let entry = self.slab.at(index);

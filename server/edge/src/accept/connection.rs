@@ -1,16 +1,13 @@
-//! The listener: one port for REST, the web client's files and WebSockets. It rejects connections above the rate and count limits before
-//! spending resources on them.
-//!
-//! hyper and the router handle HTTP. After the 101 for `/v1/ws`, the socket moves to an I/O worker, and none of its request is retained.
+//! Serves one accepted connection. hyper and the router handle HTTP. After the 101 for `/v1/ws`, the socket moves to an I/O worker, and
+//! none of its request is retained.
 
 use std::convert::Infallible;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use axum::Router;
 use axum::body::Body;
 use axum::extract::ConnectInfo;
 use hubbub_telemetry::logs::RequestId;
@@ -21,69 +18,29 @@ use hyper::service::{Service, service_fn};
 use hyper::upgrade::{OnUpgrade, Upgraded};
 use hyper::{Request, Response, StatusCode};
 use hyper_util::rt::TokioIo;
-use hyper_util::service::TowerToHyperService;
-use ipnet::IpNet;
-use metrics::Counter;
 use parking_lot::Mutex;
 use schema::ErrorCode;
 use schema::wire::Format;
 use tokio::io::{AsyncRead, AsyncWrite};
-use tokio::net::{TcpListener, TcpStream};
-use tokio::signal::unix::{Signal, SignalKind, signal};
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::net::TcpStream;
 
-use super::addresses::{AddressPermit, SocketKind};
-use super::budget::ConnectionBudget;
-use super::certificates::Certificates;
-use super::handshake::{Handshake, Refused};
-use super::keep_alive::{self, Watched};
-use super::metrics::ListenerMetrics;
-use super::origin::Origins;
-use super::rate::Rate;
-use super::refuse::{problem, reject_unread};
-use super::tls::Session;
-use super::tls_stream::TlsStream;
-use super::workers::{IoWorkers, NewConnection};
+use super::{Listener, Secure};
 use crate::Peer;
+use crate::addresses::{AddressPermit, SocketKind};
+use crate::handshake::{Handshake, Refused};
+use crate::keep_alive::{self, Watched};
+use crate::refuse::problem;
+use crate::tls::Session;
+use crate::tls_stream::TlsStream;
+use crate::workers::{IoWorkers, NewConnection};
 
 /// The WebSocket endpoint.
 const SOCKET_PATH: &str = "/v1/ws";
-/// How often the certificate files are checked for changes.
-const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(10);
 /// A balancer answers 502 if the node closes a connection that it is about to reuse. Most reuse one for 60 s, and some for 600 s.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(75);
 const PROXY_IDLE_TIMEOUT: Duration = Duration::from_secs(620);
-const BACKLOG_MAX: usize = 1_024;
 /// After `close`, a connection has this long for a last request, whose response announces the close.
 const CLOSE_GRACE: Duration = Duration::from_millis(250);
-
-/// A request extension that says whether the request arrived over TLS.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Secure(pub bool);
-
-pub struct Listener {
-    workers: Arc<IoWorkers>,
-    router: TowerToHyperService<Router>,
-    origins: Origins,
-    /// Trusted proxies. Their clients are counted instead of their own connections.
-    proxies: Vec<IpNet>,
-    certificates: Option<Arc<Certificates>>,
-    accepts: Mutex<Rate>,
-    tls_accepts: Mutex<Rate>,
-    http_permits: Arc<Semaphore>,
-    draining: AtomicBool,
-    closed: watch::Sender<bool>,
-    accepts_sockets: AtomicBool,
-    capacity: OnceLock<Capacity>,
-    /// Each accepted upgrade holds a clone until an I/O worker counts its socket.
-    upgrades: Arc<()>,
-    metrics: ListenerMetrics,
-}
-
-struct Capacity {
-    budget: ConnectionBudget,
-    is_hello_queue_full: Box<dyn Fn() -> bool + Send + Sync>,
-}
 
 struct HttpConnection {
     peer: SocketAddr,
@@ -106,150 +63,7 @@ struct Upgrade {
 }
 
 impl Listener {
-    /// `proxies` are trusted to report their clients' addresses.
-    pub fn new(
-        workers: Arc<IoWorkers>,
-        router: Router,
-        origins: Origins,
-        proxies: Vec<IpNet>,
-        certificates: Option<Arc<Certificates>>,
-    ) -> Arc<Self> {
-        let limits = workers.limits();
-        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
-        Arc::new(Self {
-            accepts: Mutex::new(Rate::new(limits.accepts_per_second_max)),
-            tls_accepts: Mutex::new(Rate::new(limits.tls_accepts_per_core_per_second_max.saturating_mul(cores))),
-            http_permits: Arc::new(Semaphore::new(limits.http_connections_max)),
-            router: TowerToHyperService::new(router),
-            origins,
-            proxies,
-            certificates,
-            workers,
-            draining: AtomicBool::new(false),
-            closed: watch::Sender::new(false),
-            accepts_sockets: AtomicBool::new(true),
-            capacity: OnceLock::new(),
-            upgrades: Arc::default(),
-            metrics: ListenerMetrics::new(),
-        })
-    }
-
-    /// Refuses connections beyond `budget`, and WebSockets while `is_hello_queue_full`. Only the first call has an effect.
-    #[doc(hidden)]
-    pub fn set_capacity(&self, budget: ConnectionBudget, is_hello_queue_full: impl Fn() -> bool + Send + Sync + 'static) {
-        let _ = self.capacity.set(Capacity { budget, is_hello_queue_full: Box::new(is_hello_queue_full) });
-    }
-
-    /// The share of the connection budget that is in use.
-    #[doc(hidden)]
-    pub fn budget_used(&self) -> f64 {
-        let (budget, sockets) = (self.budget(), self.workers.connections());
-        let share = |used: usize, max: usize| used as f64 / max.max(1) as f64;
-        share(sockets, budget.sockets_max).max(share(sockets + self.http_connections(), budget.connections_max))
-    }
-
-    /// The open connections that are not WebSockets.
-    #[doc(hidden)]
-    pub fn http_connections(&self) -> usize {
-        self.workers.limits().http_connections_max - self.http_permits.available_permits()
-    }
-
-    fn budget(&self) -> ConnectionBudget {
-        self.capacity.get().map_or(ConnectionBudget::UNLIMITED, |capacity| capacity.budget)
-    }
-
-    /// Rejects WebSocket upgrades with 503 from now on. Other requests are served, because connected clients may still need REST, and each
-    /// response closes its connection.
-    pub fn drain(&self) {
-        self.draining.store(true, Ordering::Relaxed);
-    }
-
-    /// Stops accepting connections, which ends `serve`. Idle HTTP connections close, and the others finish their request.
-    pub fn close(&self) {
-        self.closed.send_replace(true);
-    }
-
-    /// While `accept` is false, WebSocket upgrades get 503. Other requests are served.
-    pub fn set_accept_sockets(&self, accept: bool) {
-        self.accepts_sockets.store(accept, Ordering::Relaxed);
-    }
-
-    /// Accepts until `close`.
-    pub async fn serve(self: &Arc<Self>, listener: TcpListener) {
-        let mut closed = self.closed.subscribe();
-        // Unhandled, SIGHUP would end the process. With TLS, it reloads the certificate.
-        let mut hangup = signal(SignalKind::hangup()).ok();
-        let mut certificate_poll = actors::tick::interval(CERTIFICATE_POLL_INTERVAL);
-        loop {
-            tokio::select! {
-                accepted = listener.accept() => match accepted {
-                    Ok((socket, peer)) => self.admit(socket, peer),
-                    Err(error) => {
-                        // The usual cause is a lack of file descriptors. Pending connections wait in the kernel's backlog.
-                        tracing::warn!(%error, "failed to accept a connection; raise the open file limit");
-                        tokio::time::sleep(Duration::from_millis(50)).await;
-                    }
-                },
-                _ = certificate_poll.tick() => self.reload_certificate(false),
-                true = received_hangup(&mut hangup) => self.reload_certificate(true),
-                () = async { drop(closed.wait_for(|closed| *closed).await) } => break,
-            }
-        }
-        // Closing the listener would reset the connections that the kernel has already accepted.
-        let Ok(listener) = listener.into_std() else { return };
-        for (socket, peer) in std::iter::from_fn(|| listener.accept().ok()).take(BACKLOG_MAX) {
-            if let Ok(socket) = socket.set_nonblocking(true).and_then(|()| TcpStream::from_std(socket)) {
-                self.admit(socket, peer);
-            }
-        }
-    }
-
-    fn is_proxy(&self, address: IpAddr) -> bool {
-        self.proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()))
-    }
-
-    fn reload_certificate(&self, force: bool) {
-        match self.certificates.as_ref().map(|certificates| certificates.reload(force)) {
-            Some(Ok(true)) => tracing::info!("TLS certificate reloaded"),
-            Some(Err(error)) => tracing::error!(%error, "failed to reload the TLS certificate; keeping the current one"),
-            _ => {}
-        }
-    }
-
-    fn admit(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
-        self.metrics.accepted.increment(1);
-        let this = self.clone();
-        match self.acquire_permits(peer) {
-            Ok((permit, address_permit)) => drop(tokio::spawn(async move {
-                this.serve_connection(socket, peer, address_permit).await;
-                drop(permit);
-            })),
-            Err(refused) => {
-                refused.increment(1);
-                // A response over TLS would need a handshake, which is the cost that the rejection avoids.
-                if self.certificates.is_none() {
-                    reject_unread(socket);
-                }
-            }
-        }
-    }
-
-    fn acquire_permits(&self, peer: SocketAddr) -> Result<(OwnedSemaphorePermit, Option<AddressPermit>), &Counter> {
-        if !self.accepts.lock().admit(self.workers.now_us()) {
-            return Err(&self.metrics.refused_rate);
-        }
-        if self.workers.connections() + self.http_connections() >= self.budget().connections_max {
-            return Err(&self.metrics.refused_full);
-        }
-        let permit = self.http_permits.clone().try_acquire_owned().map_err(|_| &self.metrics.refused_http)?;
-        if self.is_proxy(peer.ip()) {
-            return Ok((permit, None));
-        }
-        let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
-        Ok((permit, Some(unknown)))
-    }
-
-    async fn serve_connection(self: Arc<Self>, socket: TcpStream, peer: SocketAddr, address_permit: Option<AddressPermit>) {
+    pub(super) async fn serve_connection(self: Arc<Self>, socket: TcpStream, peer: SocketAddr, address_permit: Option<AddressPermit>) {
         // A failure to set the option costs latency, not correctness.
         drop(socket.set_nodelay(true));
         let Some(certificates) = &self.certificates else {
@@ -345,7 +159,7 @@ impl Listener {
         request.extensions_mut().insert(Secure(connection.secure));
         let mut response = self.router.call(request).await?;
         // A proxy's idle connections must not use up the reserve, and it is told instead of being timed out.
-        if self.draining.load(Ordering::Relaxed) || (connection.is_proxy && self.is_crowded()) {
+        if self.is_draining() || (connection.is_proxy && self.is_crowded()) {
             response.headers_mut().insert(CONNECTION, HeaderValue::from_static("close"));
         }
         Ok(response)
@@ -367,7 +181,7 @@ impl Listener {
                 return refusal_response(refused, id);
             }
         };
-        if self.draining.load(Ordering::Relaxed) {
+        if self.is_draining() {
             self.metrics.refused_draining.increment(1);
             return problem(ErrorCode::Draining, None, id);
         }
@@ -411,13 +225,6 @@ impl Listener {
         drop(counted);
         self.workers.assign(NewConnection { socket, tls, format, level, address, buffered, request });
         permits.into_iter().for_each(AddressPermit::forget);
-    }
-}
-
-async fn received_hangup(hangup: &mut Option<Signal>) -> bool {
-    match hangup {
-        Some(hangup) => hangup.recv().await.is_some(),
-        None => false,
     }
 }
 

@@ -1,0 +1,240 @@
+//! Tests of faults that are never healed. The fit nodes must own all slots and keep them.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+
+use cluster::Status;
+use cluster::fitness::{Environment, Fault};
+use tokio::time::Instant;
+
+use crate::membership::fixture::TestCluster;
+
+/// On the paused clock, so the machine's speed has no effect.
+const FAILOVER_MS_MAX: u128 = 5_000;
+const EPOCH_MS: u64 = 1_800_000_000_000;
+
+struct Machine {
+    started: Instant,
+    has_store: AtomicBool,
+    skew_ms: AtomicI64,
+}
+
+impl Environment for Machine {
+    fn reaches_store(&self) -> bool {
+        self.has_store.load(Ordering::Relaxed)
+    }
+
+    fn wall_ms(&self) -> u64 {
+        (EPOCH_MS + self.started.elapsed().as_millis() as u64).wrapping_add_signed(self.skew_ms.load(Ordering::Relaxed))
+    }
+}
+
+/// A balanced cluster. Nodes are addressed by index, and 0 is the first leader.
+struct Fleet {
+    cluster: TestCluster,
+    names: Vec<String>,
+    machines: Vec<Arc<Machine>>,
+}
+
+impl Fleet {
+    async fn of(count: usize) -> Self {
+        let cluster = TestCluster::with_nodes(count).await;
+        cluster.settle().await;
+        let leader = cluster.leader().unwrap();
+        let mut names: Vec<_> = cluster.nodes.keys().cloned().collect();
+        names.sort_by_key(|name| *name != leader);
+        let started = Instant::now();
+        let machines: Vec<_> = names.iter().map(|_| Arc::new(Machine { started, has_store: true.into(), skew_ms: 0.into() })).collect();
+        for (name, machine) in names.iter().zip(&machines) {
+            cluster.nodes[name].set_environment(machine.clone());
+        }
+        cluster.advance(4_000).await;
+        Self { cluster, names, machines }
+    }
+
+    fn node(&self, index: usize) -> &cluster::Membership {
+        &self.cluster.nodes[&self.names[index]]
+    }
+
+    fn unfit(&self, index: usize) -> Option<Fault> {
+        *self.node(index).watch_fitness().borrow()
+    }
+
+    fn set_store(&self, index: usize, has_store: bool) {
+        self.machines[index].has_store.store(has_store, Ordering::Relaxed);
+    }
+
+    fn close_port(&self, index: usize) {
+        (0..self.names.len()).for_each(|other| self.cluster.net.block_dialling(self.node(other).node(), self.node(index).node()));
+    }
+
+    /// Whether, as `witness` sees it, `sick` is down without slots and all others are active.
+    fn is_only_loss(&self, witness: usize, sick: usize) -> bool {
+        let (state, sick) = (self.node(witness).state(), self.node(sick).node());
+        let has_expected_status = |(id, node): (_, &cluster::Node)| node.status == if id == &sick { Status::Down } else { Status::Active };
+        state.slot_count_of(sick) == 0 && state.nodes.iter().all(has_expected_status)
+    }
+
+    /// Asserts that the others take over from `sick` in time, that one of them leads, and that nothing changes afterwards.
+    async fn assert_costs_only(&self, sick: usize) {
+        let (started, witness) = (Instant::now(), (sick + 1) % self.names.len());
+        self.cluster.wait_until("only the sick node is down", |_| self.is_only_loss(witness, sick)).await;
+        assert!(started.elapsed().as_millis() <= FAILOVER_MS_MAX, "{:?}", started.elapsed());
+        self.cluster.advance(10_000).await;
+        let version = self.node(witness).state().version;
+        self.cluster.advance(20_000).await;
+        let status = self.node(witness).status();
+        assert!(self.is_only_loss(witness, sick) && status.state.version == version, "{status:#?}");
+        assert!(status.leader.is_some_and(|leader| leader != self.node(sick).node()), "{status:#?}");
+        assert!((0..self.names.len()).all(|index| index == sick || self.unfit(index).is_none()));
+    }
+
+    async fn wait_until_all_are_fit(&self) {
+        let is_fit = |index| self.unfit(index).is_none() && self.node(0).state().has_status(self.node(index).node(), Status::Active);
+        self.cluster.wait_until("all nodes are active and fit", |_| (0..self.names.len()).all(is_fit)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_without_the_store_gives_way_until_it_has_it_again() {
+    for (count, sick) in [(3, 0), (3, 1), (2, 0), (2, 1)] {
+        let fleet = Fleet::of(count).await;
+        fleet.set_store(sick, false);
+        fleet.assert_costs_only(sick).await;
+        assert_eq!(fleet.unfit(sick), Some(Fault::Store));
+        fleet.set_store(sick, true);
+        fleet.wait_until_all_are_fit().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn shared_store_outage_moves_nothing() {
+    let fleet = Fleet::of(3).await;
+    let version = fleet.node(0).state().version;
+    for (has_store, apart_ms) in [(false, 500), (true, 2_000)] {
+        for index in 0..3 {
+            fleet.set_store(index, has_store);
+            fleet.cluster.advance(apart_ms).await;
+        }
+        fleet.cluster.advance(10_000).await;
+        assert!((0..3).all(|index| fleet.unfit(index).is_none() && fleet.node(index).state().version == version));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_with_a_wrong_clock_gives_way_and_learns_the_time() {
+    for (sick, skew_ms) in [(0, 3_600_000), (1, -31_000)] {
+        let fleet = Fleet::of(3).await;
+        fleet.machines[sick].skew_ms.store(skew_ms, Ordering::Relaxed);
+        fleet.assert_costs_only(sick).await;
+        assert_eq!(fleet.unfit(sick), Some(Fault::Clock));
+        assert!(fleet.node(sick).cluster_time_ms().unwrap().abs_diff(fleet.machines[2].wall_ms()) < 1_000);
+        fleet.machines[sick].skew_ms.store(29_000, Ordering::Relaxed);
+        fleet.wait_until_all_are_fit().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn wrong_clock_stays_disputed_when_too_few_clocks_are_left() {
+    let mut fleet = Fleet::of(3).await;
+    fleet.machines[1].skew_ms.store(3_600_000, Ordering::Relaxed);
+    fleet.assert_costs_only(1).await;
+    fleet.cluster.kill(&fleet.names[2]).await;
+    fleet.cluster.advance(10_000).await;
+    assert_eq!((fleet.unfit(1), fleet.node(1).cluster_time_ms()), (Some(Fault::Clock), None));
+    assert!(fleet.node(1).is_clock_disputed());
+    assert_eq!(fleet.node(0).state().slot_count_of(fleet.node(0).node()), 64);
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_clocks_that_disagree_blame_neither() {
+    let fleet = Fleet::of(2).await;
+    let version = fleet.node(0).state().version;
+    fleet.machines[1].skew_ms.store(3_600_000, Ordering::Relaxed);
+    fleet.cluster.advance(10_000).await;
+    assert_eq!((fleet.node(0).state().version, fleet.node(1).cluster_time_ms()), (version, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn closed_peer_port_costs_only_that_node() {
+    for (count, sick) in [(3, 0), (3, 2), (5, 0)] {
+        let fleet = Fleet::of(count).await;
+        fleet.close_port(sick);
+        fleet.assert_costs_only(sick).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn broken_pair_of_followers_costs_one_of_them() {
+    let fleet = Fleet::of(3).await;
+    fleet.cluster.partition_pair(&fleet.names[1], &fleet.names[2]);
+    fleet.cluster.wait_until("one is down", |_| fleet.is_only_loss(0, 1) || fleet.is_only_loss(0, 2)).await;
+    let sick = if fleet.is_only_loss(0, 1) { 1 } else { 2 };
+    fleet.assert_costs_only(sick).await;
+    assert_eq!(fleet.unfit(sick), Some(Fault::Links));
+    fleet.cluster.heal();
+    fleet.wait_until_all_are_fit().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_that_cannot_dial_the_leader_is_unfit() {
+    let mut fleet = Fleet::of(3).await;
+    fleet.cluster.net.block_dialling(fleet.node(1).node(), fleet.node(0).node());
+    fleet.assert_costs_only(1).await;
+    assert_eq!(fleet.unfit(1), Some(Fault::Links));
+    // The leader now hears no heartbeat at all, but no other node could replace it.
+    fleet.cluster.kill(&fleet.names[2]).await;
+    let leader = fleet.node(0);
+    fleet.cluster.wait_until("the leader owns every slot", |_| leader.state().slot_count_of(leader.node()) == 64).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn isolated_node_is_unfit_only_with_evidence_that_the_others_went_on() {
+    let fleet = Fleet::of(3).await;
+    fleet.cluster.partition(&[&fleet.names[1]]);
+    fleet.assert_costs_only(1).await;
+    assert_eq!(fleet.unfit(1), None, "the other nodes may have stopped");
+    let incarnation = fleet.node(0).state().nodes[&fleet.node(1).node()].incarnation;
+    fleet.node(1).on_excluded(incarnation - 1);
+    fleet.cluster.advance(2_000).await;
+    assert_eq!(fleet.unfit(1), None, "the evidence is about an earlier process");
+    fleet.node(1).on_excluded(incarnation);
+    fleet.cluster.advance(1_000).await;
+    assert_eq!(fleet.unfit(1), Some(Fault::Membership));
+    fleet.cluster.heal();
+    fleet.wait_until_all_are_fit().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn flapping_store_access_stops_moving_slots() {
+    let fleet = Fleet::of(3).await;
+    let incarnation = || fleet.node(0).state().nodes[&fleet.node(1).node()].incarnation;
+    let mut returns = 0;
+    for _ in 0..10 {
+        let before = incarnation();
+        for has_store in [false, true] {
+            fleet.set_store(1, has_store);
+            fleet.cluster.advance(if has_store { 6_000 } else { 3_000 }).await;
+        }
+        returns += usize::from(incarnation() != before);
+    }
+    assert_eq!(returns, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn drain_outlasts_being_marked_down_until_the_node_is_activated() {
+    let fleet = Fleet::of(3).await;
+    let (leader, drained) = (fleet.node(0), fleet.node(1).node());
+    leader.drain(drained).await.unwrap();
+    fleet.cluster.settle().await;
+    let incarnation = leader.state().nodes[&drained].incarnation;
+    leader.propose(cluster::Command::Down { node: drained, incarnation }).await.unwrap();
+    let has_returned = |_: &TestCluster| {
+        let state = leader.state();
+        assert!(state.slots.iter().all(|slot| slot.owner != drained && slot.moving.is_none()));
+        state.nodes[&drained].incarnation > incarnation && state.has_status(drained, Status::Draining)
+    };
+    fleet.cluster.wait_until("the node is draining again", has_returned).await;
+    fleet.node(1).activate().await.unwrap();
+    fleet.cluster.wait_until("slots move to it", |_| leader.state().slots.iter().any(|slot| slot.moving == Some(drained))).await;
+}

@@ -1,0 +1,223 @@
+//! The listener: one port for REST, the web client's files and WebSockets. It rejects connections above the rate and count limits before
+//! spending resources on them.
+
+mod connection;
+
+use std::net::{IpAddr, SocketAddr};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
+
+use axum::Router;
+use hyper_util::service::TowerToHyperService;
+use ipnet::IpNet;
+use metrics::Counter;
+use parking_lot::Mutex;
+use tokio::net::{TcpListener, TcpStream};
+use tokio::signal::unix::{Signal, SignalKind, signal};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+
+use super::addresses::{AddressPermit, SocketKind};
+use super::budget::ConnectionBudget;
+use super::certificates::Certificates;
+use super::metrics::ListenerMetrics;
+use super::origin::Origins;
+use super::rate::Rate;
+use super::refuse::reject_unread;
+use super::workers::IoWorkers;
+
+/// How often the certificate files are checked for changes.
+const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(10);
+const BACKLOG_MAX: usize = 1_024;
+
+/// A request extension that says whether the request arrived over TLS.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Secure(pub bool);
+
+pub struct Listener {
+    workers: Arc<IoWorkers>,
+    router: TowerToHyperService<Router>,
+    origins: Origins,
+    /// Trusted proxies. Their clients are counted instead of their own connections.
+    proxies: Vec<IpNet>,
+    certificates: Option<Arc<Certificates>>,
+    accepts: Mutex<Rate>,
+    tls_accepts: Mutex<Rate>,
+    http_permits: Arc<Semaphore>,
+    draining: AtomicBool,
+    is_unfit: AtomicBool,
+    closed: watch::Sender<bool>,
+    accepts_sockets: AtomicBool,
+    capacity: OnceLock<Capacity>,
+    /// Each accepted upgrade holds a clone until an I/O worker counts its socket.
+    upgrades: Arc<()>,
+    metrics: ListenerMetrics,
+}
+
+struct Capacity {
+    budget: ConnectionBudget,
+    is_hello_queue_full: Box<dyn Fn() -> bool + Send + Sync>,
+}
+
+impl Listener {
+    /// `proxies` are trusted to report their clients' addresses.
+    pub fn new(
+        workers: Arc<IoWorkers>,
+        router: Router,
+        origins: Origins,
+        proxies: Vec<IpNet>,
+        certificates: Option<Arc<Certificates>>,
+    ) -> Arc<Self> {
+        let limits = workers.limits();
+        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
+        Arc::new(Self {
+            accepts: Mutex::new(Rate::new(limits.accepts_per_second_max)),
+            tls_accepts: Mutex::new(Rate::new(limits.tls_accepts_per_core_per_second_max.saturating_mul(cores))),
+            http_permits: Arc::new(Semaphore::new(limits.http_connections_max)),
+            router: TowerToHyperService::new(router),
+            origins,
+            proxies,
+            certificates,
+            workers,
+            draining: AtomicBool::new(false),
+            is_unfit: AtomicBool::new(false),
+            closed: watch::Sender::new(false),
+            accepts_sockets: AtomicBool::new(true),
+            capacity: OnceLock::new(),
+            upgrades: Arc::default(),
+            metrics: ListenerMetrics::new(),
+        })
+    }
+
+    /// Refuses connections beyond `budget`, and WebSockets while `is_hello_queue_full`. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn set_capacity(&self, budget: ConnectionBudget, is_hello_queue_full: impl Fn() -> bool + Send + Sync + 'static) {
+        let _ = self.capacity.set(Capacity { budget, is_hello_queue_full: Box::new(is_hello_queue_full) });
+    }
+
+    /// The share of the connection budget that is in use.
+    #[doc(hidden)]
+    pub fn budget_used(&self) -> f64 {
+        let (budget, sockets) = (self.budget(), self.workers.connections());
+        let share = |used: usize, max: usize| used as f64 / max.max(1) as f64;
+        share(sockets, budget.sockets_max).max(share(sockets + self.http_connections(), budget.connections_max))
+    }
+
+    /// The open connections that are not WebSockets.
+    #[doc(hidden)]
+    pub fn http_connections(&self) -> usize {
+        self.workers.limits().http_connections_max - self.http_permits.available_permits()
+    }
+
+    fn budget(&self) -> ConnectionBudget {
+        self.capacity.get().map_or(ConnectionBudget::UNLIMITED, |capacity| capacity.budget)
+    }
+
+    /// Rejects WebSocket upgrades with 503 from now on. Other requests are served, because connected clients may still need REST, and each
+    /// response closes its connection.
+    pub fn drain(&self) {
+        self.draining.store(true, Ordering::Relaxed);
+    }
+
+    /// Like [`Self::drain`], for as long as `is_unfit` is true.
+    #[doc(hidden)]
+    pub fn set_unfit(&self, is_unfit: bool) {
+        self.is_unfit.store(is_unfit, Ordering::Relaxed);
+    }
+
+    fn is_draining(&self) -> bool {
+        self.draining.load(Ordering::Relaxed) || self.is_unfit.load(Ordering::Relaxed)
+    }
+
+    /// Stops accepting connections, which ends `serve`. Idle HTTP connections close, and the others finish their request.
+    pub fn close(&self) {
+        self.closed.send_replace(true);
+    }
+
+    /// While `accept` is false, WebSocket upgrades get 503. Other requests are served.
+    pub fn set_accept_sockets(&self, accept: bool) {
+        self.accepts_sockets.store(accept, Ordering::Relaxed);
+    }
+
+    /// Accepts until `close`.
+    pub async fn serve(self: &Arc<Self>, listener: TcpListener) {
+        let mut closed = self.closed.subscribe();
+        // Unhandled, SIGHUP would end the process. With TLS, it reloads the certificate.
+        let mut hangup = signal(SignalKind::hangup()).ok();
+        let mut certificate_poll = actors::tick::interval(CERTIFICATE_POLL_INTERVAL);
+        loop {
+            tokio::select! {
+                accepted = listener.accept() => match accepted {
+                    Ok((socket, peer)) => self.admit(socket, peer),
+                    Err(error) => {
+                        // The usual cause is a lack of file descriptors. Pending connections wait in the kernel's backlog.
+                        tracing::warn!(%error, "failed to accept a connection; raise the open file limit");
+                        tokio::time::sleep(Duration::from_millis(50)).await;
+                    }
+                },
+                _ = certificate_poll.tick() => self.reload_certificate(false),
+                true = received_hangup(&mut hangup) => self.reload_certificate(true),
+                () = async { drop(closed.wait_for(|closed| *closed).await) } => break,
+            }
+        }
+        // Closing the listener would reset the connections that the kernel has already accepted.
+        let Ok(listener) = listener.into_std() else { return };
+        for (socket, peer) in std::iter::from_fn(|| listener.accept().ok()).take(BACKLOG_MAX) {
+            if let Ok(socket) = socket.set_nonblocking(true).and_then(|()| TcpStream::from_std(socket)) {
+                self.admit(socket, peer);
+            }
+        }
+    }
+
+    fn is_proxy(&self, address: IpAddr) -> bool {
+        self.proxies.iter().any(|proxy| proxy.contains(&address.to_canonical()))
+    }
+
+    fn reload_certificate(&self, force: bool) {
+        match self.certificates.as_ref().map(|certificates| certificates.reload(force)) {
+            Some(Ok(true)) => tracing::info!("TLS certificate reloaded"),
+            Some(Err(error)) => tracing::error!(%error, "failed to reload the TLS certificate; keeping the current one"),
+            _ => {}
+        }
+    }
+
+    fn admit(self: &Arc<Self>, socket: TcpStream, peer: SocketAddr) {
+        self.metrics.accepted.increment(1);
+        let this = self.clone();
+        match self.acquire_permits(peer) {
+            Ok((permit, address_permit)) => drop(tokio::spawn(async move {
+                this.serve_connection(socket, peer, address_permit).await;
+                drop(permit);
+            })),
+            Err(refused) => {
+                refused.increment(1);
+                // A response over TLS would need a handshake, which is the cost that the rejection avoids.
+                if self.certificates.is_none() {
+                    reject_unread(socket);
+                }
+            }
+        }
+    }
+
+    fn acquire_permits(&self, peer: SocketAddr) -> Result<(OwnedSemaphorePermit, Option<AddressPermit>), &Counter> {
+        if !self.accepts.lock().admit(self.workers.now_us()) {
+            return Err(&self.metrics.refused_rate);
+        }
+        if self.workers.connections() + self.http_connections() >= self.budget().connections_max {
+            return Err(&self.metrics.refused_full);
+        }
+        let permit = self.http_permits.clone().try_acquire_owned().map_err(|_| &self.metrics.refused_http)?;
+        if self.is_proxy(peer.ip()) {
+            return Ok((permit, None));
+        }
+        let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
+        Ok((permit, Some(unknown)))
+    }
+}
+
+async fn received_hangup(hangup: &mut Option<Signal>) -> bool {
+    match hangup {
+        Some(hangup) => hangup.recv().await.is_some(),
+        None => false,
+    }
+}

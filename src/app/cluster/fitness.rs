@@ -1,0 +1,56 @@
+//! Connects the cluster's fitness decisions to the node: supplies its store access, and turns clients away while it is unfit.
+
+use std::sync::{Arc, Weak};
+
+use actors::Node;
+use actors::worker_queue::Drain;
+use cluster::Membership;
+use cluster::fitness::Environment;
+
+use crate::edge::{IoWorkers, Listener};
+use crate::telemetry::health::Health;
+
+/// Requests in flight are unlikely to succeed, and the node may be fit again after a second.
+const CLOSE_WITHIN_MS: u32 = 500;
+/// Clients reconnect after a random delay, up to this much per connection and `SPREAD_MS_MAX` in all.
+const SPREAD_MS_PER_CONNECTION: usize = 1;
+const SPREAD_MS_MAX: usize = 5_000;
+
+struct StoreCheck<F>(F);
+
+impl<F: Fn() -> bool + Send + Sync + 'static> Environment for StoreCheck<F> {
+    fn reaches_store(&self) -> bool {
+        self.0()
+    }
+
+    fn wall_ms(&self) -> u64 {
+        actors::now_ms()
+    }
+}
+
+/// Makes the store's health count towards fitness, and fitness towards readiness.
+pub fn connect(membership: &Membership, health: &Health) {
+    membership.set_environment(Arc::new(StoreCheck(health.readiness_of("store"))));
+    let unfit = membership.watch_fitness();
+    health.ready_while("fitness", move || unfit.borrow().map_or(Ok(()), |fault| Err(fault.to_string())));
+    let membership = membership.clone();
+    health.live_while("membership", move || membership.check_running().map_err(|error| error.to_string()));
+}
+
+/// Sends all clients to other nodes whenever this one becomes unfit, and refuses new ones until it is fit.
+pub async fn redirect_clients(membership: Membership, node: Node, listener: Weak<Listener>, workers: Weak<IoWorkers>) {
+    let mut unfit = membership.watch_fitness();
+    while let (Some(listener), Some(workers)) = (listener.upgrade(), workers.upgrade()) {
+        let is_unfit = unfit.borrow_and_update().is_some();
+        listener.set_unfit(is_unfit);
+        if is_unfit {
+            let spread_ms = (workers.connections() * SPREAD_MS_PER_CONNECTION).min(SPREAD_MS_MAX) as u32;
+            node.drain_connections(Drain { within_ms: CLOSE_WITHIN_MS, spread_ms, in_turn: false });
+        }
+        drop((listener, workers));
+        tokio::select! {
+            _ = unfit.changed() => {}
+            _ = membership.stopped() => return,
+        }
+    }
+}
