@@ -9,6 +9,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::record::{Installation, Key, Mode, Table};
 use xxhash_rust::xxh3::{Xxh3, xxh3_64};
 
+use crate::recovery::halt_key;
 use crate::retry::retry_unknown;
 use crate::{Embedded, Error, Expect, Put, Range, Records, RecordsExt, Row, Write, level};
 
@@ -79,6 +80,9 @@ async fn claim(from: &Embedded, to: &dyn Records) -> Result<(), Error> {
     let Some((installation, _)) = from.fetch::<Installation>(Installation::key_of()).await? else {
         return Err(Error::Unusable("nothing to copy: the source store has never been used".into()));
     };
+    if from.get(halt_key(installation.id)).await?.is_some() {
+        return Err(Error::Unusable("the source store has lost acknowledged events; run `hubbub store resume` on it first".into()));
+    }
     retry_unknown(|| to.put(Installation::key_of(), schema::wire::to_msgpack(&installation), Expect::Absent)).await?;
     match retry_unknown(|| to.get(Installation::key_of())).await? {
         Some(row) if crate::records::decode::<Installation>(&row)?.id == installation.id => Ok(()),

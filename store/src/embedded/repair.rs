@@ -64,14 +64,12 @@ pub fn repair(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>
     let _lock = Lock::take(folder)?;
     backup::check_finished(folder)?;
     let (mark, marked) = Mark::open(folder)?;
-    match wal::check(&database_folder(folder), marked.tables) {
-        // The tables open only once their log is cut, which a dry run must not do.
-        Err(Error::Corrupt(damage)) if is_dry_run => {
-            let damage = Some(damage.replace(&format!("; {ADVICE}"), ""));
-            return Ok(Repair { damage, is_lossy: true, is_uncertain: true, ..Repair::default() });
+    if let Some(tail) = wal::find_torn_tail(&database_folder(folder))? {
+        // The tables open only once their log is cut. A dry run cuts no more than any start would, and nothing that may be acknowledged.
+        if is_dry_run && !tail.is_harmless(marked.tables) {
+            return Ok(Repair { damage: Some(tail.describe()), is_lossy: true, is_uncertain: true, ..Repair::default() });
         }
-        Err(Error::Corrupt(_)) => wal::check(&database_folder(folder), 0)?,
-        checked => checked?,
+        tail.cut(marked.tables)?;
     }
     let (tables, marked) = open_tables(folder, config, marked)?;
     let Err(damage) = journals::examine(folder, &tables, marked)? else { return Ok(Repair::default()) };

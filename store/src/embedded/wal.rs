@@ -27,10 +27,51 @@ struct Scan {
     is_torn: bool,
 }
 
-/// `marked` is the last acknowledged group. On the first start there are no log files.
+/// The unreadable end of the newest log file.
+pub struct TornTail {
+    file: PathBuf,
+    start: u64,
+    /// The last group before it, if the log has one.
+    last_group: Option<u64>,
+}
+
+impl TornTail {
+    /// Whether the mark proves that the tail holds no acknowledged write.
+    pub fn is_harmless(&self, marked: u64) -> bool {
+        marked > 0 && self.last_group.is_some_and(|group| group >= marked)
+    }
+
+    pub fn describe(&self) -> String {
+        format!("the log file {} is damaged: unreadable from byte {}", self.file.display(), self.start)
+    }
+
+    /// Truncates the file. It first saves a copy, unless the tail is harmless.
+    pub fn cut(self, marked: u64) -> Result<(), Error> {
+        if !self.is_harmless(marked) {
+            let copy = self.file.with_extension("cut");
+            let copied = std::fs::copy(&self.file, &copy).and_then(|_| File::open(&copy)?.sync_all());
+            copied.map_err(|error| unusable(format!("cannot write {}: {error}", copy.display())))?;
+        }
+        tracing::warn!(file = %self.file.display(), end = self.start, "discarded an incomplete write at the end of the log");
+        let file = OpenOptions::new().write(true).open(&self.file);
+        let cut = file.and_then(|file| file.set_len(self.start).and_then(|()| file.sync_all()));
+        cut.map_err(|error| unusable(format!("cannot write {}: {error}", self.file.display())))
+    }
+}
+
+/// `marked` is the last acknowledged group. If the log has no group, the caller must compare it with the tables after opening them.
 pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
+    let Some(tail) = find_torn_tail(database)? else { return Ok(()) };
+    if tail.last_group.is_some_and(|group| group < marked) {
+        return Err(Error::Corrupt(format!("{}, and {marked} writes were acknowledged; {ADVICE}", tail.describe())));
+    }
+    tail.cut(marked)
+}
+
+/// Changes nothing. Any other damage is an error. On the first start there are no log files.
+pub fn find_torn_tail(database: &Path) -> Result<Option<TornTail>, Error> {
     let mut files = log_files(database)?;
-    let Some((_, active)) = files.pop() else { return Ok(()) };
+    let Some((_, active)) = files.pop() else { return Ok(None) };
     let mut last_group = None;
     let mut check_sequence = |path: &Path, scan: &Scan| {
         let expected = last_group.map(|group| group + 1);
@@ -47,21 +88,7 @@ pub fn check(database: &Path, marked: u64) -> Result<(), Error> {
     }
     let scan = scan_file(&active)?;
     check_sequence(&active, &scan)?;
-    if !scan.is_torn {
-        return Ok(());
-    }
-    if last_group.is_some_and(|group| group < marked) {
-        let why = format!("unreadable from byte {}, and {marked} writes were acknowledged", scan.end);
-        return Err(Error::Corrupt(format!("the log file {} is damaged: {why}; {ADVICE}", active.display())));
-    }
-    if last_group.is_none() || marked == 0 {
-        // The rest of the file may hold acknowledged writes, which the caller finds out only after opening the tables, so keep a copy.
-        let copy = active.with_extension("cut");
-        std::fs::copy(&active, &copy).map_err(|error| unusable(format!("cannot write {}: {error}", copy.display())))?;
-    }
-    tracing::warn!(file = %active.display(), end = scan.end, "discarded an incomplete, unacknowledged write at the end of the log");
-    let cut = OpenOptions::new().write(true).open(&active).and_then(|file| file.set_len(scan.end).and_then(|()| file.sync_all()));
-    cut.map_err(|error| unusable(format!("cannot write {}: {error}", active.display())))
+    Ok(scan.is_torn.then_some(TornTail { file: active, start: scan.end, last_group }))
 }
 
 fn damaged(path: &Path, why: String) -> Error {

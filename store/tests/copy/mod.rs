@@ -54,6 +54,15 @@ async fn copy_transfers_everything_except_journal_state() {
 }
 
 #[tokio::test]
+async fn a_halted_installation_is_not_copied() {
+    let ((_folder, from), to) = (new_installation(1).await, SimStore::default());
+    from.put_max(store::recovery::halt_key(installation(1).id), Bytes::from("gone backwards"), 1).await.unwrap();
+    let Err(Error::Unusable(message)) = copy(&from, &to, None, |_, _| {}).await else { panic!("the copy would lose the halt") };
+    assert!(message.contains("hubbub store resume"), "{message}");
+    assert_eq!(to.get(Installation::key_of()).await.unwrap(), None);
+}
+
+#[tokio::test]
 async fn an_interrupted_copy_resumes_from_the_last_reported_key() {
     let ((_folder, from), to) = (new_installation(1).await, SimStore::default());
     fill(&from).await;

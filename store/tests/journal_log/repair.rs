@@ -192,6 +192,8 @@ async fn lost_rows_change_the_installation() {
     });
     let damaged = std::fs::read(&log).unwrap();
     assert!(run(folder.path(), true).is_lossy && std::fs::read(&log).unwrap() == damaged);
+    std::fs::remove_file(folder.path().join("mark")).unwrap();
+    assert!(run(folder.path(), true).is_lossy && std::fs::read(&log).unwrap() == damaged, "a dry run without the mark");
     let kept = run(folder.path(), false).kept_files.unwrap();
     assert!(std::fs::read(kept.join(log.with_extension("cut").file_name().unwrap())).unwrap() == damaged);
     let store = open(folder.path());

@@ -17,7 +17,7 @@ impl State {
 
     /// Halts the slot, and records the reason for other nodes.
     pub(super) fn record_regression(&self, error: &Error) {
-        let reason = format!("{error}; stop all nodes, and then put the current data back, restore a backup or run `hubbub store resume`");
+        let reason = format!("{error}; stop all nodes, put the newest copy of the data in place, and run `hubbub store resume`");
         let _ = self.ctx.reader.slot_tail(self.slot).halt.set(reason.clone());
         let (records, key) = (self.ctx.reader.records.clone(), halt_key(self.ctx.config.installation));
         tokio::spawn(async move {
