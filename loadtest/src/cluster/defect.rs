@@ -124,8 +124,8 @@ impl LocalCluster {
             Err(error) => error,
         };
         match error.downcast_ref::<process::Error>() {
-            Some(process::Error::Ended { status, .. }) if status != "exit status: 0" => Ok(()),
-            _ => Err(error.context("the clone did not exit with an error")),
+            Some(process::Error::Ended { status, log }) if status != "exit status: 0" && log.contains("is already running") => Ok(()),
+            _ => Err(error.context("the clone was not refused")),
         }
     }
 }
