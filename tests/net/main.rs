@@ -3,7 +3,7 @@
 //!
 //! Run cases with `cargo test --workspace --test net -- small` (or `all`, `service`, or their names). Without arguments the program only
 //! lists them, because they need root and take minutes. `cargo xtask test --only net` runs all of them. NET_REPORTS names a directory for
-//! the reports, HUBBUB_BIN another server, and HUBBUB_CQL a database node on which the `service` cases run instead of a store process.
+//! the reports, HUBBUB_BIN another server, and HUBBUB_CQL a local database for the `service` cases, instead of a store process.
 
 mod cases;
 mod service;

@@ -8,14 +8,15 @@ use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
 use tokio::process::Command;
 
 use super::fault::CLOCK_FILE;
+use super::net::Host;
 use super::{LocalCluster, Member, Net, PEER_PORT, POLL_INTERVAL, STORE_HOST};
 use crate::process::{self, Paused};
 
 /// The longest time for which a disk refuses writes. It covers the replication of one Raft entry.
 const DISK_FAULT_TIME: Duration = Duration::from_secs(3);
 const EXIT_TIMEOUT: Duration = Duration::from_secs(60);
-/// The nftables rule that a closed port amounts to.
-const RESET: &str = "meta l4proto tcp reject with tcp reset\n";
+/// The nftables verdict that imitates a closed port.
+const RESET: &str = "reject with tcp reset";
 
 /// A command prefix under which a write beyond the file size limit fails instead of killing the process.
 pub(super) const IGNORE_SIGXFSZ: [&str; 4] = ["sh", "-c", "trap '' XFSZ; exec \"$@\"", "sh"];
@@ -24,9 +25,9 @@ pub(super) const IGNORE_SIGXFSZ: [&str; 4] = ["sh", "-c", "trap '' XFSZ; exec \"
 pub enum Defect {
     /// A firewall drops connections to the node's peer port. Its own connections work.
     PeerPortClosed,
-    /// The store's host resets the node's connections.
+    /// The node's connections to the store are reset.
     StoreClosed,
-    /// The store's host drops the node's packets.
+    /// The node's packets to the store are dropped.
     StoreSilent,
     NoPeers,
     /// The node and this other one cannot reach each other.
@@ -55,8 +56,8 @@ impl LocalCluster {
         let mut others = self.members().into_iter().filter(|other| other.host != node.host);
         match defect {
             Defect::PeerPortClosed => net.set_rules(node.host, &format!("tcp dport {PEER_PORT} drop\n"))?,
-            Defect::StoreClosed => net.set_rules(STORE_HOST, &format!("ip saddr {} {RESET}", Net::address(node.host)))?,
-            Defect::StoreSilent => net.partition(node.host, STORE_HOST)?,
+            Defect::StoreClosed => self.filter_store_traffic(&[node.host], RESET)?,
+            Defect::StoreSilent => self.filter_store_traffic(&[node.host], "drop")?,
             Defect::NoPeers => others.try_for_each(|other| net.partition(node.host, other.host))?,
             Defect::CutFrom(other) => net.partition(node.host, self.member(other)?.host)?,
             Defect::RaftWriteFails => self.fail_raft_write(&node).await?,
@@ -66,10 +67,11 @@ impl LocalCluster {
         Ok(())
     }
 
-    /// While the store is unreachable, its host resets the connections of all nodes.
+    /// While the store is unreachable, all connections to it are reset.
     #[doc(hidden)]
     pub fn set_store_reachable(&self, is_reachable: bool) -> Result<()> {
-        Ok(self.net()?.set_rules(STORE_HOST, if is_reachable { "" } else { RESET })?)
+        let hosts: Vec<_> = self.members().iter().map(|member| member.host).collect();
+        self.filter_store_traffic(&hosts, if is_reachable { "accept" } else { RESET })
     }
 
     #[doc(hidden)]
@@ -93,6 +95,17 @@ impl LocalCluster {
 
     fn member(&self, index: usize) -> Result<Member> {
         self.members().get(index).cloned().context("the cluster has no such node")
+    }
+
+    /// Applies an nftables verdict to the packets from `hosts` to the store.
+    fn filter_store_traffic(&self, hosts: &[Host], verdict: &str) -> Result<()> {
+        let net = self.net()?;
+        if let Some(relay) = self.relays.first() {
+            let rule = format!("tcp dport {} {verdict}\n", relay.port);
+            return Ok(hosts.iter().try_for_each(|host| net.set_rules(*host, &rule))?);
+        }
+        let rules: Vec<_> = hosts.iter().map(|host| format!("ip saddr {} meta l4proto tcp {verdict}\n", Net::address(*host))).collect();
+        Ok(net.set_rules(STORE_HOST, &rules.concat())?)
     }
 
     async fn fail_raft_write(&self, node: &Member) -> Result<()> {

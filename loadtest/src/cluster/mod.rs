@@ -32,8 +32,7 @@ pub use crate::deprecated::cluster::*;
 /// How long a cluster may take to become healthy.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
-/// The ports of the store and of a node's peers, in a private network.
-const STORE_PORT: u16 = 7700;
+/// A node's port for its peers, in a private network.
 const PEER_PORT: u16 = 7000;
 
 #[derive(Clone, Debug, Default)]
@@ -70,7 +69,8 @@ pub struct LocalCluster {
     spec: ClusterSpec,
     members: Mutex<Vec<Member>>,
     store: tokio::sync::Mutex<Store>,
-    _relay: Option<Relay>,
+    /// Empty unless a private network reaches a database.
+    relays: Vec<Relay>,
     // Declared last, so that it is dropped after the processes that run in it.
     net: Option<Net>,
 }
@@ -80,26 +80,22 @@ impl LocalCluster {
     /// thread and the threads that it spawns afterwards move into the cluster's network.
     pub async fn start(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
         let net = if spec.net { Some(Net::create(1 + spec.nodes + spec.spare)?) } else { None };
-        let at = |port| SocketAddr::from((Net::address(STORE_HOST), port));
-        let mut database = spec.database.clone();
-        let mut relay = None;
+        let mut relays = Vec::new();
         if let Some(net) = &net {
-            // The driver would connect to further database nodes directly, which the private network does not allow.
-            ensure!(database.contact_points.len() <= 1, "a cluster in network namespaces can reach only a single database node");
-            if let Some(point) = database.contact_points.first_mut() {
-                let outside = std::mem::replace(point, at(STORE_PORT).to_string());
-                relay = Some(Relay::start(net.listen(STORE_HOST, STORE_PORT)?, outside)?);
+            for point in &spec.database.contact_points {
+                relays.extend(Relay::start_everywhere(net, point)?);
             }
             net.enter()?;
         }
+        let at = |port| SocketAddr::from((Net::address(STORE_HOST), port));
         let (address, admin, prefix) = match &net {
-            Some(net) => (at(STORE_PORT), at(9190), net.exec_prefix(STORE_HOST)),
+            Some(net) => (at(7700), at(9190), net.exec_prefix(STORE_HOST)),
             None => (process::free_address()?, process::free_address()?, Vec::new()),
         };
         let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment: Vec::new() };
-        let store = Store::start(binary, &folder.join("store"), launch, &database).await?;
+        let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
         let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
-        let cluster = Self { binary, folder, spec, members: Mutex::default(), store, _relay: relay, net };
+        let cluster = Self { binary, folder, spec, members: Mutex::default(), store, relays, net };
         for _ in 0..cluster.spec.nodes {
             cluster.add_node().await?;
         }

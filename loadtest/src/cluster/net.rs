@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Write};
-use std::net::{Ipv4Addr, TcpListener};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener};
 use std::os::fd::AsFd;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
@@ -80,11 +80,12 @@ impl Net {
         enter_namespace(&self.hub()).map_err(|error| Error(format!("cannot enter the load generator's namespace: {error}")))
     }
 
-    /// Opens a port on `host` for this process.
-    pub(super) fn listen(&self, host: Host, port: u16) -> io::Result<TcpListener> {
-        let name = self.name(host);
-        let bound = std::thread::spawn(move || enter_namespace(&name).and_then(|()| TcpListener::bind((Self::address(host), port))));
-        bound.join().unwrap_or_else(|_| Err(io::Error::other("the listening thread panicked")))
+    /// Listens on a loopback address in every namespace, including the load generator's.
+    pub(super) fn listen_everywhere(&self, address: SocketAddr) -> io::Result<Vec<TcpListener>> {
+        let names: Vec<_> = (0..self.hosts).map(|host| self.name(host)).chain([self.hub()]).collect();
+        let listen = move |name: &String| enter_namespace(name).and_then(|()| TcpListener::bind(address));
+        let listeners = std::thread::spawn(move || names.iter().map(listen).collect::<io::Result<Vec<_>>>());
+        listeners.join().unwrap_or_else(|_| Err(io::Error::other("the listening thread panicked")))
     }
 
     /// Returns the command prefix that runs a program on `host`.
