@@ -93,7 +93,11 @@ async fn deleting_the_mark_keeps_every_intact_block_above_the_watermark() {
         std::fs::remove_file(folder.path().join("mark")).unwrap();
         let store = open(folder.path());
         let head = 5 + kept.len() as u64;
-        fill(&store, SLOT, store.grant() << 16, head + 1..=head + 1, SMALL).await;
+        let epoch = store.grant() << 16;
+        assert_eq!(store.fence(SLOT, epoch).await.unwrap(), Fenced::Ok { head });
+        // A renumbered block keeps its batch ID, which these tests derive from the number alone.
+        let next = Append { batch: Uuid::now_v7(), ..append(SLOT, epoch, head + 1, SMALL) };
+        assert_eq!(store.append(next).await.unwrap(), Appended::Applied);
         drop(store);
         let blocks = open(folder.path()).read(SLOT, 1, 100).await.unwrap();
         assert_eq!(blocks.iter().map(|block| block.number).collect::<Vec<_>>(), (6..=head + 1).collect::<Vec<_>>());
