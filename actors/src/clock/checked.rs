@@ -57,6 +57,12 @@ impl CheckedClock {
         self.read(None).hold.is_some()
     }
 
+    /// Whether a time that is far ahead of this clock may be taken for wrong, rather than this clock for behind.
+    pub(crate) fn may_rewind(&self) -> bool {
+        self.read(None);
+        self.state.lock().check.may_rewind()
+    }
+
     /// The verdict applies until the next one, except that a later jump overrides [`Verdict::Agrees`].
     pub fn set_cluster_verdict(&self, verdict: Verdict) {
         self.read(Some(verdict));

@@ -39,7 +39,10 @@ pub struct Reading {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Jump {
+    /// The offset at `since_ms`.
     offset_ms: i64,
+    /// The offset at the last reading. It differs after a further jump, whose hold starts when this one's ends.
+    latest_offset_ms: i64,
     /// The uptime from which [`HOLD_MS`] counts.
     since_ms: u64,
 }
@@ -73,19 +76,30 @@ impl JumpCheck {
     pub fn set_verdict(&mut self, verdict: Verdict, wall_ms: u64, uptime_ms: u64) {
         let offset_ms = offset(wall_ms, uptime_ms);
         // A jump that is new at this call may have followed the comparison.
-        if verdict == Verdict::Agrees && self.jump.is_some_and(|jump| is_near(jump.offset_ms, offset_ms)) {
+        if verdict == Verdict::Agrees && self.jump.is_some_and(|jump| is_near(jump.latest_offset_ms, offset_ms)) {
             self.accept(offset_ms);
         }
         self.verdict = verdict;
     }
 
+    /// Whether, at the last reading, nothing suggested that the clock is behind.
+    pub fn may_rewind(&self) -> bool {
+        let is_behind = self.jump.is_some_and(|jump| jump.latest_offset_ms < self.accepted_offset_ms);
+        !is_behind && matches!(self.verdict, Verdict::Agrees | Verdict::Unknown)
+    }
+
     fn track(&mut self, offset_ms: i64, uptime_ms: u64) {
-        let ongoing = self.jump.filter(|jump| is_near(jump.offset_ms, offset_ms) && self.verdict != Verdict::Disagrees);
-        let jump = ongoing.unwrap_or(Jump { offset_ms, since_ms: uptime_ms });
-        if is_near(self.accepted_offset_ms, offset_ms) || uptime_ms >= jump.since_ms + HOLD_MS {
+        if self.verdict == Verdict::Disagrees {
+            self.jump = None;
+        }
+        if let Some(jump) = self.jump.filter(|jump| uptime_ms >= jump.since_ms + HOLD_MS) {
+            self.accept(jump.offset_ms.min(offset_ms));
+        }
+        if is_near(self.accepted_offset_ms, offset_ms) {
             self.accept(offset_ms);
         } else {
-            self.jump = Some(jump);
+            let jump = self.jump.get_or_insert(Jump { offset_ms, latest_offset_ms: offset_ms, since_ms: uptime_ms });
+            jump.latest_offset_ms = offset_ms;
         }
     }
 

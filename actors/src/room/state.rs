@@ -58,9 +58,11 @@ impl State {
     }
     /// Times rise, unless a wrong clock has left the room far ahead: then it returns to the present.
     pub(super) fn next_event_time(&self, now_ms: u64) -> u64 {
+        if self.is_far_ahead(now_ms) { now_ms } else { now_ms.max(self.at + 1) }
+    }
+    pub(super) fn is_far_ahead(&self, now_ms: u64) -> bool {
         // A busy room gets ahead without a wrong clock, by at most 1 ms per event.
-        let is_misdated = self.at > now_ms + TOLERANCE_MS + self.head;
-        if is_misdated { now_ms } else { now_ms.max(self.at + 1) }
+        self.at > now_ms + TOLERANCE_MS + self.head
     }
     /// Adds the next event, either newly admitted or read during activation.
     pub fn push_event(&mut self, event: Arc<Event>, applied: u64) {

@@ -263,8 +263,10 @@ impl State {
     async fn write(&mut self) {
         let write = Box::pin(async {
             let records = &*self.ctx.reader.records;
-            self.unsaved.raise_stamps(records, self.user, self.ctx.clock.wall_ms()).await?;
-            self.unsaved.write(records, self.user).await
+            match self.unsaved.raise_stamps(records, self.user, self.ctx.clock.wall_ms()).await {
+                Ok(()) => self.unsaved.write(records, self.user).await,
+                Err(error) => self.unsaved.write_markers(records, self.user).await.and(Err(error)),
+            }
         });
         if let Err(error) = write.await {
             tracing::warn!(%error, "failed to save read markers and drafts; retrying");

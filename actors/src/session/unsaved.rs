@@ -69,6 +69,10 @@ impl Unsaved {
             records.put_many(writes).await?;
             (self.chosen, self.drafts) = (None, HashMap::new());
         }
+        self.write_markers(records, user).await
+    }
+
+    pub async fn write_markers(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
         while let Some((room, ReadMarker { seq, ordinal, delivered })) = self.markers.iter().next().map(|(room, marker)| (*room, *marker)) {
             records.raise(&Marker { user, room, seq, ordinal }, seq).await?;
             records.raise(&Receipt { room, user, seq, delivered }, seq + delivered).await?;

@@ -59,7 +59,8 @@ fn each_jump_is_accepted_after_its_own_hold() {
     machine.set_error(JUMP);
     machine.wait(HOLD_MS - 1);
     assert_eq!(machine.set_error(2 * JUMP), HELD);
-    assert_eq!(machine.wait(HOLD_MS - 1), HELD);
+    assert_eq!(machine.wait(1), (JUMP, Some(Hold::Jumped)));
+    assert_eq!(machine.wait(HOLD_MS - 1), (JUMP, Some(Hold::Jumped)));
     assert_eq!(machine.wait(1), (2 * JUMP, None));
 }
 
@@ -68,7 +69,9 @@ fn backward_jump_and_its_return_hold_nothing() {
     let mut machine = Machine::start(0);
     assert_eq!(machine.set_error(-JUMP), (-JUMP, None));
     machine.wait(60_000);
+    assert!(!machine.check.may_rewind());
     assert_eq!(machine.set_error(0), (0, None));
+    assert!(machine.check.may_rewind());
 }
 
 #[test]
@@ -77,6 +80,7 @@ fn disagreement_holds_for_as_long_as_it_lasts() {
     assert_eq!(started_wrong.compare(Verdict::Pending).1, Some(Hold::Unconfirmed));
     started_wrong.compare(Verdict::Disagrees);
     assert_eq!(started_wrong.wait(10 * HOLD_MS).1, Some(Hold::Disputed));
+    assert!(!started_wrong.check.may_rewind());
     started_wrong.set_error(0);
     assert_eq!(started_wrong.compare(Verdict::Agrees), (0, None));
 

@@ -19,9 +19,11 @@ pub fn is_in_future(event: &Event, now: u64) -> bool {
 pub async fn redate(host: &Host, page: &mut Vec<Arc<Event>>, head: u64, now: u64) -> anyhow::Result<()> {
     let Some(first) = page.iter().position(|event| is_in_future(event, now)) else { return Ok(()) };
     let Some(next) = next_in_present(host, page[first].room, page[first].seq, head, now).await? else { return Ok(()) };
+    // The next event may be dated in the past itself.
+    let at = page[..first].last().map_or(next.at, |previous| previous.at.max(next.at));
     page.retain(|event| event.seq <= next.seq);
     for event in page.iter_mut().filter(|event| is_in_future(event, now)) {
-        Arc::make_mut(event).at = next.at;
+        Arc::make_mut(event).at = at;
     }
     Ok(())
 }

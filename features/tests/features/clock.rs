@@ -25,6 +25,18 @@ fn single_node() -> Cluster {
     Cluster::start(1, || store(Arc::<SimStore>::default()))
 }
 
+/// Makes the node accept the time, as it does at start-up.
+fn start_with_clock(node: &Process, offset_ms: i64) {
+    node.node.clock().shift(offset_ms);
+    for verdict in [Verdict::Unknown, Verdict::Agrees, Verdict::Unknown] {
+        node.node.clock().set_cluster_verdict(verdict);
+    }
+}
+
+fn time_of(node: &Process, room: RoomId, seq: u64) -> u64 {
+    node.runtime.block_on(node.host.events(room, seq, seq)).unwrap()[0].at
+}
+
 fn start_retention(node: &Process, room: RoomId, update: UpdateRetention) {
     let retention = Retention::new(node.host.clone());
     node.runtime.block_on(retention.update(user(1), room, update)).unwrap();
@@ -72,11 +84,8 @@ fn a_node_that_started_with_a_wrong_clock_leaves_its_jobs_to_another() {
     let mut cluster = Cluster::start(2, || store(shared.clone()));
     let recorders = [Recorder::default(), Recorder::default()];
     let wrong = &cluster.nodes[0];
-    wrong.node.clock().shift(JUMP_MS);
-    // The node has accepted its time, as it does at start-up, before the cluster disputes it.
-    for verdict in [Verdict::Unknown, Verdict::Agrees, Verdict::Disagrees] {
-        wrong.node.clock().set_cluster_verdict(verdict);
-    }
+    start_with_clock(wrong, JUMP_MS);
+    wrong.node.clock().set_cluster_verdict(Verdict::Disagrees);
     for (job, due) in [(1, now_ms() + WEEK_MS), (2, 0)] {
         wrong.runtime.block_on(Queue::new(wrong.host.clone(), "timers").schedule(due, vec![job].into())).unwrap();
     }
@@ -113,13 +122,24 @@ fn a_jump_expires_nothing_until_it_is_accepted() {
 }
 
 #[test]
-fn a_message_dated_in_the_past_does_not_expire_early() {
+fn a_backward_jump_does_not_backdate_a_room() {
     let cluster = single_node();
     let node = &cluster.nodes[0];
     let room = group(node, user(1), Vec::new());
     node.node.clock().shift(-JUMP_MS);
-    post(node, user(1), room, "today");
-    node.node.clock().shift(0);
+    let seq = post(node, user(1), room, "today");
+    assert_eq!(time_of(node, room, seq), time_of(node, room, seq - 1) + 1);
+}
+
+#[test]
+fn a_message_dated_in_the_past_does_not_expire_early() {
+    let cluster = single_node();
+    let node = &cluster.nodes[0];
+    let room = group(node, user(1), Vec::new());
+    start_with_clock(node, -JUMP_MS);
+    let seq = post(node, user(1), room, "today");
+    assert!(time_of(node, room, seq) < now_ms() - WEEK_MS);
+    start_with_clock(node, 0);
     start_retention(node, room, UpdateRetention { max_age_s: Some(30 * DAY_S), disappear_after_s: None });
     until("the room is swept", || retention_row(node, room).cursor > 0);
     assert_eq!(expired_through(node, room), 0);
@@ -131,17 +151,16 @@ fn messages_dated_in_the_future_expire_with_the_next_one() {
     let cluster = single_node();
     let node = &cluster.nodes[0];
     let room = group(node, user(1), Vec::new());
-    let time_of = |seq| node.runtime.block_on(node.host.events(room, seq, seq)).unwrap()[0].at;
     start_retention(node, room, UpdateRetention { max_age_s: None, disappear_after_s: Some(1) });
     for _ in 0..2 {
         node.node.clock().shift(JUMP_MS);
         let misdated = ["one", "two", "three"].map(|text| post(node, user(1), room, text));
-        assert!(time_of(misdated[0]) > now_ms() + WEEK_MS);
+        assert!(time_of(node, room, misdated[0]) > now_ms() + WEEK_MS);
         let swept_until = retention_row(node, room).due;
         until("another sweep has run", || retention_row(node, room).due > swept_until);
         node.node.clock().shift(0);
         let later = post(node, user(1), room, "after the correction");
-        assert!(time_of(later) < now_ms() + 60_000);
+        assert!(time_of(node, room, later) < now_ms() + 60_000);
         until("all messages have expired", || expired_through(node, room) >= later);
     }
 }
