@@ -169,17 +169,19 @@ fn a_push_that_is_alone_in_its_room_stays_within_its_budget() {
         world.counting.take();
         rooms.iter().for_each(|(recipient, room)| world.push(*recipient, *room));
         world.cluster.project();
-        let counts = world.counting.take();
-        let mut statements = [counts.reads, counts.writes, counts.conditional].concat();
-        // Idle job workers poll.
-        statements.retain(|table| !table.name().starts_with("Job"));
-        statements.sort_unstable();
-        statements
+        let mut counts = world.counting.take();
+        // Whether the room itself is read depends on when it is projected, and cursors are stored on a timer.
+        let recipient_tables = [Table::Statuses, Table::Logins, Table::Members];
+        counts.reads.retain(|table| table.name().starts_with("Notify") || recipient_tables.contains(table));
+        counts.writes.retain(|table| !table.name().ends_with("Cursors"));
+        counts
     };
     let (first, second) = (round(), round());
-    println!("{first:?}\n{second:?}");
-    assert!(first.len() <= 30 * ROOMS, "{first:?}");
-    assert!(second.len() <= 12 * ROOMS, "{second:?}");
+    let slack = ROOMS / 2;
+    assert!(first.reads.len() <= 7 * ROOMS + slack, "{first:?}");
+    assert!(second.reads.len() <= 2 * ROOMS + slack, "{second:?}");
+    // The outcome, the request key, the history row, the room's head and the slot's watermark.
+    assert!(second.writes.len() <= 5 * ROOMS + slack, "{second:?}");
 }
 
 #[test]

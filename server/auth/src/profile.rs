@@ -82,7 +82,9 @@ impl Auth {
             if renamed != user {
                 self.announce(id, features::webhooks::AccountChange::Updated(version)).await?;
             }
-            if let Put::Done { version } = self.put(&renamed, Expect::Version(version)).await? {
+            // A write that failed may still have happened.
+            let written = self.put(&renamed, Expect::Version(version)).await.inspect_err(|_| self.signal_profile(id));
+            if let Put::Done { version } = written? {
                 if renamed != user {
                     self.signal_profile(id);
                 }

@@ -39,7 +39,9 @@ const HOLD_MS: u64 = 120_000;
 
 /// A scheduled message gets its job, is listed, is posted, leaves the list, and then loses its job. Reading the list, then the jobs and
 /// then the last blocks therefore finds it posted, or listed with its job. If it is both, its cmid keeps it from being posted twice.
-const PENDING_WORK: [Table; 5] = [Table::ScheduledMessages, Table::Reminders, Table::JobCursors, Table::JobIndexes, Table::Jobs];
+/// The other tables before the jobs also hold rows that would never finish without their job.
+const PENDING_WORK: [Table; 7] =
+    [Table::Erasures, Table::Exports, Table::Reminders, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
 
 /// Returns the tables to read while the journals are copied, and those to read afterwards, each in order. The first are projections, names
 /// that refer to rows read later, and pending work.
@@ -186,7 +188,7 @@ mod tests {
     fn scheduled_messages_are_read_before_their_jobs_and_both_before_the_last_blocks() {
         let (first, last) = read_order();
         let position = |table| first.iter().position(|other| *other == table).unwrap();
-        let order = [Table::History, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
+        let order = [Table::History, Table::Erasures, Table::ScheduledMessages, Table::JobCursors, Table::JobIndexes, Table::Jobs];
         assert!(order.map(position).is_sorted());
         assert!(last.contains(&Table::Users));
 

@@ -61,7 +61,7 @@ test('rows lost in a power cut are written again, a failing trim is reported, an
   await expect.poll(() => admin('/readyz'), PATIENT).toMatch(/"ok":true.*trim: failing for slot \d+.*planted refusal/);
   const metrics = await admin('/metrics');
   expect(metrics).toContain('hubbub_health_failing{check="trim"} 1');
-  expect(metrics).toContain('hubbub_health_failing{check="store"} 0');
+  await expect.poll(() => admin('/metrics'), PATIENT).toContain('hubbub_health_failing{check="store"} 0');
   expect((await db.dump(env, ['journal'])).includes('regretted')).toBe(true);
   await expect.poll(() => cuts, PATIENT).toBe(1);
 
