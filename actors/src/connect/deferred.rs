@@ -6,19 +6,21 @@ use std::collections::{HashMap, HashSet};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
+use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
 use schema::peer::SessionRoom;
 use schema::{CloseCode, ConnectionId, RoomId, SlotId, UserId};
 
-use super::unavailable::is_served;
+use super::unavailable::{SlotStatus, probe};
 use super::{Connector, initial_sync};
-use crate::delivery::subscribers::{DeferredRoom, WaitingConnection};
+use crate::delivery::subscribers::{DeferredRoom, ReplayBudget, WaitingConnection};
+use crate::session::Attachment;
 
 const ROUND_DELAY: Duration = Duration::from_millis(250);
-/// A slot that stays unavailable delays the others by this much.
-const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
+/// Allows for a session load that waits for an unreachable node. A slower session owner is not asked again in the same round.
+const SESSION_TIMEOUT: Duration = Duration::from_millis(1_500);
 const CONCURRENT_CONNECTIONS: usize = 64;
 const CONCURRENT_ROOMS: usize = 8;
 
@@ -35,23 +37,31 @@ async fn run(ctx: Weak<Connector>) {
         tokio::time::sleep(ROUND_DELAY).await;
         let Some(ctx) = ctx.upgrade() else { return };
         if !ctx.subscribers.deferred.lock().prune(|user, connection| ctx.presence.has(user, connection)) {
-            return;
+            return ctx.peers.unserved_slots.lock().clear();
         }
         let served = served_slots(&ctx).await;
         if served.is_empty() {
             continue;
         }
         let due = ctx.subscribers.deferred.lock().matching(|room| served.contains(&ctx.reader.slot(room)));
-        let round = Round { ctx: &ctx, failed: Mutex::default() };
+        let round = Round { ctx: &ctx, failed: Mutex::default(), slow_session_owners: Mutex::default() };
         stream::iter(due).for_each_concurrent(CONCURRENT_CONNECTIONS, |(connection, waiting)| round.join_rooms(connection, waiting)).await;
     }
 }
 
 async fn served_slots(ctx: &Connector) -> HashSet<SlotId> {
     let samples: HashMap<SlotId, RoomId> = ctx.subscribers.deferred.lock().rooms().map(|room| (ctx.reader.slot(room), room)).collect();
+    ctx.peers.unserved_slots.lock().retain(|slot, _| samples.contains_key(slot));
     let probes = samples.into_iter().map(|(slot, room)| async move {
-        let response = tokio::time::timeout(PROBE_TIMEOUT, is_served(ctx, room)).await;
-        response.unwrap_or(false).then_some(slot)
+        let grant = ctx.router.ring.placement(slot).grant;
+        let status = probe(ctx, room).await;
+        // Recorded at once, because other probes may take seconds.
+        let mut unserved = ctx.peers.unserved_slots.lock();
+        match status {
+            SlotStatus::NotServed | SlotStatus::Unknown => unserved.insert(slot, grant),
+            SlotStatus::Served | SlotStatus::Unlinked => unserved.remove(&slot),
+        };
+        (status == SlotStatus::Served).then_some(slot)
     });
     join_all(probes).await.into_iter().flatten().collect()
 }
@@ -60,30 +70,54 @@ struct Round<'a> {
     ctx: &'a Arc<Connector>,
     /// These rooms wait for the next round.
     failed: Mutex<HashSet<RoomId>>,
+    slow_session_owners: Mutex<HashSet<Option<NodeId>>>,
 }
 
 impl Round<'_> {
     async fn join_rooms(&self, connection: ConnectionId, waiting: WaitingConnection) {
-        let WaitingConnection { user, rooms } = waiting;
+        let WaitingConnection { user, rooms, budget } = waiting;
         let attachment = self.ctx.presence.attachments(user).into_iter().find(|attachment| attachment.connection == connection);
         let Some(attachment) = attachment else { return };
         if rooms.keys().all(|room| self.failed.lock().contains(room)) {
             return;
         }
         // The role, the read marker and the draft may have changed since the initial sync.
-        let listed = initial_sync::attach_unless_lost(self.ctx, user, attachment).await.unwrap_or_default();
+        let listed = self.session_rooms(user, attachment).await.unwrap_or_default();
         let mut listed: HashMap<RoomId, SessionRoom> = listed.into_iter().map(|entry| (entry.room, entry)).collect();
         let rooms: Vec<_> = rooms.into_iter().map(|(room, deferred)| (deferred, listed.remove(&room))).collect();
         let joins = stream::iter(rooms);
-        joins.for_each_concurrent(CONCURRENT_ROOMS, |(deferred, listed)| self.join_room(user, connection, deferred, listed)).await;
+        joins
+            .for_each_concurrent(CONCURRENT_ROOMS, |(deferred, listed)| self.join_room((user, connection), &budget, deferred, listed))
+            .await;
     }
 
-    async fn join_room(&self, user: UserId, connection: ConnectionId, deferred: DeferredRoom, listed: Option<SessionRoom>) {
+    async fn session_rooms(&self, user: UserId, attachment: Attachment) -> Option<Vec<SessionRoom>> {
+        let owner = self.ctx.router.session_owner(user);
+        if self.slow_session_owners.lock().contains(&owner) {
+            return None;
+        }
+        // A separate task, because a cancelled attachment could outlive its connection at the session owner.
+        let ctx = self.ctx.clone();
+        let attaching = tokio::spawn(async move { initial_sync::attach_unless_lost(&ctx, user, attachment).await });
+        let Ok(response) = tokio::time::timeout(SESSION_TIMEOUT, attaching).await else {
+            self.slow_session_owners.lock().insert(owner);
+            return None;
+        };
+        response.ok()?.ok()
+    }
+
+    async fn join_room(
+        &self,
+        (user, connection): (UserId, ConnectionId),
+        budget: &ReplayBudget,
+        deferred: DeferredRoom,
+        listed: Option<SessionRoom>,
+    ) {
         let room = deferred.session_room.room;
         if self.failed.lock().contains(&room) {
             return;
         }
-        match self.try_join(user, connection, deferred, listed).await {
+        match self.try_join((user, connection), budget, deferred, listed).await {
             Ok(true) => {}
             // Only `ready` can tell the client that it is not a member, so it has to reconnect.
             Ok(false) => {
@@ -100,8 +134,8 @@ impl Round<'_> {
     /// Returns false if the user is not a member.
     async fn try_join(
         &self,
-        user: UserId,
-        connection: ConnectionId,
+        (user, connection): (UserId, ConnectionId),
+        budget: &ReplayBudget,
         deferred: DeferredRoom,
         listed: Option<SessionRoom>,
     ) -> Result<bool, store::Error> {
@@ -112,6 +146,6 @@ impl Round<'_> {
                 None => return Ok(false),
             },
         };
-        self.ctx.delivery.join_deferred(user, &DeferredRoom { session_room, after: deferred.after }, connection).await
+        self.ctx.delivery.join_deferred(user, &DeferredRoom { session_room, after: deferred.after }, budget, connection).await
     }
 }

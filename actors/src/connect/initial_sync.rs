@@ -59,11 +59,12 @@ pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> R
     ctx.presence.attach(user, Attachment { connection, login });
     let sync = build_initial_sync(ctx, request).await.map_err(|refusal| {
         disconnect::detach(ctx, user, connection);
+        ctx.subscribers.deferred.lock().cancel(connection);
         Refusal { retry_after_ms: refusal.code.is_temporary().then_some(RETRY_NODE_MS), ..refusal }
     })?;
     ctx.subscribers.worker_queue(connection).push(WorkerCommand::Greet { connection, user, events: sync.events });
     if !sync.deferred.is_empty() {
-        deferred::defer(ctx, connection, WaitingConnection { user, rooms: sync.deferred });
+        deferred::defer(ctx, connection, WaitingConnection { user, rooms: sync.deferred, budget: Arc::default() });
     }
     metrics().initial_sync_seconds.record(started.elapsed());
     Ok(())
@@ -95,6 +96,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     }
     let slots = UnavailableSlots::default();
     let (verified, unverified) = unlisted(ctx, &slots, user, &session_rooms, &resume).await.map_err(refusal)?;
+    unverified.iter().for_each(|room| ctx.subscribers.deferred.lock().reserve(connection, *room));
     session_rooms.extend(verified);
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
@@ -166,6 +168,7 @@ async fn join_or_defer(
         }
         Some(None) => Ok(None),
         None => {
+            ctx.subscribers.deferred.lock().reserve(connection, session_room.room);
             let view = unavailable::last_known_view(ctx, user, &session_room).await?;
             Ok(Some(ListedRoom::deferred(user, session_room, &view)))
         }

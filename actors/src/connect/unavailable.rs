@@ -1,6 +1,6 @@
 //! Decides when an initial sync stops waiting for a room, and describes such a room without its owner.
 //!
-//! A slow room is waited for as long as its owner responds. Deferring it would only add reads to an overloaded cluster.
+//! A wait is cut short only on evidence of a fault. Deferring a room that is merely slow would add reads to an overloaded cluster.
 
 use std::pin::Pin;
 use std::sync::Arc;
@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use parking_lot::Mutex;
-use schema::peer::{ReadMarker, SessionRoom};
+use schema::peer::{PeerRequest, PeerResponse, ReadMarker, SessionRoom};
 use schema::record::MemberRow;
 use schema::{Role, RoomId, RoomKind, SlotId, UserId};
 use store::RecordsExt;
@@ -19,12 +19,23 @@ use crate::routing::STALL_SECONDS;
 
 /// Waits are counted in steps, so that a pause of this process does not make a room look unavailable.
 const STEP: Duration = Duration::from_millis(250);
-/// The steps before the owner is probed, and the steps that it has to respond.
-const STEPS: (u32, u32) = (2, 3);
+/// The steps before the owner is probed.
+const STEPS: u32 = 4;
 /// The same, once another slot of that owner has proved unavailable.
-const STEPS_AFTER_FAILURE: (u32, u32) = (1, 1);
-/// The same for a room that this node serves.
-const STEPS_BEFORE_REFUSAL: (u32, u32) = (2, 14);
+const STEPS_AFTER_FAILURE: u32 = 1;
+/// The steps in which the store must confirm a room that this node serves.
+const STEPS_BEFORE_REFUSAL: u32 = 12;
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum SlotStatus {
+    Served,
+    /// The owner cannot send events to this node.
+    Unlinked,
+    /// The owner reports that it does not serve the slot.
+    NotServed,
+    /// The owner did not respond in time. It may only be busy.
+    Unknown,
+}
 
 /// The slots that one initial sync has found unavailable, with their owners.
 #[derive(Default)]
@@ -65,17 +76,19 @@ impl UnavailableSlots {
                 return;
             }
             let has_owner_failed = self.0.lock().iter().any(|(_, other)| *other == owner);
-            let (before_probe, for_probe) = match (may_defer(ctx, room), has_owner_failed) {
-                (true, false) => STEPS,
-                (true, true) => STEPS_AFTER_FAILURE,
-                (false, _) => STEPS_BEFORE_REFUSAL,
-            };
-            wait(before_probe).await;
-            tokio::select! {
-                biased;
-                // Boxed, because few joins get this far.
-                true = Box::pin(is_served(ctx, room)) => {}
-                () = wait(for_probe) => return,
+            wait(if has_owner_failed { STEPS_AFTER_FAILURE } else { STEPS }).await;
+            // Boxed, because few joins get this far.
+            if may_defer(ctx, room) {
+                let status = Box::pin(probe(ctx, room)).await;
+                if matches!(status, SlotStatus::Unlinked | SlotStatus::NotServed) {
+                    return;
+                }
+            } else {
+                tokio::select! {
+                    biased;
+                    Ok(_) = Box::pin(ctx.reader.tail_outline(room)) => {}
+                    () = wait(STEPS_BEFORE_REFUSAL) => return,
+                }
             }
         }
     }
@@ -92,10 +105,22 @@ fn may_defer(ctx: &Connector, room: RoomId) -> bool {
     ctx.peers.is_clustered() && !ctx.reader.is_room_caught_up(room)
 }
 
-/// Whether the room's owner serves its slot and can send events to this node. A negative answer may take seconds.
-pub(super) async fn is_served(ctx: &Connector, room: RoomId) -> bool {
-    let is_linked = ctx.reader.owner(room).is_none_or(|owner| ctx.peers.linked_nodes().contains(&owner));
-    is_linked && ctx.reader.tail_outline(room).await.is_ok()
+/// Asks the owner whether it serves the room's slot. Takes at most one RPC.
+pub(super) async fn probe(ctx: &Connector, room: RoomId) -> SlotStatus {
+    let Some(owner) = ctx.reader.owner(room) else {
+        return if ctx.reader.is_room_caught_up(room) { SlotStatus::Served } else { SlotStatus::NotServed };
+    };
+    let is_linked = || ctx.peers.linked_nodes().contains(&owner);
+    if !is_linked() {
+        return SlotStatus::Unlinked;
+    }
+    let empty_tail = PeerRequest::Tail { room, after: u64::MAX, sure: false };
+    match ctx.peers.rpc(owner, &empty_tail).await {
+        Some(PeerResponse::Tail { .. }) => SlotStatus::Served,
+        Some(_) => SlotStatus::NotServed,
+        None if is_linked() => SlotStatus::Unknown,
+        None => SlotStatus::Unlinked,
+    }
 }
 
 /// The room as this node last saw it, or else as the store has it. The view is blank unless that state is the user's to see.

@@ -1,6 +1,9 @@
 //! Subscribes connections to rooms and sends them ephemeral events.
 
+use std::future::poll_fn;
+use std::pin::pin;
 use std::sync::Arc;
+use std::task::Poll;
 
 use cluster::{NodeId, Ring};
 use schema::peer::{PeerMessage, SessionRoom};
@@ -9,7 +12,7 @@ use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, U
 
 use crate::delivery::presence::{OnlineDeltas, Presence};
 use crate::delivery::relay::Relay;
-use crate::delivery::subscribers::{DeferredRoom, Subscribers};
+use crate::delivery::subscribers::{DeferredRoom, ReplayBudget, Subscribers};
 use crate::history::{Reader, View};
 use crate::limits::RETRY_MS;
 use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
@@ -72,9 +75,10 @@ impl Delivery {
         &self,
         user: UserId,
         deferred: &DeferredRoom,
+        budget: &ReplayBudget,
         connection: ConnectionId,
     ) -> Result<bool, store::Error> {
-        let Some(view) = self.subscribers.join_deferred(&self.reader, user, deferred, connection).await? else { return Ok(false) };
+        let Some(view) = self.subscribers.join_deferred(&self.reader, user, deferred, budget, connection).await? else { return Ok(false) };
         if view.online == 0 {
             self.schedule_online_count(deferred.session_room.room);
         }
@@ -101,11 +105,10 @@ impl Delivery {
     /// Subscribes the user's connections to a room and sends them its state.
     pub async fn add_room_to_connections(&self, user: UserId, entry: &SessionRoom, connections: Vec<ConnectionId>) {
         for connection in connections {
-            // A deferred join also replays what the client has missed.
-            if self.subscribers.deferred.lock().contains(connection, entry.room) {
-                continue;
-            }
-            match self.join(user, entry, connection).await {
+            // A deferred join replaces this one, because it also replays missed events. The room may be deferred while this one waits.
+            let mut join = pin!(self.join(user, entry, connection));
+            let is_deferred = || self.subscribers.deferred.lock().contains(connection, entry.room);
+            match poll_fn(|cx| if is_deferred() { Poll::Ready(Ok(None)) } else { join.as_mut().poll(cx) }).await {
                 Ok(Some(view)) => {
                     // Sent before any lookup, because clients drop events of rooms they do not know yet.
                     self.subscribers.send(connection, ServerEvent::Room(room_state(user, entry, &view)));

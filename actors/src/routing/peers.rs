@@ -1,5 +1,6 @@
 //! The link to other nodes: sends peer messages and RPCs, and passes what arrives to a handler.
 
+use std::collections::HashMap;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -46,6 +47,8 @@ pub struct Peers {
     pub(crate) forwarded_markers: Mutex<ForwardedMarkers>,
     pub(crate) outages: Mutex<PeerOutages>,
     pub(crate) unreachable_owners: Mutex<UnreachableOwners>,
+    /// The slots that failed their last probe for a deferred room, with their grants at that time.
+    pub(crate) unserved_slots: Mutex<HashMap<SlotId, u64>>,
     pub(crate) notifications: Mutex<NotificationTracker>,
     pub(crate) tail_users: Mutex<TailUsers>,
     forwarded_changes: Mutex<ForwardedChanges>,

@@ -29,11 +29,12 @@ impl Router {
     pub fn slot(&self, slot: SlotId) -> ActorRef<SlotMessage> {
         self.slots.read()[usize::from(slot.0)].clone()
     }
-    /// Waits while the slot's owner is unreachable and a failover is still likely. Returns false if it stays unreachable.
+    /// Waits while the slot's owner is unreachable and a failover is still likely. Returns false if the slot is known to be unavailable.
     pub(crate) async fn wait_for_owner(&self, slot: SlotId) -> bool {
         loop {
-            match self.peers.unreachable_seconds(self.ring.placement(slot).owner) {
-                0 => return true,
+            let placement = self.ring.placement(slot);
+            match self.peers.unreachable_seconds(placement.owner) {
+                0 => return self.peers.unserved_slots.lock().get(&slot) != Some(&placement.grant),
                 1..STALL_SECONDS => tokio::time::sleep(OWNER_POLL_INTERVAL).await,
                 _ => return false,
             }

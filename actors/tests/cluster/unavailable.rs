@@ -14,7 +14,8 @@ use tokio::time::{Instant, timeout};
 
 use crate::support::{ANYONE, ClusterNode, TestCluster, anonymous, connection_id, header};
 
-const HELLO_MAX: Duration = Duration::from_secs(3);
+/// A link notices silence after 3 s, and a join gives up 3 s after the session has loaded.
+const HELLO_MAX: Duration = Duration::from_millis(4_500);
 const RECOVERY_MAX: Duration = Duration::from_secs(2);
 /// Includes the 3 s in which a link notices silence.
 const REPORT_MAX: Duration = Duration::from_secs(10);
@@ -223,7 +224,7 @@ async fn wait_for_close(node: &ClusterNode, index: u32) {
 
 #[tokio::test(start_paused = true)]
 async fn retries_do_not_grow_with_the_waiting_connections_and_end_with_them() {
-    let (cluster, ada, ..) = two_rooms().await;
+    let (cluster, ada, _, room) = two_rooms().await;
     fail_journals_of_node_3(&cluster);
     pass(4).await;
     let requests_in_a_minute = async || {
@@ -239,9 +240,11 @@ async fn retries_do_not_grow_with_the_waiting_connections_and_end_with_them() {
     for connection in 1..20 {
         hello(&cluster, ada, connection, Vec::new()).await;
     }
+    assert_eq!(cluster.node(1).node.wait_for_owner(room).await, Err(ErrorCode::Unavailable), "reads fail at once");
     assert!(for_one > 0 && requests_in_a_minute().await < 2 * for_one);
     (0..20).for_each(|connection| cluster.node(1).node.detach(ada, connection_id(connection)));
     assert_eq!(requests_in_a_minute().await, 0);
+    assert_eq!(cluster.node(1).node.wait_for_owner(room).await, Ok(()));
 }
 
 #[tokio::test(start_paused = true)]
@@ -256,6 +259,43 @@ async fn hello_waits_for_a_slow_room_whose_owner_responds() {
     };
     let ((ready, following), ()) = tokio::join!(hello(&cluster, ada, 1, Vec::new()), slow_store);
     assert_eq!((head_in(&ready, room), following), (Some(3), Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn hello_defers_nothing_because_of_latency() {
+    let (cluster, _, _, room) = two_rooms().await;
+    let (ada, bob) = (cluster.user_owned_by(2), cluster.user_owned_by(1));
+    cluster.node(3).execute(ada, header(room, 3), RoomCommand::Invite { user: bob }).await.unwrap();
+    cluster.node(3).node.flush().await.unwrap();
+    cluster.net.set_latency(Duration::from_millis(450));
+    cluster.node(1).connect(bob, 1, Vec::new()).await.unwrap();
+    let (ready, following) = cluster.node(1).wait_for_initial_sync(1).await;
+    assert_eq!((head_in(&ready, room), following), (Some(4), Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn deferred_rooms_share_one_replay_budget() {
+    let mut cluster = TestCluster::new(3).await;
+    let ada = cluster.user_owned_by(2);
+    let mut resume = Vec::new();
+    for _ in 0..2 {
+        let room = cluster.create_group(3, 3, ada, &[]).await;
+        for after in 1..=limits::RESUME_ROOM_EVENTS_MAX {
+            cluster.node(3).post(ada, room, after, "x").await.unwrap();
+        }
+        resume.push(Resume { room, seq: 1 });
+    }
+    cluster.node(3).node.flush().await.unwrap();
+    cluster.crash(3);
+    hello(&cluster, ada, 1, resume.clone()).await;
+    cluster.reassign_slots(2, 3);
+    let mut frames = Vec::new();
+    for position in &resume {
+        wait_for_room(cluster.node(1), 1, position.room).await;
+        frames.extend(received(cluster.node(1), 1, position.room));
+    }
+    assert_eq!(frames.iter().filter(|frame| frame.parse::<u64>().is_ok()).count(), limits::RESUME_EVENTS_MAX);
+    assert!(frames.contains(&"gap 302-501".to_owned()), "the rest is announced");
 }
 
 #[tokio::test(start_paused = true)]

@@ -1,9 +1,12 @@
 //! Pure. The rooms that were unavailable when a connection was established, and to which it is not subscribed yet.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use schema::peer::SessionRoom;
 use schema::{ConnectionId, RoomId, UserId};
+
+use super::ReplayBudget;
 
 #[derive(Clone, Debug)]
 pub(crate) struct DeferredRoom {
@@ -13,28 +16,41 @@ pub(crate) struct DeferredRoom {
     pub after: u64,
 }
 
-#[derive(Debug)]
 pub(crate) struct WaitingConnection {
     pub user: UserId,
     pub rooms: HashMap<RoomId, DeferredRoom>,
+    pub budget: Arc<ReplayBudget>,
 }
 
 /// Limited by the rooms of the open connections. One task retries them all, and runs while there are any.
 #[derive(Default)]
 pub(crate) struct DeferredJoins {
     connections: HashMap<ConnectionId, WaitingConnection>,
+    /// The rooms that initial syncs in progress have found unavailable.
+    reserved: HashMap<ConnectionId, HashSet<RoomId>>,
     has_task: bool,
 }
 
 impl DeferredJoins {
+    /// Keeps other joins from subscribing the connection without a replay. Must be followed by `add` or `cancel`.
+    pub fn reserve(&mut self, connection: ConnectionId, room: RoomId) {
+        self.reserved.entry(connection).or_default().insert(room);
+    }
+
+    pub fn cancel(&mut self, connection: ConnectionId) {
+        self.reserved.remove(&connection);
+    }
+
     /// Returns whether the caller must start the task.
     pub fn add(&mut self, connection: ConnectionId, waiting: WaitingConnection) -> bool {
+        self.reserved.remove(&connection);
         self.connections.insert(connection, waiting);
         !std::mem::replace(&mut self.has_task, true)
     }
 
     pub fn contains(&self, connection: ConnectionId, room: RoomId) -> bool {
         self.connections.get(&connection).is_some_and(|waiting| waiting.rooms.contains_key(&room))
+            || self.reserved.get(&connection).is_some_and(|rooms| rooms.contains(&room))
     }
 
     pub fn remove(&mut self, connection: ConnectionId, room: RoomId) {
@@ -65,7 +81,7 @@ impl DeferredJoins {
             let rooms = waiting.rooms.iter().filter(|(room, _)| filter(**room));
             let rooms: HashMap<RoomId, DeferredRoom> = rooms.map(|(room, deferred)| (*room, deferred.clone())).collect();
             if !rooms.is_empty() {
-                found.push((*connection, WaitingConnection { user: waiting.user, rooms }));
+                found.push((*connection, WaitingConnection { user: waiting.user, rooms, budget: waiting.budget.clone() }));
             }
         }
         found

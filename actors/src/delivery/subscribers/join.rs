@@ -6,7 +6,7 @@ use schema::peer::SessionRoom;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 use tokio::time::Instant;
 
-use super::replay::Replay;
+use super::replay::{Replay, ReplayBudget};
 use super::{DeferredRoom, Entry, Subscribers};
 use crate::delivery::room_state;
 use crate::delivery::worker_queue::WorkerCommand;
@@ -41,10 +41,11 @@ impl Subscribers {
         reader: &Reader,
         user: UserId,
         deferred: &DeferredRoom,
+        budget: &ReplayBudget,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
         let (room, since) = (deferred.session_room.room, deferred.session_room.since);
-        let view = self.join_with_replay(reader, (user, since), room, connection, Some(Replay::new(deferred))).await?;
+        let view = self.join_with_replay(reader, (user, since), room, connection, Some(Replay::new(deferred, budget))).await?;
         self.deferred.lock().remove(connection, room);
         Ok(view)
     }

@@ -48,6 +48,7 @@ pub(super) use receipt_log::LARGE_MESSAGES_MAX;
 use receipts::Receipts;
 use remote::RemoteEntry;
 pub use remote::SubscribeRequest;
+pub(crate) use replay::ReplayBudget;
 pub use subscribe::ViewerRequest;
 
 const SHARDS: usize = 64;

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use parking_lot::Mutex;
 use schema::server::Gap;
 use schema::{Event, ServerEvent, UserId, limits};
 
@@ -13,15 +14,33 @@ use crate::history::{Confirmation, Reader, View};
 /// A busy room may advance during every read. The rest then becomes a gap.
 const READS_MAX: usize = 4;
 
+/// The events and bytes that a connection's rooms have replayed. They share the limits of an initial sync, which fit in its outbox.
+#[derive(Default)]
+pub(crate) struct ReplayBudget(Mutex<(usize, usize)>);
+
+impl ReplayBudget {
+    fn try_spend(&self, event: &Event) -> bool {
+        let mut spent = self.0.lock();
+        let events = spent.0 + 1;
+        let bytes = spent.1 + crate::journal::weight(event);
+        let fits = events <= limits::RESUME_EVENTS_MAX && bytes <= limits::RESUME_BYTES_MAX;
+        if fits {
+            *spent = (events, bytes);
+        }
+        fits
+    }
+}
+
 pub(super) struct Replay<'a> {
     deferred: &'a DeferredRoom,
+    budget: &'a ReplayBudget,
     /// Contiguous from the client's position.
     events: Vec<Arc<Event>>,
 }
 
 impl<'a> Replay<'a> {
-    pub fn new(deferred: &'a DeferredRoom) -> Self {
-        Self { deferred, events: Vec::new() }
+    pub fn new(deferred: &'a DeferredRoom, budget: &'a ReplayBudget) -> Self {
+        Self { deferred, budget, events: Vec::new() }
     }
 
     /// Reads the events up to the broadcast head, unless there are too many. Fails if the client is ahead of this node and the room is too.
@@ -46,10 +65,8 @@ impl<'a> Replay<'a> {
         let session_room = &self.deferred.session_room;
         let mut frames = vec![ServerEvent::Room(room_state(user, session_room, view))];
         let mut last_sent = self.deferred.after;
-        let mut bytes = 0;
         for event in &self.events {
-            bytes += crate::journal::weight(event);
-            if event.seq > view.head || bytes > limits::RESUME_BYTES_MAX {
+            if event.seq > view.head || !self.budget.try_spend(event) {
                 break;
             }
             frames.push(ServerEvent::Event(Event::clone(event)));
