@@ -50,8 +50,16 @@ groups:
         for: 30s
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot write to its store, so its users cannot post"
+          summary: "{{ $labels.instance }} cannot write to its store"
           runbook: docs/runbooks/HubbubStoreAway.md
+      - alert: HubbubNodeUnfit
+        expr: |-
+          hubbub_cluster_unfit > 0
+        for: 1m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} is unfit to serve ({{ $labels.reason }})"
+          runbook: docs/runbooks/HubbubNodeUnfit.md
       - alert: HubbubNoQuorum
         expr: |-
           max(hubbub_cluster_group_led) < 1

@@ -100,6 +100,23 @@ tests:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
         exp_samples: []
+  - name: HubbubNodeUnfit fires, a ticket
+    interval: 1m
+    input_series:
+      - { series: "hubbub_cluster_unfit{instance=\"a\", reason=\"links\"}", values: "1x20" }
+      - { series: "hubbub_cluster_unfit{instance=\"b\", reason=\"links\"}", values: "0x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubNodeUnfit\", severity=\"ticket\"}", value: 1 }]
+  - name: HubbubNodeUnfit is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_cluster_unfit{instance=\"a\", reason=\"links\"}", values: "0x9 1 0x10" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
   - name: HubbubNoQuorum fires, a page
     interval: 1m
     input_series:
