@@ -186,6 +186,14 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of push attempts through {{ $labels.provider }} fail"
           runbook: docs/runbooks/HubbubPushFailing.md
+      - alert: HubbubJournalHalted
+        expr: |-
+          hubbub_health_failing{check="journal"} > 0
+        for: 30s
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "{{ $labels.instance }} stopped serving rooms, because the store has lost acknowledged messages"
+          runbook: docs/runbooks/HubbubJournalHalted.md
       - alert: HubbubProjectionFailing
         expr: |-
           hubbub_health_failing{check="projection"} > 0

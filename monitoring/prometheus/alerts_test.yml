@@ -386,6 +386,23 @@ tests:
       - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
         eval_time: 10m
         exp_samples: []
+  - name: HubbubJournalHalted fires, a page
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"journal\", instance=\"a\"}", values: "1x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: [{ labels: "{alertname=\"HubbubJournalHalted\", severity=\"page\"}", value: 1 }]
+  - name: HubbubJournalHalted is quiet
+    interval: 1m
+    input_series:
+      - { series: "hubbub_health_failing{check=\"group\", instance=\"a\"}", values: "1x20" }
+      - { series: "hubbub_health_failing{check=\"journal\", instance=\"a\"}", values: "0x20" }
+    promql_expr_test:
+      - expr: "count by (alertname, severity) (ALERTS{alertstate=\"firing\"})"
+        eval_time: 10m
+        exp_samples: []
   - name: HubbubProjectionFailing fires, a page
     interval: 1m
     input_series:
