@@ -14,5 +14,6 @@ mod topics;
 mod viewers;
 pub mod worker_queue;
 
-pub use service::{Delivery, room_state, unavailable};
+pub use crate::history::room_state;
+pub use service::{Delivery, unavailable};
 pub use viewers::ViewerRequest;

@@ -7,13 +7,13 @@ use std::task::Poll;
 
 use cluster::{NodeId, Ring};
 use schema::peer::{PeerMessage, SessionRoom};
-use schema::server::{Refusal, RoomState};
+use schema::server::Refusal;
 use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, UserId};
 
 use crate::delivery::presence::{OnlineDeltas, Presence};
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::{DeferredRoom, ReplayBudget, Subscribers};
-use crate::history::{Reader, View};
+use crate::history::{Reader, View, room_state};
 use crate::limits::RETRY_MS;
 use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
 use crate::telemetry::metrics::metrics;
@@ -164,26 +164,4 @@ impl Delivery {
 
 pub fn unavailable(id: u32) -> ServerEvent {
     ServerEvent::Error(Refusal { retry_after_ms: Some(RETRY_MS), ..Refusal::new(id, ErrorCode::Unavailable) })
-}
-
-pub fn room_state(user: UserId, session_room: &SessionRoom, view: &View) -> RoomState {
-    RoomState {
-        room: session_room.room,
-        kind: view.kind,
-        settings: (*view.settings).clone(),
-        role: session_room.role,
-        head: view.head,
-        ordinal: view.ordinal,
-        at: view.at,
-        read_seq: session_room.mark.seq.min(view.head),
-        read_ordinal: session_room.mark.ordinal.min(view.ordinal),
-        unread: None,
-        unread_from: session_room.unread_from,
-        mentions: session_room.mentions.clone(),
-        draft: session_room.draft.clone(),
-        peer: view.peer(user),
-        members: view.members,
-        online: view.online,
-        encrypted_since: view.encrypted_since,
-    }
 }

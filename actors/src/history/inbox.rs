@@ -12,8 +12,7 @@ use schema::peer::SessionRoom;
 use schema::{RoomId, UserId};
 use store::Error;
 
-use super::{AnnotatedMessages, Counted, PageStart, Reader, Unread, View};
-use crate::delivery::room_state;
+use super::{AnnotatedMessages, Counted, PageStart, Reader, Unread, View, room_state};
 use crate::journal::weight;
 
 const PARTICIPANTS_MAX: usize = 10;

@@ -38,6 +38,7 @@ use schema::{Event, EventBody, RoomId, SlotId, limits};
 use store::ephemeral::Cache;
 use store::{Journal, Range, Records, RecordsExt};
 
+use crate::clock::CheckedClock;
 use crate::config::PAGES_BYTES_MAX;
 use crate::journal::{Commits, Memberships, Tail, TailBudget};
 use crate::restrictions::SharedSource;
@@ -55,6 +56,8 @@ pub use transcript::{AnnotatedMessages, PageStart};
 pub(crate) use unread::Counted;
 pub use unread::Unread;
 pub use view::View;
+#[doc(hidden)]
+pub use view::room_state;
 pub(crate) use viewers::{access_after, read_authors};
 
 /// Attempts to close a gap between history and the tail. A gap that remains means that the store has lost data.
@@ -77,6 +80,7 @@ pub struct Reader {
     activity: Arc<activity::ActivityCache>,
     inbox: Arc<inbox::InboxCache>,
     pub(crate) restrictions: SharedSource,
+    pub(crate) clock: Arc<CheckedClock>,
 }
 
 impl Reader {
@@ -98,6 +102,7 @@ impl Reader {
             mentions: Arc::default(),
             activity: Arc::default(),
             inbox: Arc::default(),
+            clock: Arc::default(),
         }
     }
     /// Sets the peers from which the tails of remote slots are fetched.

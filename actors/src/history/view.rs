@@ -3,8 +3,9 @@
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use schema::peer::{PeerRequest, PeerResponse, RoomView};
+use schema::peer::{PeerRequest, PeerResponse, RoomView, SessionRoom};
 use schema::record::{LastRemoval, MemberRow, RoomEncryption, RoomHead, RoomRow, RoomSize, SettingsRow};
+use schema::server::RoomState;
 use schema::{Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 use store::records::decode;
 use store::{Range, RecordsExt};
@@ -198,5 +199,27 @@ impl Reader {
             }
         }
         Ok(members.into_iter().take(limit).collect())
+    }
+}
+
+pub fn room_state(user: UserId, session_room: &SessionRoom, view: &View) -> RoomState {
+    RoomState {
+        room: session_room.room,
+        kind: view.kind,
+        settings: (*view.settings).clone(),
+        role: session_room.role,
+        head: view.head,
+        ordinal: view.ordinal,
+        at: view.at,
+        read_seq: session_room.mark.seq.min(view.head),
+        read_ordinal: session_room.mark.ordinal.min(view.ordinal),
+        unread: None,
+        unread_from: session_room.unread_from,
+        mentions: session_room.mentions.clone(),
+        draft: session_room.draft.clone(),
+        peer: view.peer(user),
+        members: view.members,
+        online: view.online,
+        encrypted_since: view.encrypted_since,
     }
 }

@@ -9,7 +9,7 @@ use crate::journal::Tail;
 impl Node {
     #[doc(hidden)]
     pub fn clock(&self) -> &CheckedClock {
-        &self.services.clock
+        &self.reader().clock
     }
 
     /// Fails while the events of a served slot cannot be written to history.

@@ -8,7 +8,6 @@ use parking_lot::Mutex;
 use store::{Journal, Records};
 use tokio::sync::Notify;
 
-use crate::clock::CheckedClock;
 use crate::config::Config;
 use crate::connect::Connector;
 use crate::delivery::Delivery;
@@ -30,7 +29,6 @@ use crate::telemetry::trace::Tracer;
 
 /// What the node facade and the supervisor call into.
 pub struct Services {
-    pub clock: Arc<CheckedClock>,
     pub config: Arc<Config>,
     pub ring: Arc<Ring>,
     pub peers: Arc<Peers>,
@@ -58,7 +56,6 @@ impl Services {
         worker_queues: Vec<WorkerQueue>,
     ) -> Self {
         let config = Arc::new(config);
-        let clock = Arc::<CheckedClock>::default();
         let slots = ring.slots();
         let reader =
             Reader::new(records, ring.clone()).with_peers(peers.clone()).with_page_cache(config.pages_bytes_max, config.cache.clone());
@@ -87,7 +84,6 @@ impl Services {
             rpc_handlers: Default::default(),
         });
         let sessions = Arc::new(Sessions {
-            clock: clock.clone(),
             config: config.clone(),
             ring: ring.clone(),
             peers: peers.clone(),
@@ -102,7 +98,6 @@ impl Services {
             homes: Default::default(),
         });
         let rooms = Arc::new(Rooms {
-            clock: clock.clone(),
             config: config.clone(),
             ring: ring.clone(),
             peers: peers.clone(),
@@ -162,7 +157,6 @@ impl Services {
             on_report: Default::default(),
         });
         Self {
-            clock,
             config,
             ring,
             peers,

@@ -211,8 +211,8 @@ impl State {
     fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
         let (mut effects, mut admitted, mut responses, mut direct_responses) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");
-        let wall_ms = self.ctx.clock.wall_ms();
-        let is_clock_behind = core.state().is_far_ahead(wall_ms) && !self.ctx.clock.may_rewind();
+        let wall_ms = self.ctx.reader.clock.wall_ms();
+        let is_clock_behind = core.state().is_far_ahead(wall_ms) && !self.ctx.reader.clock.may_rewind();
         let now_ms = if is_clock_behind { core.state().at } else { wall_ms };
         let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
         let pending = &mut self.pending;

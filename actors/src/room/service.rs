@@ -6,7 +6,6 @@ use cluster::Ring;
 use schema::client::RoomCommand;
 use schema::{ErrorCode, RoomId};
 
-use crate::clock::CheckedClock;
 use crate::config::Config;
 use crate::delivery::subscribers::Subscribers;
 use crate::error::Refused;
@@ -26,7 +25,6 @@ use crate::telemetry::metrics::metrics;
 
 /// This node's rooms. Each room actor holds one pointer to it.
 pub struct Rooms {
-    pub clock: Arc<CheckedClock>,
     pub config: Arc<Config>,
     pub ring: Arc<Ring>,
     pub peers: Arc<Peers>,

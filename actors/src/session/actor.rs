@@ -263,7 +263,7 @@ impl State {
     async fn write(&mut self) {
         let write = Box::pin(async {
             let records = &*self.ctx.reader.records;
-            match self.unsaved.raise_stamps(records, self.user, self.ctx.clock.wall_ms()).await {
+            match self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await {
                 Ok(()) => self.unsaved.write(records, self.user).await,
                 Err(error) => self.unsaved.write_markers(records, self.user).await.and(Err(error)),
             }
@@ -305,13 +305,13 @@ impl State {
                 ctx.reader.commits().notify(|listener| listener.marker_moved(user, room, mark.seq));
             }
             Effect::SaveChosen(status) => {
-                self.unsaved.set_status(status, ctx.clock.wall_ms());
+                self.unsaved.set_status(status, ctx.reader.clock.wall_ms());
                 self.write().await;
             }
             // Markers are written with the next periodic save.
             Effect::SaveMarks(markers) => self.unsaved.add_markers(markers),
             Effect::SaveLeft { room, left } => {
-                self.unsaved.set_draft_state(room, left, ctx.clock.wall_ms());
+                self.unsaved.set_draft_state(room, left, ctx.reader.clock.wall_ms());
                 self.write().await;
             }
             // Legacy rows are no longer written. `load` deletes those that remain.

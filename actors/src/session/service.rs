@@ -7,7 +7,6 @@ use schema::peer::{PeerMessage, ReadMarker, SessionRoom, UserChange};
 use schema::{ClientEvent, ConnectionId, ErrorCode, Event, RoomId, UserId};
 use tokio::sync::oneshot;
 
-use crate::clock::CheckedClock;
 use crate::config::Config;
 use crate::delivery::Delivery;
 use crate::delivery::presence::Presence;
@@ -25,7 +24,6 @@ use crate::telemetry::metrics::metrics;
 
 /// This node's sessions, active or cached. Each session actor holds one pointer to it.
 pub struct Sessions {
-    pub clock: Arc<CheckedClock>,
     pub config: Arc<Config>,
     pub ring: Arc<Ring>,
     pub peers: Arc<Peers>,

@@ -183,7 +183,8 @@ impl Listener {
         };
         if self.is_draining() {
             self.metrics.refused_draining.increment(1);
-            return problem(ErrorCode::Draining, None, id);
+            let is_unfit = self.is_unfit.load(Ordering::Relaxed);
+            return problem(ErrorCode::Draining, is_unfit.then_some("node cannot serve at present; connect to another"), id);
         }
         if !self.accepts_sockets.load(Ordering::Relaxed) {
             self.metrics.refused_memory.increment(1);
