@@ -210,6 +210,8 @@ fn node_that_is_fit_again_accepts_clients_after_its_drain() {
     edge.send_command(WorkerCommand::Drain(Drain { within_ms: 0, spread_ms: 0, in_turn: false }));
     assert!(matches!(client.event(), ServerEvent::Draining {}));
     assert!(matches!(client.event(), ServerEvent::Reconnect(_)));
+    drop(client);
+    assert!(matches!(edge.next_worker_event(), WorkerEvent::Closed { .. }));
     let mut refused = Client::open(edge.address);
     refused.write(request(edge.address, "/v1/ws", &UPGRADE).as_bytes());
     assert_eq!(&refused.read_head()[9..12], "503");
