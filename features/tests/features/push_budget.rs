@@ -173,15 +173,16 @@ fn a_push_that_is_alone_in_its_room_stays_within_its_budget() {
         // Whether the room itself is read depends on when it is projected, and cursors are stored on a timer.
         let recipient_tables = [Table::Statuses, Table::Logins, Table::Members];
         counts.reads.retain(|table| table.name().starts_with("Notify") || recipient_tables.contains(table));
-        counts.writes.retain(|table| !table.name().ends_with("Cursors"));
+        // `project` can overlap the projector's own round, and both then write the message's rows.
+        let projected = [Table::RequestKeys, Table::History, Table::RoomHeads, Table::Watermarks];
+        counts.writes.retain(|table| !table.name().ends_with("Cursors") && !projected.contains(table));
         counts
     };
     let (first, second) = (round(), round());
     let slack = ROOMS / 2;
     assert!(first.reads.len() <= 7 * ROOMS + slack, "{first:?}");
     assert!(second.reads.len() <= 2 * ROOMS + slack, "{second:?}");
-    // The outcome, the request key, the history row, the room's head and the slot's watermark.
-    assert!(second.writes.len() <= 5 * ROOMS + slack, "{second:?}");
+    assert!(second.writes.len() <= ROOMS + slack, "{second:?}");
 }
 
 #[test]
