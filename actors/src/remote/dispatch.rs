@@ -5,10 +5,10 @@ use std::sync::Arc;
 use cluster::NodeId;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse, UserChange};
 use schema::refusal::RequestError;
-use schema::wire::{DecodeError, to_msgpack};
+use schema::wire::{DecodeError, from_msgpack, to_msgpack};
 use tokio::time::Instant;
 
-use super::{messages, resync, rpc};
+use super::{extra, messages, resync, rpc};
 use crate::remote::Inbound;
 use crate::routing::{LinkEvent, PeerReceiver};
 use crate::telemetry::metrics::metrics;
@@ -44,21 +44,29 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
                 }
                 None => messages::handle_message(ctx, frame.from.node, frame.table, message),
             },
-            Err(error) => report_undecodable(frame.from.node, &error),
+            Err(error) => match from_msgpack(&frame.body) {
+                Ok(message) => extra::handle_message(ctx, frame.from.node, frame.table, message),
+                Err(_) => report_undecodable(frame.from.node, &error),
+            },
         },
         LinkEvent::Request(frame) => {
             let ctx = ctx.clone();
             tokio::spawn(async move {
+                // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.
+                if Instant::now() >= frame.until {
+                    return;
+                }
                 let response = match PeerRequest::from_msgpack(&frame.body) {
-                    // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.
-                    Ok(_) if Instant::now() >= frame.until => return,
-                    Ok(request) => rpc::handle_request(&ctx, frame.from.node, frame.table, request).await,
-                    Err(error) => {
-                        report_undecodable(frame.from.node, &error);
-                        PeerResponse::Unavailable
-                    }
+                    Ok(request) => to_msgpack(&rpc::handle_request(&ctx, frame.from.node, frame.table, request).await),
+                    Err(error) => match from_msgpack(&frame.body) {
+                        Ok(request) => to_msgpack(&extra::handle_request(&ctx, frame.from.node, frame.table, request).await),
+                        Err(_) => {
+                            report_undecodable(frame.from.node, &error);
+                            to_msgpack(&PeerResponse::Unavailable)
+                        }
+                    },
                 };
-                frame.respond(Ok(to_msgpack(&response)), ctx.ring.version());
+                frame.respond(Ok(response), ctx.ring.version());
             });
         }
         LinkEvent::OutboundUp(node) => resync::on_link_up(ctx, node),

@@ -2,6 +2,7 @@
 
 mod dispatch;
 mod early;
+mod extra;
 mod maintenance;
 mod messages;
 mod resync;

@@ -9,9 +9,10 @@ use cluster::NodeId;
 use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use parking_lot::Mutex;
 use schema::client::RoomCommand;
-use schema::peer::{PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
-use schema::wire::to_msgpack;
+use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
+use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
+use serde::de::DeserializeOwned;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -107,6 +108,10 @@ impl Peers {
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
         self.send_bytes(to, to_msgpack(message))
     }
+    /// Like [`Self::send`]. The caller must have checked `Ring::understands_extra`.
+    pub(crate) fn send_extra(&self, to: NodeId, message: &ExtraMessage) -> bool {
+        self.send_bytes(to, to_msgpack(message))
+    }
     pub(crate) fn send_bytes(&self, to: NodeId, message: Bytes) -> bool {
         self.transport.get().is_some_and(|transport| transport.say(to, message))
     }
@@ -124,10 +129,15 @@ impl Peers {
         self.rpc_with_timeout(to, request, RPC_TIMEOUT).await
     }
     pub(crate) async fn rpc_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
-        let response = self.transport.get()?.ask(to, to_msgpack(request), timeout).await?;
-        PeerResponse::from_msgpack(&response)
-            .inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response"))
-            .ok()
+        self.call(to, to_msgpack(request), timeout).await
+    }
+    /// Like [`Self::rpc`]. The caller must have checked `Ring::understands_extra`.
+    pub(crate) async fn rpc_extra(&self, to: NodeId, request: &ExtraRequest) -> Option<ExtraResponse> {
+        self.call(to, to_msgpack(request), RPC_TIMEOUT).await
+    }
+    async fn call<Response: DeserializeOwned>(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<Response> {
+        let response = self.transport.get()?.ask(to, request, timeout).await?;
+        from_msgpack(&response).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()
     }
 
     /// Retains a marker that was forwarded to a session owner, until the owner has had time to save it.

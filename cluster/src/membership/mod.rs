@@ -166,11 +166,14 @@ impl Membership {
     pub fn ring(&self) -> Arc<Ring> {
         let mut state = self.watch();
         let ring = Arc::new(Ring::new(self.node(), state.borrow_and_update().table()));
+        ring.set_older_nodes(state.borrow().older_nodes());
         let weak_ring = Arc::downgrade(&ring);
         tokio::spawn(async move {
             while state.changed().await.is_ok() {
                 let Some(ring) = weak_ring.upgrade() else { return };
-                ring.update(state.borrow_and_update().table());
+                let state = state.borrow_and_update();
+                ring.set_older_nodes(state.older_nodes());
+                ring.update(state.table());
             }
         });
         ring

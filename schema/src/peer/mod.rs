@@ -3,12 +3,15 @@
 //! The encoding is MessagePack with named fields. Adjacent releases must interoperate, so fields are only ever added, with a default, and a
 //! reader ignores unknown fields. The link identifies the sender.
 
+mod extra;
 mod message;
 mod receipts;
 mod refused;
 mod rpc;
 pub mod trace;
 
+#[doc(hidden)]
+pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse};
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
 pub use receipts::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 pub use rpc::{PeerRequest, PeerResponse, RoomRpc};
