@@ -2,16 +2,76 @@
 //!
 //! Messages expire in order, so one in the future would hold back all later ones. It therefore ages from the next event that is not in the
 //! future, which was certainly posted after it. One in the past would expire early, so it waits for the event before it.
+//!
+//! Once the wrong date has passed, only a step back in the room's dates remains, and either side of the step may be the wrong one. The
+//! events before the step count as dated ahead if they fit between their neighbours.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use schema::{Event, RoomId};
 
+use super::PAGE_EVENTS;
+use super::floor::STEP_EVENTS_MAX;
 use crate::Host;
 use crate::platform::host::CLOCK_TOLERANCE_MS;
 
+/// The cursor passes events without text whatever their date, so a run of misdated events can start below it.
+pub const LOOK_BACK_EVENTS: u64 = 32;
+
 pub fn is_in_future(event: &Event, now: u64) -> bool {
     event.at > now + CLOCK_TOLERANCE_MS
+}
+
+/// Gives each run of events that fits between its neighbours the time of the event that follows it. Extends the page while the first
+/// unexpired message after `cursor` may be in such a run.
+pub async fn redate_runs(
+    host: &Host,
+    page: &mut Vec<Arc<Event>>,
+    cursor: u64,
+    head: u64,
+    lifetime_ms: u64,
+    now: u64,
+) -> anyhow::Result<()> {
+    loop {
+        while let Some(run) = run_dated_ahead(page, lifetime_ms) {
+            let at = page[run.end].at;
+            page[run].iter_mut().for_each(|event| Arc::make_mut(event).at = at);
+        }
+        let is_waiting = |event: &Arc<Event>| event.seq > cursor && event.body.is_message() && event.at + lifetime_ms > now;
+        let (Some(waiting), Some(last)) = (page.iter().position(is_waiting), page.last()) else { return Ok(()) };
+        let may_fit = |pair: &[Arc<Event>]| {
+            let gap = pair[1].at.saturating_sub(pair[0].at);
+            gap > CLOCK_TOLERANCE_MS && last.at.saturating_sub(pair[1].at) <= gap
+        };
+        if last.seq >= head.min(cursor + STEP_EVENTS_MAX) || !page[..=waiting].windows(2).any(may_fit) {
+            return Ok(());
+        }
+        let more = host.events(last.room, last.seq + 1, head.min(last.seq + PAGE_EVENTS)).await?;
+        if more.is_empty() {
+            return Ok(());
+        }
+        page.extend(more);
+    }
+}
+
+/// The first run of events that is dated ahead of the event after it, and lasts no longer than the time between its neighbours.
+///
+/// A lead far above the lifetime is left to [`redate`]: such a run is still in the future when the next event expires. That bounds how early
+/// a run expires if its successor is the misdated one.
+fn run_dated_ahead(events: &[Arc<Event>], lifetime_ms: u64) -> Option<Range<usize>> {
+    let leads = CLOCK_TOLERANCE_MS + 1..=2 * (lifetime_ms + CLOCK_TOLERANCE_MS);
+    (1..events.len()).find_map(|end| {
+        let (last_at, next_at) = (events[end - 1].at, events[end].at);
+        if !leads.contains(&last_at.saturating_sub(next_at)) {
+            return None;
+        }
+        let start = events[..end].iter().rposition(|event| event.at <= next_at + CLOCK_TOLERANCE_MS)? + 1;
+        // A dropped event whose time is unknown has the time 0.
+        let previous_at = Some(events[start - 1].at).filter(|at| *at > 0)?;
+        let duration = last_at.saturating_sub(events[start].at);
+        (duration <= next_at.saturating_sub(previous_at) + CLOCK_TOLERANCE_MS).then_some(start..end)
+    })
 }
 
 /// Gives the page's first run of future events the time of the event that follows it, and ends the page there. Changes nothing if the
@@ -51,4 +111,31 @@ async fn next_in_present(host: &Host, room: RoomId, mut future: u64, head: u64, 
 
 async fn event_in_present(host: &Host, room: RoomId, seq: u64, now: u64) -> anyhow::Result<Option<Arc<Event>>> {
     Ok(host.events(room, seq, seq).await?.pop().filter(|event| !is_in_future(event, now)))
+}
+
+#[cfg(test)]
+mod tests {
+    use schema::EventBody;
+
+    use super::*;
+
+    const HOUR_MS: u64 = 3_600_000;
+
+    fn run_among(hours: &[u64]) -> Option<Range<usize>> {
+        let event = |(seq, hour): (u64, &u64)| {
+            let (room, user, cmid) = Default::default();
+            Arc::new(Event { room, seq, ordinal: 0, at: hour * HOUR_MS, user, cmid, body: EventBody::Erased })
+        };
+        run_dated_ahead(&(1..).zip(hours).map(event).collect::<Vec<_>>(), 100 * HOUR_MS)
+    }
+
+    #[test]
+    fn a_run_is_dated_ahead_only_if_it_fits_between_its_neighbours() {
+        assert_eq!(run_among(&[500, 524, 525, 502, 503]), Some(1..3));
+        assert_eq!(run_among(&[500, 510, 520, 530, 505]), None, "the run lasts longer than the gap");
+        assert_eq!(run_among(&[524, 525, 502]), None, "the last event precedes the room");
+        assert_eq!(run_among(&[0, 524, 502]), None, "the time before the run is unknown");
+        assert_eq!(run_among(&[1, 900, 2]), None, "the clock was reset twice");
+        assert_eq!(run_among(&[500, 524, 600]), None);
+    }
 }

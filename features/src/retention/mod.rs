@@ -27,6 +27,8 @@ use crate::platform::host::View;
 use crate::platform::rows;
 use crate::{Error, Host};
 
+/// The number of events that a sweep reads at once.
+const PAGE_EVENTS: u64 = 256;
 /// The delay of the job that applies a policy if the node stops right after storing it.
 const FALLBACK_MS: u64 = 60_000;
 /// The signal that tells members to fetch the policy again.

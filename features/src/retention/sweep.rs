@@ -14,13 +14,12 @@ use tokio::time::Instant;
 
 use super::floor_jobs::FloorTask;
 use super::wake::POLL_FOR_MS;
-use super::{Retention, Task, floor, misdated, plan};
+use super::{PAGE_EVENTS, Retention, Task, floor, misdated, plan};
 use crate::feed;
 use crate::jobs::{Handler, Job};
 use crate::platform::host::View;
 use crate::platform::rows;
 
-const PAGE_EVENTS: u64 = 256;
 const PAGE_CHANNELS: usize = 100;
 /// A room with a backlog yields to other rooms after this long.
 const TIME_SLICE: Duration = Duration::from_secs(2);
@@ -142,8 +141,11 @@ impl Retention {
         let (limit, mut expired) = (end.min(timer.cursor + floor::STEP_EVENTS_MAX), None);
         let lifetime_ms = u64::from(timer.seconds) * 1_000;
         while timer.cursor < limit {
+            let from = timer.cursor.saturating_sub(misdated::LOOK_BACK_EVENTS).max(1);
+            let mut events = self.host.events(room, from, limit.min(timer.cursor + PAGE_EVENTS)).await?;
+            misdated::redate_runs(&self.host, &mut events, timer.cursor, view.head, lifetime_ms, now).await?;
             // The event at the cursor shows whether the next one is backdated.
-            let mut events = self.host.events(room, timer.cursor.max(1), limit.min(timer.cursor + PAGE_EVENTS)).await?;
+            events.retain(|event| (timer.cursor..=limit).contains(&event.seq));
             misdated::redate(&self.host, &mut events, view.head, now).await?;
             let backdated_due = misdated::cut_at_backdated(&mut events, lifetime_ms, now);
             events.retain(|event| event.seq > timer.cursor);

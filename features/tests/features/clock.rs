@@ -164,3 +164,24 @@ fn messages_dated_in_the_future_expire_with_the_next_one() {
         until("all messages have expired", || expired_through(node, room) >= later);
     }
 }
+
+#[test]
+fn messages_dated_ahead_by_less_than_the_retention_delay_no_later_one() {
+    const DAY_MS: i64 = 86_400_000;
+    let cluster = single_node();
+    let node = &cluster.nodes[0];
+    let room = group(node, user(1), Vec::new());
+    start_with_clock(node, DAY_MS);
+    // More than a sweep reads at once.
+    let misdated: Vec<u64> = (0..300).map(|_| post(node, user(1), room, "tomorrow")).collect();
+    assert!(time_of(node, room, misdated[0]) > now_ms() + 80_000_000);
+    start_with_clock(node, 0);
+    let later = post(node, user(1), room, "after the correction");
+    start_with_clock(node, 2 * DAY_MS);
+    let unexpired = post(node, user(1), room, "two days later");
+
+    start_with_clock(node, 30 * DAY_MS + DAY_MS / 2);
+    start_retention(node, room, UpdateRetention { max_age_s: Some(30 * DAY_S), disappear_after_s: None });
+    until("the later message has expired", || expired_through(node, room) >= later);
+    assert!(expired_through(node, room) < unexpired);
+}
