@@ -57,7 +57,9 @@ fn describe(report: &Repair, is_dry_run: bool) -> String {
 }
 
 fn describe_lost(LostEvents { room, first, last }: &LostEvents) -> String {
-    if first == last { format!("lost in room {room}: seq {first}") } else { format!("lost in room {room}: seqs {first} to {last}") }
+    let seqs = if first == last { format!("seq {first}") } else { format!("seqs {first} to {last}") };
+    let creation = if *first == 1 { "; the room is created again, so check its name and members" } else { "" };
+    format!("lost in room {room}: {seqs}{creation}")
 }
 
 pub async fn resume(config: &Config, json: bool) -> anyhow::Result<()> {

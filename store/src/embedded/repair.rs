@@ -67,7 +67,8 @@ pub fn repair(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>
     if let Some(tail) = wal::find_torn_tail(&database_folder(folder))? {
         // The tables open only once their log is cut. A dry run cuts no more than any start would, and nothing that may be acknowledged.
         if is_dry_run && !tail.is_harmless(marked.tables) {
-            return Ok(Repair { damage: Some(tail.describe()), is_lossy: true, is_uncertain: true, ..Repair::default() });
+            let damage = format!("{}; the accounts, history and other rows that were written after that are lost", tail.describe());
+            return Ok(Repair { damage: Some(damage), is_lossy: true, is_uncertain: true, ..Repair::default() });
         }
         tail.cut(marked.tables)?;
     }
