@@ -11,6 +11,7 @@ pub mod cluster;
 mod deployment;
 #[rustfmt::skip]
 mod deprecated;
+mod elasticity;
 pub mod history;
 pub mod load;
 pub mod measure;

@@ -32,6 +32,9 @@ pub struct Options {
     /// Offer up to four times the capacity to one node, to three and to Centrifugo, which is downloaded
     #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience", "counts"])]
     overload: bool,
+    /// Add, remove and restart nodes behind nginx under steady traffic
+    #[arg(long, conflicts_with_all = ["peers", "guards", "realistic", "audience", "counts", "overload"])]
+    elasticity: bool,
     /// Further arguments for `hubbub-bench` (see `-- --help`)
     #[arg(last = true)]
     rest: Vec<String>,
@@ -46,6 +49,7 @@ pub fn run(options: &Options) -> Result<()> {
         None if options.realistic => bench.arg("realistic"),
         None if options.audience => bench.arg("audience").args(peers::arguments(&["centrifugo".to_owned()])?),
         None if options.overload => bench.arg("overload").args(peers::arguments(&["centrifugo".to_owned()])?),
+        None if options.elasticity => bench.arg("elasticity"),
         None if options.counts => bench.arg("counts"),
         None => bench.arg("components"),
     };

@@ -182,7 +182,7 @@ async fn create_groups(target: Target, users: &[TestUser], members: Vec<Vec<usiz
     Ok(rooms.into_iter().map(|(room, _)| room).collect())
 }
 
-fn machine(processors: usize) -> String {
+pub(crate) fn machine(processors: usize) -> String {
     let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     format!("{processors} cores, Linux {}", kernel.trim())
 }

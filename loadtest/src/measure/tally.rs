@@ -87,11 +87,22 @@ impl ActionStats {
 pub struct Tally {
     timed: Vec<ActionStats>,
     pub lag: Latencies,
+    /// Connection attempts that did not reach `ready`.
+    #[serde(default)]
+    pub(crate) failed_connects: u64,
+    /// Ready connections that ended although the node had not asked the client to reconnect.
+    #[serde(default)]
+    pub(crate) lost_connections: u64,
 }
 
 impl Default for Tally {
     fn default() -> Self {
-        Self { timed: vec![ActionStats::default(); ActionKind::ALL.len()], lag: Latencies::default() }
+        Self {
+            timed: vec![ActionStats::default(); ActionKind::ALL.len()],
+            lag: Latencies::default(),
+            failed_connects: 0,
+            lost_connections: 0,
+        }
     }
 }
 
@@ -116,6 +127,8 @@ impl Tally {
     pub fn merge(&mut self, other: &Self) {
         self.timed.iter_mut().zip(&other.timed).for_each(|(own, other)| own.merge(other));
         self.lag.merge(&other.lag);
+        self.failed_connects += other.failed_connects;
+        self.lost_connections += other.lost_connections;
     }
 
     /// Marks all completed actions as late, which excludes them from rates.

@@ -8,6 +8,7 @@ mod cleanup;
 mod compare;
 mod components;
 mod counts;
+mod elasticity;
 mod jitter;
 mod node;
 mod output;
@@ -87,6 +88,8 @@ enum Mode {
     Peers(peers::Options),
     /// Offer 0.5, 1, 2 and 4 times the capacity, then 0.5 again: goodput, latency and recovery, optionally compared with Centrifugo
     Overload(overload::Options),
+    /// Add, remove, restart or kill nodes under load: failed requests, pauses, reconnects, store reads, peer messages and connection spread
+    Elasticity(elasticity::Options),
     /// Serve as the minimal durable server that `peers` compares with
     #[command(hide = true)]
     Floor {
@@ -142,6 +145,7 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::AudienceWorker => audience::worker(),
         Mode::Peers(options) => peers::peers(&options),
         Mode::Overload(options) => overload::overload(&options),
+        Mode::Elasticity(options) => runtime()?.block_on(elasticity::elasticity(&options)),
         Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
         Mode::Counts(options) => counts::counts(&options),
         Mode::Regression(options) => regression::regression(&options),

@@ -22,7 +22,7 @@ mod report;
 mod results;
 mod room;
 mod schedule;
-mod server;
+pub(crate) mod server;
 mod socketio;
 pub(crate) mod text;
 mod timer;

@@ -40,7 +40,7 @@ pub use stop::StopSignal;
 
 pub(crate) use build_report::machine;
 pub(crate) use clock::unix_us;
-pub(crate) use prepare::Prepared;
+pub(crate) use prepare::{Prepared, prepare};
 pub(crate) use stages::Connected;
 
 use crate::client::Trust;
@@ -55,7 +55,6 @@ use faults::FaultInjector;
 use fleet::Fleet;
 use job::{CoordinatorMessage, Outcome, WorkerMessage};
 use nodes::ResourceMonitor;
-use prepare::prepare;
 
 pub use crate::deprecated::run::*;
 

@@ -1,5 +1,5 @@
 //! Chooses each virtual user's node and source address. Independent nodes each have their own accounts. In a cluster a user may connect to
-//! any node, and tries the next one after a failure.
+//! any node, and tries a random other one after a failure, as the SDKs do.
 
 use std::net::SocketAddr;
 
@@ -45,14 +45,34 @@ impl Targets {
         Target { node: nodes[node], source: sources.map(|first| source(first, user)), tls: self.tls }
     }
 
-    /// Returns the target to try after `target` failed: the next node of a cluster, or otherwise the same node.
+    /// Returns the target to try after `target` failed: a random other node of a cluster, or otherwise the same node.
     pub fn next(&self, target: Target) -> Target {
         let TargetConfig { nodes, together, .. } = &self.config;
-        let current = nodes.iter().position(|node| *node == target.node).filter(|_| *together);
-        current.map_or(target, |current| Target { node: nodes[(current + 1) % nodes.len()], ..target })
+        let current = nodes.iter().position(|node| *node == target.node).filter(|_| *together && nodes.len() > 1);
+        current.map_or(target, |current| Target { node: nodes[(current + rand::random_range(1..nodes.len())) % nodes.len()], ..target })
     }
 
     pub fn node(&self, address: SocketAddr) -> Target {
         Target { node: address, source: None, tls: self.tls }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn clients_of_a_failed_node_spread_over_all_the_others() {
+        let ports_after_first = |count: u16, together: bool| {
+            let nodes: Vec<_> = (1..=count).map(|port| SocketAddr::from(([127, 0, 0, 1], port))).collect();
+            let first = Target::new(nodes[0]);
+            let targets = TargetConfig { nodes, together, sources: None, trust: None }.build().unwrap();
+            (0..200).map(|_| targets.next(first).node.port()).collect::<BTreeSet<_>>()
+        };
+        assert_eq!(ports_after_first(4, true), BTreeSet::from([2, 3, 4]));
+        assert_eq!(ports_after_first(1, true), BTreeSet::from([1]));
+        assert_eq!(ports_after_first(4, false), BTreeSet::from([1]));
     }
 }

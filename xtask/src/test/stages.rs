@@ -116,7 +116,7 @@ pub const STAGES: &[Stage] = &[
     All.stage(Check, "workflow", "the GitHub Actions workflows", &["actionlint"], || one(linters::workflow())),
     All.stage(Alone, "power", "20 simulated power cuts (needs root)", &["Python"], suites::power),
     All.stage(Alone, "kills", "200 kills of a node under load", &[], suites::kills),
-    All.stage(Alone, "regression", "idle memory, unstable connections, work per post and delivery", &[], suites::regression_checks),
+    All.stage(Alone, "regression", "idle memory, reconnects, resizing and work per post", &["nginx"], suites::regression_checks),
     All.stage(Alone, "observe", "dashboards and alerts", OBSERVE, || observe::run_stage(&build::server()?)),
     All.stage(Alone, "compat-clients", "each release's SDK and load harness against this build", &[], compat::clients),
     All.stage(Alone, "compat-store", "rolling upgrades on the store process", &[], compat::upgrade_on_store_process),

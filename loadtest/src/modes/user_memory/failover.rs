@@ -120,7 +120,7 @@ fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[MonitoredNode
         scenario.people.users = share(scenario.people.users);
         scenario.rooms[0].count = share(scenario.rooms[0].count).max(1);
         let mut options = run::Options { nodes: vec![node.clone()], ..cluster.clone() };
-        // A user fails over to the next address. With one order, a single node would get all the killed node's users.
+        // Each batch creates its rooms through a different node.
         options.addresses[..survivors.len()].rotate_left(number as usize % survivors.len());
         (scenario, options)
     };

@@ -35,7 +35,8 @@ impl User {
                         shared.last_error.replace(Some(format!("signing in again: {error}")));
                     }
                     let requested_delay = if let DisconnectReason::ReconnectAfter(wait) = reason { Some(wait) } else { None };
-                    let outcome = if was_ready { AttemptOutcome::Established { requested_delay } } else { AttemptOutcome::Failed };
+                    let is_established = was_ready || requested_delay.is_some();
+                    let outcome = if is_established { AttemptOutcome::Established { requested_delay } } else { AttemptOutcome::Failed };
                     (outcome, requested_delay.is_some() || !was_ready && !is_unauthenticated)
                 }
                 Err(error) => {
@@ -43,6 +44,12 @@ impl User {
                     (AttemptOutcome::Failed, true)
                 }
             };
+            match outcome {
+                _ if self.connection.borrow().ended => return,
+                AttemptOutcome::Failed => shared.accounting.borrow_mut().tally.failed_connects += 1,
+                AttemptOutcome::Established { requested_delay: None } => shared.accounting.borrow_mut().tally.lost_connections += 1,
+                AttemptOutcome::Established { .. } => {}
+            }
             if try_next_node {
                 self.target.set(shared.targets.next(self.target.get()));
             }

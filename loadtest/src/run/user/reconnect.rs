@@ -15,7 +15,7 @@ pub struct ReconnectBackoff {
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum AttemptOutcome {
-    /// The connection had received `ready`. `requested_delay` is how long the node asked the device to wait.
+    /// The connection had received `ready` or `reconnect`. `requested_delay` is how long the node asked the device to wait.
     Established { requested_delay: Option<Duration> },
     /// The connection never became ready.
     Failed,
