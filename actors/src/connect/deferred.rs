@@ -58,8 +58,8 @@ async fn served_slots(ctx: &Connector) -> HashSet<SlotId> {
         // Recorded at once, because other probes may take seconds.
         let mut unserved = ctx.peers.unserved_slots.lock();
         match status {
-            SlotStatus::NotServed | SlotStatus::Unknown => unserved.insert(slot, grant),
-            SlotStatus::Served | SlotStatus::Unlinked => unserved.remove(&slot),
+            SlotStatus::NotServed => unserved.insert(slot, grant),
+            SlotStatus::Served | SlotStatus::Unlinked | SlotStatus::Unknown => unserved.remove(&slot),
         };
         (status == SlotStatus::Served).then_some(slot)
     });
