@@ -28,7 +28,7 @@ use crate::delivery::room_state;
 use crate::delivery::subscribers::{DeferredRoom, WaitingConnection};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::error::code_of;
-use crate::history::{Confirmation, View};
+use crate::history::{Confirmation, Reader, View};
 use crate::limits::RETRY_NODE_MS;
 use crate::session::core::{Core, Loaded, SessionRoom};
 use crate::session::{Attachment, SessionMessage, load, load_rooms};
@@ -101,8 +101,10 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
-    // Concurrent, so that subscriptions to remote rooms overlap.
-    let joins = stream::iter(session_rooms).map(|session_room| join_or_defer(ctx, &slots, user, session_room, connection));
+    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &ctx.router.ring, &session_rooms, &resume).await;
+    let reader: &Reader = &prepared.reader;
+    // Concurrent, so that the joins that need the store or their own peer messages overlap.
+    let joins = stream::iter(session_rooms).map(|session_room| join_or_defer(ctx, reader, &slots, user, session_room, connection));
     let outcomes: Vec<Option<ListedRoom>> = joins.buffered(JOINS_MAX).try_collect().await.map_err(refusal)?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));
     let mut rooms = Vec::with_capacity(outcomes.len());
@@ -119,7 +121,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
         deferred.entry(position.room).and_modify(|room: &mut DeferredRoom| room.after = position.seq);
     }
     resume.retain(|position| !deferred.contains_key(&position.room));
-    let missed = missed_events(ctx, &rooms, resume).await.map_err(refusal)?;
+    let missed = missed_events(reader, &rooms, resume).await.map_err(refusal)?;
     let ready = Ready {
         level: limits::LEVEL,
         user,
@@ -155,15 +157,16 @@ impl ListedRoom {
 /// Returns `None` if the room does not exist or the user has left it.
 async fn join_or_defer(
     ctx: &Connector,
+    reader: &Reader,
     slots: &UnavailableSlots,
     user: UserId,
     session_room: SessionRoom,
     connection: ConnectionId,
 ) -> Result<Option<ListedRoom>, store::Error> {
-    let joined = slots.attempt(ctx, session_room.room, pin!(ctx.delivery.join(user, &session_room, connection))).await?;
+    let joined = slots.attempt(ctx, session_room.room, pin!(ctx.delivery.join_with(reader, user, &session_room, connection))).await?;
     match joined {
         Some(Some(view)) => {
-            let session_room = ctx.reader.with_mentions(user, session_room, &view).await;
+            let session_room = reader.with_mentions(user, session_room, &view).await;
             Ok(Some(ListedRoom { state: room_state(user, &session_room, &view), deferred: None }))
         }
         Some(None) => Ok(None),
@@ -311,13 +314,13 @@ fn attach_if_active(ctx: &Connector, user: UserId, attachment: Attachment, again
 
 /// Returns what the client missed in the rooms that it resumes: the events if there are few, otherwise a gap. Fails if the client is ahead
 /// of this node and the room's confirmed head is too.
-async fn missed_events(ctx: &Connector, rooms: &[RoomState], resume: Vec<Resume>) -> Result<Vec<EncodedEvent>, store::Error> {
+async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>) -> Result<Vec<EncodedEvent>, store::Error> {
     let heads: HashMap<RoomId, u64> = rooms.iter().map(|room| (room.room, room.head)).collect();
     let mut missed = Vec::new();
     let (mut events_left, mut bytes_left) = (limits::RESUME_EVENTS_MAX as u64, limits::RESUME_BYTES_MAX);
     for Resume { room, seq } in resume {
         let Some(head) = heads.get(&room).copied() else { continue };
-        if head < seq && ctx.reader.head(room, Confirmation::Now).await? > head {
+        if head < seq && reader.head(room, Confirmation::Now).await? > head {
             return Err(store::Error::Unknown("client's resume position is ahead of this node".into()));
         }
         if head <= seq {
@@ -326,7 +329,7 @@ async fn missed_events(ctx: &Connector, rooms: &[RoomState], resume: Vec<Resume>
         }
         let count = head - seq;
         let fits = count <= limits::RESUME_ROOM_EVENTS_MAX && count <= events_left;
-        let events = if fits { ctx.reader.events(room, seq + 1, head).await? } else { Vec::new() };
+        let events = if fits { reader.events(room, seq + 1, head).await? } else { Vec::new() };
         let bytes: usize = events.iter().map(|event| crate::journal::weight(event)).sum();
         if !fits || bytes > bytes_left {
             metrics().resumed(Resumed::Gap).increment(1);

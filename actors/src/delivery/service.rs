@@ -64,7 +64,17 @@ impl Delivery {
     }
     /// Subscribes the connection to the events after the returned view. `None` if the room does not exist or the user has left it.
     pub async fn join(&self, user: UserId, session_room: &SessionRoom, connection: ConnectionId) -> Result<Option<View>, store::Error> {
-        let view = self.subscribers.join(&self.reader, (user, session_room.since), session_room.room, connection).await?;
+        self.join_with(&self.reader, user, session_room, connection).await
+    }
+    /// Like `join`, through a reader that may have prefetched the room's tail.
+    pub(crate) async fn join_with(
+        &self,
+        reader: &Reader,
+        user: UserId,
+        session_room: &SessionRoom,
+        connection: ConnectionId,
+    ) -> Result<Option<View>, store::Error> {
+        let view = self.subscribers.join(reader, (user, session_room.since), session_room.room, connection).await?;
         if view.as_ref().is_some_and(|view| view.online == 0) {
             self.schedule_online_count(session_room.room);
         }

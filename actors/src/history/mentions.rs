@@ -68,7 +68,7 @@ impl Reader {
         if read >= head || (session_room.mentions.is_empty() && latest <= read) {
             return Ok(Vec::new());
         }
-        let tail = self.tail_outline(room).await?;
+        let tail = self.outline_through(room, head).await?;
         let applies = |mentions: &Mentions| mentions.includes(user, session_room.since);
         let recent = tail.iter().filter_map(|event| Mentions::of(event)).filter(applies).map(|mentions| mentions.seq);
         let mut candidates: BTreeSet<u64> = recent.chain(session_room.mentions.iter().copied()).collect();
@@ -94,7 +94,7 @@ impl Reader {
     /// The seq of the newest message that ever had a mention, or 0, and the expired ranges, which share its partition.
     async fn latest_mention(&self, room: RoomId, head: u64) -> Result<(u64, Vec<ExpiredRange>), Error> {
         let read = async {
-            let tail = self.tail_outline(room).await?;
+            let tail = self.outline_through(room, head).await?;
             let (mut stored, mut expired) = (0, Vec::new());
             for row in self.records.scan(Range::all(MentionRow::latest_key(room), 2)).await? {
                 match row.key.sort.is_empty() {

@@ -18,6 +18,7 @@ mod owner;
 mod page;
 mod permit;
 mod pins;
+mod prefetched;
 pub mod project;
 mod purge;
 mod redact;
@@ -33,6 +34,7 @@ use std::sync::Arc;
 
 use cluster::{Kind, NodeId, Ring};
 use futures_util::future::try_join;
+use schema::hash::FastMap;
 use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
 use store::ephemeral::Cache;
@@ -51,6 +53,7 @@ pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
+pub(crate) use prefetched::{PrefetchedTail, replayed_range};
 pub(crate) use rooms::{ROOMS_PAGE, room_list, rooms_in, with_remaining_rows};
 pub use transcript::{AnnotatedMessages, PageStart};
 pub(crate) use unread::Counted;
@@ -79,6 +82,7 @@ pub struct Reader {
     mentions: Arc<mentions::MentionCache>,
     activity: Arc<activity::ActivityCache>,
     inbox: Arc<inbox::InboxCache>,
+    prefetched: Option<Arc<FastMap<RoomId, PrefetchedTail>>>,
     pub(crate) restrictions: SharedSource,
     pub(crate) clock: Arc<CheckedClock>,
 }
@@ -102,6 +106,7 @@ impl Reader {
             mentions: Arc::default(),
             activity: Arc::default(),
             inbox: Arc::default(),
+            prefetched: None,
             clock: Arc::default(),
         }
     }
@@ -157,8 +162,12 @@ impl Reader {
     /// Returns the contiguous events `from..=to`, with deleted content erased and placeholders for dropped events. `to` must not exceed the
     /// applied head. Fails with the store's error, or with `Corrupt` if a gap persists.
     pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
+        let mut prefetched = self.prefetched_excerpt(room, from, to);
         for _ in 0..READS_MAX {
-            let tail = self.tail_excerpt(room, from, to).await?;
+            let tail = match prefetched.take() {
+                Some(tail) => tail,
+                None => self.tail_excerpt(room, from, to).await?,
+            };
             let (floor, mut events) = try_join(self.floor_for(room, from, &tail), self.contiguous_events(room, from, to, &tail)).await?;
             if (1..=floor.min(to)).contains(&from) {
                 // Boxed, so that the future of the common case is small.

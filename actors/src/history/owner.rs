@@ -147,8 +147,18 @@ impl Reader {
     }
 
     /// Returns `None` if the user is not a member as of the applied events. If `is_member` is true, only the tail is checked.
-    pub(crate) async fn join_point(&self, room: RoomId, user: UserId, is_member: bool) -> Result<Option<JoinPoint>, store::Error> {
-        let fetched = self.fetch_tail(room, Confirmation::Lately).await?;
+    /// `last_removal` is the seq of the last member removal that this node has broadcast. An older tail cannot prove a membership.
+    pub(crate) async fn join_point(
+        &self,
+        room: RoomId,
+        user: UserId,
+        is_member: bool,
+        last_removal: u64,
+    ) -> Result<Option<JoinPoint>, store::Error> {
+        let fetched = match self.prefetched_through(room, last_removal).filter(|_| self.owner(room).is_some()) {
+            Some(tail) => FetchedTail { tail: tail.events.clone(), source: TailSource::Remote { broadcast_head: Some(tail.head) } },
+            None => self.fetch_tail(room, Confirmation::Lately).await?,
+        };
         let membership = last_membership(user, &fetched.tail);
         let is_known = is_member && membership.is_none();
         if !is_known && self.role_or_stored(room, user, membership).await?.is_none() {

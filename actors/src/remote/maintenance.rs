@@ -40,7 +40,7 @@ pub(super) fn spawn(ctx: &Arc<Inbound>) {
 
 fn tick(ctx: &Arc<Inbound>) {
     let (peers, subscribers) = (&ctx.peers, &ctx.subscribers);
-    subscribers.evict_idle(Instant::now());
+    subscribers.evict_idle_batched(Instant::now(), |node| ctx.ring.understands_extra(node));
     ctx.sessions.asleep.expire(Instant::now());
     peers.handovers.lock().expire(Instant::now());
     peers.forwarded_markers.lock().expire(Instant::now().into_std());

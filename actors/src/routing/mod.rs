@@ -3,6 +3,7 @@
 //! Invariant: any peer message may be lost with its link session, without losing data. Whatever still matters is resent to the current
 //! owner of the room or session.
 
+mod batches;
 pub mod directory;
 mod forwarded_changes;
 mod forwarded_markers;
@@ -18,6 +19,7 @@ mod session_requests;
 mod tail_users;
 mod transport;
 
+pub(crate) use batches::MessageBatches;
 pub use handovers::HANDOVER_TTL;
 pub(crate) use outages::STALL_SECONDS;
 pub use peers::{FORWARD_TIMEOUT_MS, FRAME_BYTES, Peers, RecentMemberships};

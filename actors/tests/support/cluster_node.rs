@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::pin::Pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
 use actors::peer::{PeerTransport, Peers};
@@ -12,7 +13,7 @@ use bytes::Bytes;
 use cluster::link::{Lane, Limits, Listener, Mesh, SimNet};
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
-use schema::peer::{PeerMessage, PeerRequest};
+use schema::peer::{ExtraMessage, ExtraRequest, PeerMessage, PeerRequest};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{RoomId, UserId};
 use store::sim::SimStore;
@@ -45,17 +46,35 @@ struct RecordingTransport {
 
 #[derive(Default)]
 struct Traffic {
+    /// Includes the content of batches.
     messages: Mutex<Vec<(NodeId, PeerMessage)>>,
     requests: watch::Sender<Vec<(NodeId, PeerRequest)>>,
+    extra_messages: Mutex<Vec<(NodeId, ExtraMessage)>>,
+    extra_requests: watch::Sender<Vec<(NodeId, ExtraRequest)>>,
+    /// A batch counts once.
+    message_frames: AtomicUsize,
 }
 
 impl PeerTransport for RecordingTransport {
     fn say(&self, to: NodeId, message: Bytes) -> bool {
-        self.traffic.messages.lock().push((to, from_msgpack(&message).expect("a valid peer message")));
+        self.traffic.message_frames.fetch_add(1, Ordering::Relaxed);
+        match from_msgpack(&message) {
+            Ok(message) => self.traffic.messages.lock().push((to, message)),
+            Err(_) => self.traffic.extra_messages.lock().push((to, from_msgpack(&message).expect("a valid peer message"))),
+        }
+        if let Ok(ExtraMessage::Batch { messages }) = from_msgpack(&message) {
+            self.traffic.messages.lock().extend(messages.into_iter().map(|message| (to, message)));
+        }
         self.mesh.send(to, message).is_ok()
     }
     fn ask(&self, to: NodeId, request: Bytes, timeout: Duration) -> Pin<Box<dyn Future<Output = Option<Bytes>> + Send>> {
-        self.traffic.requests.send_modify(|requests| requests.push((to, from_msgpack(&request).expect("a valid peer request"))));
+        match from_msgpack(&request) {
+            Ok(request) => self.traffic.requests.send_modify(|requests| requests.push((to, request))),
+            Err(_) => {
+                let request = from_msgpack(&request).expect("a valid peer request");
+                self.traffic.extra_requests.send_modify(|requests| requests.push((to, request)));
+            }
+        }
         PeerTransport::ask(&*self.mesh, to, request, timeout)
     }
     fn up(&self) -> Vec<NodeId> {
@@ -123,7 +142,24 @@ impl ClusterNode {
 
     /// The number of RPCs that this node has sent.
     pub fn rpc_count(&self) -> usize {
-        self.traffic.requests.borrow().len()
+        self.traffic.requests.borrow().len() + self.traffic.extra_requests.borrow().len()
+    }
+
+    /// The messages and RPCs that this node has sent, and one response for each RPC.
+    pub fn link_message_count(&self) -> usize {
+        self.traffic.message_frames.load(Ordering::Relaxed) + 2 * self.rpc_count()
+    }
+
+    /// Whether this node has sent node `to` anything that 0.3.0 does not know.
+    pub fn has_sent_extra(&self, to: u64) -> bool {
+        self.traffic.extra_messages.lock().iter().any(|(node, _)| node.0 == to)
+            || self.traffic.extra_requests.borrow().iter().any(|(node, _)| node.0 == to)
+    }
+
+    /// Waits until this node has asked `owner` to prepare a connection's joins.
+    pub async fn wait_for_join_request(&self, owner: u64) {
+        let is_match = |(to, request): &(NodeId, ExtraRequest)| to.0 == owner && matches!(request, ExtraRequest::Join { .. });
+        self.traffic.extra_requests.subscribe().wait_for(|requests| requests.iter().any(is_match)).await.expect("the recorder is alive");
     }
 
     /// Waits for a matching message among those that `take_sent` has not taken.

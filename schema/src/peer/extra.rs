@@ -3,16 +3,26 @@
 
 use serde::{Deserialize, Serialize};
 
+use super::{PeerMessage, RoomView};
+use crate::event::Event;
+use crate::id::RoomId;
+
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ExtraMessage {}
+pub enum ExtraMessage {
+    /// Counts or `Unfollow`s of many rooms. They are handled in order, as if each had been sent alone.
+    Batch { messages: Vec<PeerMessage> },
+}
 
 /// The response is the [`ExtraResponse`] variant of the same name, or `Unavailable`.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
-pub enum ExtraRequest {}
+pub enum ExtraRequest {
+    /// To the owner of `rooms`: returns what a connection needs to join each of them, and subscribes the sender where it asks for that.
+    Join { rooms: Vec<RoomJoin> },
+}
 
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -20,4 +30,31 @@ pub enum ExtraRequest {}
 pub enum ExtraResponse {
     /// Encoded like `PeerResponse::Unavailable`, which is an older node's response to a request that it cannot decode.
     Unavailable,
+    /// In the order of the request. `None`: the room is not ready here. If the list is shorter, the caller asks again for the rest.
+    Join { rooms: Vec<Option<JoinedRoom>> },
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomJoin {
+    pub room: RoomId,
+    /// The sender has no view of the room. The owner treats this like `Follow`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub subscribe: bool,
+    /// The client's resume position.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub after: Option<u64>,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct JoinedRoom {
+    /// The room's broadcast head.
+    pub head: u64,
+    /// The unprojected events, as for `TailExcerpt`. They include the messages from `after` to `head`, unless there are too many to replay.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub tail: Vec<Event>,
+    /// Confirms `subscribe`. All events after `head` are sent as `Shown`, and may overtake this response.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub view: Option<Box<RoomView>>,
 }

@@ -11,7 +11,7 @@ mod rpc;
 pub mod trace;
 
 #[doc(hidden)]
-pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse};
+pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin};
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
 pub use receipts::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 pub use rpc::{PeerRequest, PeerResponse, RoomRpc};

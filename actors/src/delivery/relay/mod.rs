@@ -22,6 +22,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::delivery::Delivery;
+use crate::routing::MessageBatches;
 use online::Online;
 pub(super) use receipts::MARKERS_MAX;
 use receipts::Receipts;
@@ -164,43 +165,41 @@ impl Relay {
             let is_local = |room| delivery.reader.owner(room).is_none();
             self.inner.lock().routes_receipts = delivery.routes_receipts();
             let events = self.tick(delivery.router.elapsed_ms(), table, &is_local);
-            self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers));
-            // A count is only valid for the current routing table, so it is not delayed.
-            let (counts, others): (Vec<_>, Vec<_>) = events.into_iter().partition(|(_, event)| matches!(event, ServerEvent::Online(_)));
-            counts.into_iter().for_each(|(room, event)| self.send(&delivery, table, room, event));
+            let (mut batches, mut others) = (MessageBatches::default(), Vec::new());
+            self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers, &mut batches));
+            for (room, event) in events {
+                match event {
+                    // A count is only valid for the current routing table, so it is not delayed.
+                    ServerEvent::Online(online) => self.send_online(&delivery, table, room, online.count, &mut batches),
+                    event => others.push((room, event)),
+                }
+            }
+            batches.send(&delivery.peers, |node| delivery.ring.understands_extra(node));
             delivery.subscribers.tick();
             drop(delivery);
             pacing::spread(others, |(room, event)| {
                 if let Some(delivery) = ctx.upgrade() {
-                    self.send(&delivery, table, room, event);
+                    send(&delivery, room, event);
                 }
             })
             .await;
         }
     }
 
-    /// `table` is the version of the routing table when the event was made.
-    fn send(&self, ctx: &Arc<Delivery>, table: u64, room: RoomId, event: ServerEvent) {
-        match (ctx.reader.owner(room), event) {
-            (None, ServerEvent::Online(online)) if online.count < ANONYMOUS_COUNT => {
-                match ctx.reader.restrictions.get().map_or(Some(false), |source| source.hides_online_count(room)) {
-                    Some(is_hidden) => {
-                        let count = if is_hidden { 0 } else { online.count };
-                        ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Online(schema::server::Online { room, count }), None);
-                    }
-                    None => self.schedule_count(room),
-                }
+    /// `table` is the version of the routing table when the count was taken.
+    fn send_online(&self, ctx: &Delivery, table: u64, room: RoomId, count: u32, batches: &mut MessageBatches) {
+        match ctx.reader.owner(room) {
+            None => {
+                let restrictions = ctx.reader.restrictions.get().filter(|_| count < ANONYMOUS_COUNT);
+                let Some(is_hidden) = restrictions.map_or(Some(false), |source| source.hides_online_count(room)) else {
+                    return self.schedule_count(room);
+                };
+                let count = if is_hidden { 0 } else { count };
+                ctx.subscribers.broadcast_count(room, ServerEvent::Online(schema::server::Online { room, count }), batches);
             }
-            (None, ServerEvent::Read(read)) => ctx.broadcast_receipts(read),
-            (None, event) => ctx.subscribers.broadcast_ephemeral(room, event, None),
             // The count may have been taken while this node owned the room, and then includes other nodes' users.
-            (Some(_), ServerEvent::Online(_)) if ctx.ring.version() != table => self.schedule_count(room),
-            (Some(owner), ServerEvent::Online(online)) => _ = ctx.peers.send(owner, &PeerMessage::Online { room, count: online.count }),
-            (Some(_), ServerEvent::Read(read)) => {
-                read.marks.iter().for_each(|marker| ctx.send_receipt(room, marker.user, marker.seq, marker.delivered));
-            }
-            // The room has just moved, and typing state is not handed over.
-            (Some(_), _) => {}
+            Some(_) if ctx.ring.version() != table => self.schedule_count(room),
+            Some(owner) => batches.add(owner, PeerMessage::Online { room, count }),
         }
     }
 
@@ -213,12 +212,12 @@ impl Relay {
         })
     }
 
-    fn send_viewers(&self, ctx: &Delivery, table: u64, Viewers { room, count }: Viewers) {
+    fn send_viewers(&self, ctx: &Delivery, table: u64, Viewers { room, count }: Viewers, batches: &mut MessageBatches) {
         match ctx.reader.owner(room) {
             // The count is a total or a share, depending on who owned the room when it was taken.
             _ if ctx.ring.version() != table => self.change().viewers.schedule(room),
-            None => ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Viewers(Viewers { room, count }), None),
-            Some(owner) => _ = ctx.peers.send(owner, &PeerMessage::Viewers { room, count }),
+            None => ctx.subscribers.broadcast_count(room, ServerEvent::Viewers(Viewers { room, count }), batches),
+            Some(owner) => batches.add(owner, PeerMessage::Viewers { room, count }),
         }
     }
 
@@ -241,6 +240,19 @@ impl Relay {
             typing.collect_due(now_ms, &mut events);
         }
         events
+    }
+}
+
+/// Sends typing or receipts.
+fn send(ctx: &Arc<Delivery>, room: RoomId, event: ServerEvent) {
+    match (ctx.reader.owner(room), event) {
+        (None, ServerEvent::Read(read)) => ctx.broadcast_receipts(read),
+        (None, event) => ctx.subscribers.broadcast_ephemeral(room, event, None),
+        (Some(_), ServerEvent::Read(read)) => {
+            read.marks.iter().for_each(|marker| ctx.send_receipt(room, marker.user, marker.seq, marker.delivered));
+        }
+        // The room has just moved, and typing state is not handed over.
+        (Some(_), _) => {}
     }
 }
 

@@ -4,6 +4,7 @@
 use std::collections::VecDeque;
 use std::time::Duration;
 
+use cluster::NodeId;
 use parking_lot::Mutex;
 use schema::RoomId;
 use schema::hash::FastMap;
@@ -11,6 +12,7 @@ use schema::peer::PeerMessage;
 use tokio::time::Instant;
 
 use super::{Entry, Subscribers};
+use crate::routing::MessageBatches;
 use crate::telemetry::metrics::metrics;
 
 pub use crate::deprecated::subscribers_idle::*;
@@ -54,29 +56,49 @@ impl Subscribers {
         let Some(entry) = shard.get_mut(&room).filter(|entry| entry.is_idle()) else { return };
         let is_retained = entry.is_worth_retaining() && (entry.is_retained || self.idle.push(room));
         entry.is_retained = is_retained;
-        if !is_retained {
-            self.evict(shard, room);
+        if !is_retained && let Some(owner) = evict(shard, room) {
+            self.peers.send(owner, &PeerMessage::Unfollow { room });
         }
     }
 
     /// Evicts the rooms whose retention has expired and that are still idle.
     pub fn evict_idle(&self, now: Instant) {
+        self.evict_idle_batched(now, |_| false);
+    }
+
+    /// Like `evict_idle`, with one message to each owner that understands batches.
+    pub(crate) fn evict_idle_batched(&self, now: Instant, understands_batches: impl Fn(NodeId) -> bool) {
+        let (mut batches, mut ended) = (MessageBatches::default(), Vec::new());
         while let Some(room) = self.idle.pop_expired(now) {
             let mut shard = self.shard(room).lock();
             let Some(entry) = shard.get_mut(&room) else { continue };
             entry.is_retained = false;
-            if entry.is_idle() {
-                self.evict(&mut shard, room);
+            if entry.is_idle()
+                && let Some(owner) = evict(&mut shard, room)
+            {
+                batches.add(owner, PeerMessage::Unfollow { room });
+                ended.push((room, owner));
             }
         }
+        batches.send(&self.peers, understands_batches);
+        ended.into_iter().for_each(|(room, owner)| self.renew_subscription(room, owner));
     }
 
-    fn evict(&self, shard: &mut FastMap<RoomId, Entry>, room: RoomId) {
-        let owner = shard.remove(&room).and_then(|entry| entry.remote).and_then(|remote| remote.subscriptions.owner());
-        if let Some(owner) = owner {
-            self.peers.send(owner, &PeerMessage::Unfollow { room });
+    /// Repeats a subscription that began after the room's eviction, because its request may have overtaken the `Unfollow`.
+    fn renew_subscription(&self, room: RoomId, owner: NodeId) {
+        if let Some(entry) = self.shard(room).lock().get_mut(&room)
+            && let Some(remote) = entry.remote.as_deref_mut().filter(|remote| remote.subscriptions.is_subscribed_to(owner))
+        {
+            let request_id = self.next_request_id();
+            remote.subscriptions.reset(Some(owner), request_id);
+            self.peers.send(owner, &entry.subscribe_message(room, request_id));
         }
     }
+}
+
+/// Returns the node that must be sent `Unfollow`.
+fn evict(shard: &mut FastMap<RoomId, Entry>, room: RoomId) -> Option<NodeId> {
+    shard.remove(&room)?.remote?.subscriptions.owner()
 }
 
 #[cfg(test)]

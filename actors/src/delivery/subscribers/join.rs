@@ -68,7 +68,8 @@ impl Subscribers {
                 }
                 continue;
             }
-            let Some(join_point) = reader.join_point(room, user, pending.is_member(since)).await? else { return Ok(None) };
+            let is_member = pending.is_member(since);
+            let Some(join_point) = reader.join_point(room, user, is_member, state.last_removal).await? else { return Ok(None) };
             // The join point is invalid once the room has moved to or from this node.
             let is_owner_unchanged = || join_point.is_local == reader.owner(room).is_none();
             while is_owner_unchanged() && (join_point.is_local && !reader.is_room_caught_up(room) || !pending.has_reached(join_point.since))
@@ -123,6 +124,8 @@ pub(super) struct EntryState {
     pub(super) has_view: bool,
     pub(super) broadcasts: u64,
     removals: u64,
+    /// No member removal that this node has broadcast has a higher seq.
+    last_removal: u64,
 }
 
 impl PendingJoin<'_> {
@@ -131,7 +134,12 @@ impl PendingJoin<'_> {
     }
 
     pub(super) fn state(&self) -> EntryState {
-        self.with(|entry| EntryState { has_view: entry.view.is_some(), broadcasts: entry.broadcasts, removals: entry.removals })
+        self.with(|entry| EntryState {
+            has_view: entry.view.is_some(),
+            broadcasts: entry.broadcasts,
+            removals: entry.removals,
+            last_removal: entry.view.as_deref().map_or(0, |view| view.removed.unwrap_or(view.head)),
+        })
     }
 
     /// See [`View::is_still_member`]. Call this after `state`, so that a later removal repeats the check.

@@ -9,6 +9,7 @@ mod audience;
 mod deferred;
 pub mod idle;
 mod join;
+mod prefetch;
 mod pressure;
 mod reaction_buffer;
 mod reactions;
@@ -34,7 +35,7 @@ use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 pub use crate::deprecated::subscribers::*;
 use crate::history::{View, access_after};
-use crate::routing::Peers;
+use crate::routing::{MessageBatches, Peers};
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
 use audience::Audience;
@@ -107,7 +108,7 @@ impl Outgoing {
 #[derive(Default)]
 struct Entry {
     view: Option<Box<View>>,
-    /// Counts broadcasts. A view that was loaded while this changed must be reloaded.
+    /// Counts broadcasts, and online counts that found no view. A view that was loaded while this changed must be reloaded.
     broadcasts: u64,
     /// Counts member removals. A membership check that was made while this changed must be repeated.
     removals: u64,
@@ -301,9 +302,19 @@ impl Subscribers {
         }
         self.push_ephemeral(entry, room, event, except);
     }
+    /// Like `broadcast_ephemeral` for a count of online members or viewers, but adds the peer messages to `batches`.
+    pub(crate) fn broadcast_count(&self, room: RoomId, event: ServerEvent, batches: &mut MessageBatches) {
+        let mut shard = self.shard(room).lock();
+        let Some(entry) = shard.get_mut(&room) else { return };
+        for node in entry.remote.iter().flat_map(|remote| &remote.subscriptions.followers) {
+            batches.add(*node, PeerMessage::Told { room, event: event.clone(), except: None });
+        }
+        self.push_ephemeral(entry, room, event, None);
+    }
     pub fn broadcast_ephemeral_locally(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
+            entry.broadcasts += u64::from(entry.view.is_none() && matches!(event, ServerEvent::Online(_)));
             self.push_ephemeral(entry, room, event, except);
         }
     }

@@ -41,6 +41,8 @@ pub(super) struct RemoteEntry {
     /// Notified when the owner responds or the room becomes local.
     responded: Arc<Notify>,
     stall: StallTimer,
+    /// The pending request has just been sent with other rooms' (`prefetch.rs`), so it is too early to repeat it alone.
+    pub skips_next_retry: bool,
 }
 
 /// Sends applied events to remote subscribers, in frames of bounded size that are encoded once.
@@ -151,10 +153,7 @@ impl PendingJoin<'_> {
             let events: Vec<&Arc<Event>> = missed.iter().chain(&since).collect();
             send_events((peers, &self.subscribers.tracer), room, &[subscriber], &events);
             peers.send(subscriber, &PeerMessage::Following { room, view: view.clone().into(), ask: request_id });
-            let subscribers = &mut entry.remote.get_or_insert_default().subscriptions.followers;
-            if !subscribers.contains(&subscriber) {
-                subscribers.push(subscriber);
-            }
+            entry.remote.get_or_insert_default().subscriptions.add_follower(subscriber);
             true
         })
     }
@@ -192,7 +191,7 @@ impl PendingJoin<'_> {
 
 /// The subscriber's side.
 impl Subscribers {
-    fn next_request_id(&self) -> u64 {
+    pub(super) fn next_request_id(&self) -> u64 {
         self.last_request_id.fetch_add(1, Ordering::Relaxed) + 1
     }
 
@@ -298,7 +297,8 @@ impl Subscribers {
                 let pending = remote.subscriptions.pending_subscription();
                 let is_unlinked = remote.subscriptions.owner().is_some_and(|owner| !linked.contains(&owner));
                 let is_report_due = remote.stall.tick(pending.is_some() || is_unlinked);
-                if let Some((owner, request_id)) = pending {
+                let is_retry_due = !std::mem::take(&mut remote.skips_next_retry);
+                if is_retry_due && let Some((owner, request_id)) = pending {
                     self.peers.send(owner, &entry.subscribe_message(*room, request_id));
                 }
                 if let Some(head) = entry.head().filter(|_| is_report_due && !entry.workers.is_empty()) {
@@ -355,7 +355,7 @@ impl Subscribers {
 
 impl Entry {
     /// Builds a subscription request from the local head.
-    fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
+    pub(super) fn subscribe_message(&self, room: RoomId, request_id: u64) -> PeerMessage {
         PeerMessage::Follow { room, known: self.head(), ask: request_id, view: self.view.as_deref().cloned().map(Into::into) }
     }
     pub(super) fn head(&self) -> Option<u64> {
@@ -369,7 +369,7 @@ impl Entry {
         let local_head = self.head();
         Some(self.remote.as_mut()?.subscriptions.on_events(sender, local_head, first, request_id))
     }
-    fn wake_joins(&self) {
+    pub(super) fn wake_joins(&self) {
         self.remote.as_ref().inspect(|remote| remote.responded.notify_waiters());
     }
 }

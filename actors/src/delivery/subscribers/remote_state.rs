@@ -68,6 +68,12 @@ impl RemoteSubscriptions {
         self.owner
     }
 
+    pub(super) fn add_follower(&mut self, node: NodeId) {
+        if !self.followers.contains(&node) {
+            self.followers.push(node);
+        }
+    }
+
     /// Starts a subscription for a room that has no local view. Returns the ID of the pending request, which is `request_id` if there was
     /// none, or `None` if the owner reported that the room does not exist.
     pub fn subscribe(&mut self, owner: NodeId, request_id: u64) -> Option<u64> {

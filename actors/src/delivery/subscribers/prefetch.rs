@@ -1,0 +1,202 @@
+//! Prepares the joins of an initial sync with one RPC per owner, which subscribes this node to the rooms that it lacks and returns each
+//! room's head and tail. A room that the response omits is joined with its own messages, so a failure here only costs time.
+//!
+//! The response is not ordered with the owner's peer messages. A view from it is therefore used only if nothing has arrived for the room
+//! since the request: whatever the owner sent after that view then still follows it.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, HashMap};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster::{NodeId, Ring};
+use futures_util::future::join_all;
+use futures_util::{StreamExt, stream};
+use schema::client::Resume;
+use schema::peer::{ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, SessionRoom};
+use schema::{RoomId, SlotId};
+
+use super::Subscribers;
+use super::join::PendingJoin;
+use crate::history::{PrefetchedTail, Reader, View, replayed_range};
+use crate::routing::FRAME_BYTES;
+
+/// Maximum rooms in one request.
+const ROOMS_MAX: usize = 2_048;
+/// How long an owner waits for its store before it responds with the rooms that are ready. Shorter than the caller's timeout.
+const LOAD_TIMEOUT: Duration = Duration::from_secs(1);
+const CONCURRENT_SLOTS: usize = 64;
+/// The usual encoded size of a room in a response, and of its view without the name and topic. The largest are below twice these.
+const ROOM_BYTES: usize = 32;
+const VIEW_BYTES: usize = 192;
+
+/// Must be held until the joins have ended.
+pub(crate) struct PreparedJoins<'a> {
+    /// Answers from the prefetched tails where it can.
+    pub reader: Cow<'a, Reader>,
+    _entries: BTreeMap<NodeId, Vec<PendingJoin<'a>>>,
+}
+
+/// A subscription that waits for its view.
+#[derive(Clone, Copy)]
+struct AwaitedView {
+    request_id: u64,
+    broadcasts: u64,
+}
+
+/// The subscriber's side.
+impl Subscribers {
+    pub(crate) async fn prepare_joins<'a>(
+        &'a self,
+        reader: &'a Reader,
+        ring: &Ring,
+        rooms: &[SessionRoom],
+        resume: &[Resume],
+    ) -> PreparedJoins<'a> {
+        let linked = self.peers.linked_nodes();
+        let mut entries: BTreeMap<NodeId, Vec<PendingJoin<'a>>> = BTreeMap::new();
+        for session_room in rooms {
+            if let Some(owner) = reader.owner(session_room.room).filter(|owner| linked.contains(owner) && ring.understands_extra(*owner)) {
+                entries.entry(owner).or_default().push(self.start_join(session_room.room));
+            }
+        }
+        if entries.is_empty() {
+            return PreparedJoins { reader: Cow::Borrowed(reader), _entries: entries };
+        }
+        let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
+        let mut fetches = Vec::with_capacity(entries.len());
+        for (owner, joins) in &entries {
+            fetches.push(self.prefetch(reader, *owner, joins, &positions));
+        }
+        let fetched = join_all(fetches).await;
+        let tails = fetched.into_iter().flatten().collect();
+        PreparedJoins { reader: Cow::Owned(reader.with_prefetched(tails)), _entries: entries }
+    }
+
+    async fn prefetch(
+        &self,
+        reader: &Reader,
+        owner: NodeId,
+        joins: &[PendingJoin<'_>],
+        positions: &HashMap<RoomId, u64>,
+    ) -> Vec<(RoomId, PrefetchedTail)> {
+        let (mut tails, mut done) = (Vec::with_capacity(joins.len()), 0);
+        while done < joins.len() {
+            let batch = &joins[done..joins.len().min(done + ROOMS_MAX)];
+            let (mut requested, mut awaited) = (Vec::with_capacity(batch.len()), Vec::with_capacity(batch.len()));
+            for pending in batch {
+                let view = pending.await_view(reader, owner);
+                requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), after: positions.get(&pending.room).copied() });
+                awaited.push(view);
+            }
+            let rooms = match self.peers.rpc_extra(owner, &ExtraRequest::Join { rooms: requested }).await {
+                Some(ExtraResponse::Join { rooms }) if !rooms.is_empty() => rooms,
+                _ => break,
+            };
+            done += rooms.len();
+            for ((pending, awaited), joined) in batch.iter().zip(awaited).zip(rooms) {
+                let Some(JoinedRoom { head, tail, view }) = joined else { continue };
+                if let (Some(awaited), Some(view)) = (awaited, view) {
+                    pending.accept_view(reader, owner, awaited, View::from(*view));
+                }
+                let events = tail.into_iter().map(Arc::new).collect();
+                tails.push((pending.room, PrefetchedTail { head, after: positions.get(&pending.room).copied(), events }));
+            }
+        }
+        tails
+    }
+}
+
+impl PendingJoin<'_> {
+    /// Starts a subscription, unless the room has a view or has moved.
+    fn await_view(&self, reader: &Reader, owner: NodeId) -> Option<AwaitedView> {
+        self.with(|entry| {
+            if entry.view.is_some() || reader.owner(self.room) != Some(owner) {
+                return None;
+            }
+            let remote = entry.remote.get_or_insert_default();
+            let request_id = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id())?;
+            remote.skips_next_retry = true;
+            Some(AwaitedView { request_id, broadcasts: entry.broadcasts })
+        })
+    }
+
+    /// If the view is not used, the subscription stays pending and the join requests it again.
+    fn accept_view(&self, reader: &Reader, owner: NodeId, awaited: AwaitedView, view: View) {
+        self.with(|entry| {
+            let is_unchanged = entry.view.is_none() && entry.broadcasts == awaited.broadcasts && reader.owner(self.room) == Some(owner);
+            if is_unchanged
+                && let Some(remote) = entry.remote.as_deref_mut()
+                && remote.subscriptions.pending_subscription() == Some((owner, awaited.request_id))
+            {
+                remote.subscriptions.on_subscribed(owner, None, view.head, awaited.request_id);
+                entry.view = Some(Box::new(view));
+                entry.wake_joins();
+            }
+        });
+    }
+}
+
+/// The room owner's side.
+impl Subscribers {
+    /// Answers [`ExtraRequest::Join`] for as many of the rooms as fit in a frame.
+    pub(crate) async fn serve_joins(&self, reader: &Reader, subscriber: NodeId, rooms: &[RoomJoin]) -> Vec<Option<JoinedRoom>> {
+        let entries: Vec<PendingJoin<'_>> = rooms.iter().map(|request| self.start_join(request.room)).collect();
+        let mut unready: BTreeMap<SlotId, Vec<&PendingJoin<'_>>> = BTreeMap::new();
+        for pending in &entries {
+            let slot = reader.slot(pending.room);
+            if !reader.is_ownership_confirmed(slot) || !pending.state().has_view {
+                unready.entry(slot).or_default().push(pending);
+            }
+        }
+        let mut loads = Vec::with_capacity(unready.len());
+        for (slot, joins) in &unready {
+            loads.push(load_slot(reader, *slot, joins));
+        }
+        let _ = tokio::time::timeout(LOAD_TIMEOUT, stream::iter(loads).buffer_unordered(CONCURRENT_SLOTS).count()).await;
+
+        let (mut response, mut bytes) = (Vec::with_capacity(rooms.len()), 0);
+        for (pending, request) in entries.iter().zip(rooms) {
+            let joined = pending.serve(reader, subscriber, request).filter(|joined| weight(joined) <= FRAME_BYTES);
+            bytes += joined.as_ref().map_or(0, weight);
+            if bytes > FRAME_BYTES {
+                break;
+            }
+            response.push(joined);
+        }
+        response
+    }
+}
+
+/// Confirms the slot's ownership and loads its rooms' views. It does not wait for a slot that is not served yet.
+async fn load_slot(reader: &Reader, slot: SlotId, joins: &[&PendingJoin<'_>]) -> Result<(), store::Error> {
+    if reader.ensure_ownership_confirmed(slot).await? {
+        for pending in joins {
+            pending.load_view(reader).await?;
+        }
+    }
+    Ok(())
+}
+
+impl PendingJoin<'_> {
+    fn serve(&self, reader: &Reader, subscriber: NodeId, request: &RoomJoin) -> Option<JoinedRoom> {
+        if !reader.is_ownership_confirmed(reader.slot(self.room)) {
+            return None;
+        }
+        let (head, view) = self.with(|entry| {
+            let view = entry.view.as_deref()?;
+            if !request.subscribe {
+                return Some((view.head, None));
+            }
+            entry.remote.get_or_insert_default().subscriptions.add_follower(subscriber);
+            Some((view.head, Some(Box::new(view.clone().into()))))
+        })?;
+        let tail = reader.local_excerpt(self.room, &replayed_range(request.after, head))?;
+        Some(JoinedRoom { head, tail: tail.into_iter().map(Arc::unwrap_or_clone).collect(), view })
+    }
+}
+
+fn weight(joined: &JoinedRoom) -> usize {
+    let view = joined.view.as_ref().map_or(0, |view| VIEW_BYTES + view.settings.name.len() + view.settings.topic.len());
+    ROOM_BYTES + view + joined.tail.iter().map(crate::journal::weight).sum::<usize>()
+}

@@ -1,0 +1,231 @@
+//! Connecting and disconnecting cost peer messages per node, not per room.
+
+use std::time::Duration;
+
+use actors::worker_queue::WorkerCommand;
+use cluster::NodeId;
+use schema::client::{Resume, RoomCommand};
+use schema::peer::PeerMessage;
+use schema::server::Ready;
+use schema::{RoomId, ServerEvent, UserId};
+use store::op::Op;
+use store::sim::Fault;
+
+use crate::support::{ClusterNode, TestCluster, connection_id, header};
+
+/// Nodes 2 and 3 own the rooms.
+const OWNERS: usize = 2;
+const MESSAGES_PER_OWNER: usize = 4;
+/// Counts are spread over four ticks.
+const BATCHES_PER_COUNT: usize = 4;
+const LATENCY: Duration = Duration::from_millis(100);
+
+async fn pass(duration: Duration) {
+    tokio::time::sleep(duration).await; // poll: paused time
+}
+
+/// Ada's session and connections are on node 1. Bob owns the rooms.
+struct Fixture {
+    cluster: TestCluster,
+    ada: UserId,
+    bob: UserId,
+    rooms: Vec<RoomId>,
+}
+
+impl Fixture {
+    async fn new(cluster: TestCluster, count: u64) -> Self {
+        let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+        let mut rooms = Vec::new();
+        for owner in (0..count).map(|n| 2 + n % 2) {
+            rooms.push(cluster.create_group(owner, owner, bob, &[ada]).await);
+        }
+        pass(Duration::from_secs(5)).await;
+        Self { cluster, ada, bob, rooms }
+    }
+
+    fn messages(&self) -> usize {
+        self.cluster.nodes.iter().map(ClusterNode::link_message_count).sum()
+    }
+
+    /// Returns `ready`, the frames after it, and the peer messages that it took.
+    async fn connect(&self, connection: u32, resumed_at: Option<u64>) -> (Ready, Vec<ServerEvent>, usize) {
+        let resume = self.rooms.iter().filter_map(|room| Some(Resume { room: *room, seq: resumed_at? })).collect();
+        let before = self.messages();
+        self.cluster.node(1).connect(self.ada, connection, resume).await.unwrap();
+        let (ready, following) = self.cluster.node(1).wait_for_initial_sync(connection).await;
+        (ready, following, self.messages() - before)
+    }
+
+    fn disconnect(&self, connection: u32) {
+        let node = &self.cluster.node(1).node;
+        node.detach(self.ada, connection_id(connection));
+        self.rooms.iter().for_each(|room| node.unsubscribe(*room, 0, 1));
+    }
+
+    async fn post_everywhere(&self, after: u64, text: &str) {
+        for room in &self.rooms {
+            self.cluster.node(2).post(self.bob, *room, after, text).await.unwrap();
+        }
+    }
+
+    async fn assert_every_room_is_live(&self, head: u64) {
+        self.post_everywhere(head, "live").await;
+        for room in &self.rooms {
+            self.cluster.node(1).wait_for_broadcast(*room, head + 1).await;
+        }
+    }
+
+    fn rooms_with_online_count(&self, count: u32) -> usize {
+        self.cluster.node(1).count_commands(|command| match command {
+            WorkerCommand::Ephemeral { event, .. } => matches!(event.event(), ServerEvent::Online(online) if online.count == count),
+            _ => false,
+        })
+    }
+
+    /// The rooms for which node 1 has sent its own `Follow`.
+    fn followed_singly(&self) -> Vec<RoomId> {
+        let mut rooms = Vec::new();
+        for (_, message) in self.cluster.node(1).take_sent() {
+            if let PeerMessage::Follow { room, .. } = message
+                && !rooms.contains(&room)
+            {
+                rooms.push(room);
+            }
+        }
+        rooms
+    }
+}
+
+fn count_events(frames: &[ServerEvent]) -> usize {
+    frames.iter().filter(|frame| matches!(frame, ServerEvent::Event(_))).count()
+}
+
+#[tokio::test(start_paused = true)]
+async fn connecting_costs_four_messages_per_owner_whatever_the_rooms() {
+    for count in [1, 20, 200] {
+        let fixture = Fixture::new(TestCluster::new(3).await, count).await;
+        fixture.post_everywhere(1, "unread").await;
+        let (ready, _, first) = fixture.connect(1, None).await;
+        assert_eq!(ready.rooms.iter().filter(|state| state.head == 2).count() as u64, count);
+        fixture.disconnect(1);
+        let (_, following, unchanged) = fixture.connect(2, Some(2)).await;
+        assert_eq!(following, []);
+        fixture.disconnect(2);
+        fixture.post_everywhere(2, "missed").await;
+        pass(Duration::from_secs(10)).await;
+        let (_, following, changed) = fixture.connect(3, Some(2)).await;
+        assert_eq!(count_events(&following) as u64, count);
+        let costs = [first, unchanged, changed];
+        assert!(costs.iter().all(|cost| *cost <= OWNERS * MESSAGES_PER_OWNER), "{costs:?} messages for {count} rooms");
+        fixture.assert_every_room_is_live(3).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn online_counts_and_ended_subscriptions_are_batched_per_node() {
+    let fixture = Fixture::new(TestCluster::without_offline_delay(3).await, 200).await;
+    fixture.connect(1, None).await;
+    let before = fixture.messages();
+    pass(Duration::from_secs(20)).await;
+    assert!(fixture.rooms_with_online_count(1) >= 200);
+    // A share to each owner, and its total before and after that share.
+    let counts = OWNERS * 3 * BATCHES_PER_COUNT;
+    assert!(fixture.messages() - before <= counts, "{} messages after connecting", fixture.messages() - before);
+
+    let before = fixture.messages();
+    fixture.disconnect(1);
+    pass(Duration::from_secs(60)).await;
+    assert!(fixture.messages() - before <= counts, "{} messages after disconnecting", fixture.messages() - before);
+    let sent = fixture.cluster.node(1).take_sent();
+    assert_eq!(sent.iter().filter(|(_, message)| matches!(message, PeerMessage::Unfollow { .. })).count(), 200);
+    fixture.post_everywhere(1, "for nobody").await;
+    assert!(!fixture.cluster.node(3).take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Shown { .. })));
+}
+
+#[tokio::test(start_paused = true)]
+async fn older_node_gets_only_released_messages() {
+    let cluster = TestCluster::without_offline_delay(3).await;
+    cluster.nodes.iter().for_each(|node| node.ring.set_older_nodes(vec![NodeId(3)]));
+    let fixture = Fixture::new(cluster, 20).await;
+    assert_eq!(fixture.connect(1, None).await.0.rooms.len(), 20);
+    assert_eq!(fixture.followed_singly().len(), 10);
+    fixture.assert_every_room_is_live(1).await;
+    pass(Duration::from_secs(20)).await;
+    assert!(fixture.rooms_with_online_count(1) >= 20);
+    fixture.disconnect(1);
+    pass(Duration::from_secs(60)).await;
+    assert_eq!([2, 3].map(|to| fixture.cluster.node(1).has_sent_extra(to)), [true, false]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn tails_that_exceed_a_frame_take_several_responses() {
+    let fixture = Fixture::new(TestCluster::without_projection(3).await, 20).await;
+    let text = "x".repeat(4_000);
+    for after in 1..=30 {
+        fixture.post_everywhere(after, &text).await;
+    }
+    let (ready, following, messages) = fixture.connect(1, Some(1)).await;
+    assert!(ready.rooms.iter().all(|state| state.head == 31) && count_events(&following) > 0);
+    assert!(messages > OWNERS * MESSAGES_PER_OWNER && messages < 20, "{messages} messages");
+    assert_eq!(fixture.followed_singly(), []);
+    fixture.assert_every_room_is_live(31).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn slot_that_hangs_does_not_hold_back_its_owners_other_rooms() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 40).await;
+    let reader = fixture.cluster.node(1).node.reader();
+    let hung = reader.slot(fixture.rooms[0]);
+    fixture
+        .cluster
+        .store
+        .set_faults(move |op| if matches!(op, Op::Fence { slot, .. } if *slot == hung) { Fault::Slow } else { Fault::None });
+    pass(Duration::from_secs(4)).await;
+    let (ready, following, _) = fixture.connect(1, Some(1)).await;
+    let affected = fixture.rooms.iter().filter(|room| reader.slot(**room) == hung).count();
+    assert_eq!((ready.rooms.len(), following.len()), (40, affected), "only the slot's rooms are behind");
+    assert!(fixture.followed_singly().iter().all(|room| reader.slot(*room) == hung));
+    pass(Duration::from_secs(10)).await;
+    let waited = fixture.cluster.node(1).node.wait_for_owner(fixture.rooms[0]).await;
+    assert_eq!(waited, Ok(()), "a probe that only timed out does not make reads fail");
+}
+
+#[tokio::test(start_paused = true)]
+async fn owner_that_fails_during_the_request_costs_no_event() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 20).await;
+    fixture.post_everywhere(1, "missed").await;
+    let cluster = &fixture.cluster;
+    cluster.net.set_latency(LATENCY);
+    let failure = async {
+        cluster.node(1).wait_for_join_request(3).await;
+        cluster.net.cut(NodeId(3), NodeId(1));
+        cluster.net.break_between(NodeId(1), NodeId(3));
+        cluster.net.set_latency(Duration::ZERO);
+        cluster.reassign_slots(2, 3);
+    };
+    let ((ready, following, _), ()) = tokio::join!(fixture.connect(1, Some(1)), failure);
+    assert_eq!((ready.rooms.len(), count_events(&following)), (20, 20));
+    fixture.assert_every_room_is_live(2).await;
+}
+
+/// Node 3 answers at once, and node 2 only when the store does, so that node 3's response is out of date when the joins begin.
+#[tokio::test(start_paused = true)]
+async fn changes_after_an_owners_response_are_not_missed() {
+    let fixture = Fixture::new(TestCluster::without_projection(3).await, 4).await;
+    let (cluster, bob) = (&fixture.cluster, fixture.bob);
+    let (hung, posted, left) = (cluster.node(1).node.reader().slot(fixture.rooms[0]), fixture.rooms[1], fixture.rooms[3]);
+    cluster.store.set_faults(move |op| if matches!(op, Op::Fence { slot, .. } if *slot == hung) { Fault::Slow } else { Fault::None });
+    pass(Duration::from_secs(4)).await;
+    let changes = async {
+        cluster.node(1).wait_for_join_request(3).await;
+        pass(LATENCY).await;
+        cluster.node(3).post(bob, posted, 1, "after the response").await.unwrap();
+        cluster.node(3).execute(bob, header(left, 1), RoomCommand::Kick { user: fixture.ada }).await.unwrap();
+        pass(LATENCY).await;
+        cluster.store.set_faults(|_| Fault::None);
+        cluster.store.release_all();
+    };
+    let ((ready, following, _), ()) = tokio::join!(fixture.connect(1, Some(1)), changes);
+    assert!(ready.rooms.len() == 3 && ready.rooms.iter().all(|state| state.room != left), "{:?}", ready.rooms);
+    assert!(matches!(&following[..], [ServerEvent::Event(event)] if (event.room, event.seq) == (posted, 2)), "{following:?}");
+}
