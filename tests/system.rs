@@ -17,4 +17,6 @@ mod support {
     pub mod cluster;
     pub mod collector;
     pub mod store_process;
+    #[allow(dead_code, reason = "the edge tests use the rest")]
+    pub mod ws_client;
 }

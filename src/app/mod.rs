@@ -42,6 +42,7 @@ pub use crate::deprecated::app::*;
 pub use address::bind;
 pub use configured::check;
 pub use serve::serve;
+pub(crate) use serve::serve_with;
 pub use start::start;
 
 /// A running node's handles and addresses.

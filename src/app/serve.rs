@@ -7,10 +7,11 @@ use std::time::Duration;
 use actors::worker_queue::Drain;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::{Running, start};
+use super::Running;
+use super::start::start_with;
 use crate::app::cluster::placement;
 use crate::app::systemd;
-use crate::config::Config;
+use crate::config::{Additions, Config};
 
 /// Extra time after the drain window for requests in flight.
 const DRAIN_GRACE_MS: u64 = 1_000;
@@ -20,6 +21,10 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a node until SIGTERM or Ctrl-C, then drains it. A second signal ends it immediately.
 pub async fn serve(config: &Config) -> anyhow::Result<()> {
+    serve_with(config, &Additions::default()).await
+}
+
+pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow::Result<()> {
     actors::tick::align();
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
@@ -27,7 +32,7 @@ pub async fn serve(config: &Config) -> anyhow::Result<()> {
     let _hangup = signal(SignalKind::hangup())?;
     // Start-up may wait indefinitely for the cluster or the store.
     let running = tokio::select! {
-        started = start(config) => started?,
+        started = start_with(config, additions) => started?,
         _ = terminate.recv() => return Ok(()),
         _ = interrupt.recv() => return Ok(()),
     };
@@ -59,6 +64,11 @@ pub async fn serve(config: &Config) -> anyhow::Result<()> {
     }
     tracing::info!("stopped: all data is saved");
     Ok(())
+}
+
+/// The time over which connections are drained. It leaves time to answer the last one's requests.
+fn drain_spread_ms(connections: u64, within_ms: u32) -> u32 {
+    (connections * DRAIN_SPACING_MS).min(u64::from(within_ms) * 9 / 10) as u32
 }
 
 /// Prints only on a terminal. Log collectors expect JSON lines, and the log already contains the URL.
@@ -112,8 +122,11 @@ impl Running {
     /// `staggered` means that other nodes own the rooms, so clients lose nothing while they wait to be disconnected.
     async fn drain_connections(&self, staggered: bool) {
         let within_ms = self.drain_ms;
-        // Leaves time to answer the last connection's requests.
-        let spread_ms = (self.workers.connections() as u64 * DRAIN_SPACING_MS).min(u64::from(within_ms) * 9 / 10) as u32;
+        let connections = self.workers.connections() as u64;
+        let spread_ms = drain_spread_ms(connections, within_ms);
+        if staggered && connections > u64::from(spread_ms).max(1_000) {
+            tracing::warn!(connections, "over 1,000 clients a second must reconnect; raise node.drain_ms and the stop timeout");
+        }
         let mut drain = Drain { within_ms, spread_ms, in_turn: staggered };
         self.node.drain_connections(drain);
         let mut ticks = tokio::time::interval(POLL_INTERVAL);
@@ -126,5 +139,15 @@ impl Running {
                 self.node.drain_connections(drain);
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_drain_lasts_as_long_as_its_connections_need_and_ends_within_its_window() {
+        assert_eq!([0, 100, 1_000, 1_000_000].map(|connections| drain_spread_ms(connections, 10_000)), [0, 500, 5_000, 9_000]);
     }
 }

@@ -18,6 +18,7 @@ use tokio::task::JoinSet;
 
 use super::active::ActiveUserTracker;
 use super::address::{listen, reserve};
+use super::cluster::balance::Balancing;
 use super::cluster::{ClusterHandle, Invites, clock, exclusions, fitness, placement};
 use super::configured::{self, certificates, limit_calls, origins, standalone_reason, worker_count};
 use super::data::{self, Opened};
@@ -29,7 +30,7 @@ use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
 use crate::admin::{self, AdminHandler};
 use crate::auth::Auth;
-use crate::config::{Backend, Config};
+use crate::config::{Additions, Backend, Config};
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 use crate::telemetry::logs;
@@ -55,6 +56,10 @@ struct Actors {
 
 /// Starts a node and returns once it is serving.
 pub async fn start(config: &Config) -> anyhow::Result<Running> {
+    start_with(config, &Additions::default()).await
+}
+
+pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
     let (config, health, observer) = (&config.effective(), Health::default(), ObserverCell::default());
     if config.is_trial() {
         let description = "this is a trial copy; webhooks, notifications, e-mail and other outside services are off";
@@ -95,6 +100,7 @@ pub async fn start(config: &Config) -> anyhow::Result<Running> {
     usage::sample_usage(memory, node.clone(), &listener, &workers);
     let membership = startup.cluster.member.membership().clone();
     features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));
+    startup.start_balancing(&node, budget, &workers, additions);
     let (serving, socket) = (listener.clone(), listen(socket, config.listen.http, "listen.http")?);
     features::task::spawn(async move { serving.serve(socket).await });
     let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
@@ -245,6 +251,12 @@ impl Startup<'_> {
             slots: self.store.slots,
         };
         operators::serve_commands(config, self.store.maintenance(config, self.health.clone())(handler))
+    }
+
+    fn start_balancing(&self, node: &Node, budget: ConnectionBudget, workers: &Arc<IoWorkers>, additions: &Additions) {
+        let membership = self.cluster.member.membership().clone();
+        let balancing = Balancing { node: node.clone(), membership, health: self.health.clone(), budget, workers: Arc::downgrade(workers) };
+        balancing.start(additions.cluster.balance_connections);
     }
 
     fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>) {

@@ -7,14 +7,14 @@ use serde_json::{Value, json};
 use super::args::ConfigCommand;
 use super::output;
 use crate::app::probes::Probes;
-use crate::config::{Config, Loaded};
+use crate::config::{Additions, Config, Loaded};
 
-pub async fn run(command: &ConfigCommand, loaded: &Loaded, json: bool) -> anyhow::Result<()> {
+pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions, json: bool) -> anyhow::Result<()> {
     for warning in &loaded.warnings {
         eprintln!("hubbub: {warning}");
     }
     let ConfigCommand::Check { connect } = command else {
-        output::print(&if json { format!("{}\n", loaded.to_json()) } else { loaded.print() });
+        output::print(&if json { format!("{}\n", loaded.to_json_with(additions)) } else { loaded.print_with(additions) });
         return Ok(());
     };
     crate::app::check(&loaded.config)?;

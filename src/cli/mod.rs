@@ -84,7 +84,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         output::print(&String::from_utf8_lossy(&script));
         return Ok(());
     }
-    let mut loaded = config::load(cli.config.as_deref(), std::env::vars())?;
+    let (mut loaded, additions) = config::load_with_additions(cli.config.as_deref(), std::env::vars())?;
     // A restore decides for itself, and reads the live erasure ledger also when it repeats a trial.
     if !matches!(cli.command, Command::Restore(_)) {
         loaded.config = loaded.config.effective();
@@ -108,7 +108,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
             args::apply_join_args(&mut loaded.config.cluster, join, token_file)?;
             logs::start_queued(&loaded.config.log)?;
             loaded.warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
-            return Box::pin(crate::app::serve(&loaded.config)).await;
+            return Box::pin(crate::app::serve_with(&loaded.config, &additions)).await;
         }
         Command::Store { command: StoreCommand::Serve { data, listen, admin, secret_file, tls_cert, tls_key } } => {
             logs::start_queued(&loaded.config.log)?;
@@ -175,7 +175,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         Command::Plan(plan_args) => return plan::run(plan_args, &loaded.config, cli.json).await,
         Command::Cluster { command } => return cluster::run(command, &loaded.config, cli.json).await,
         Command::Schema { command } => return Box::pin(schema::run(command, &loaded.config, cli.json)).await,
-        Command::Config { command } => return Box::pin(config_command::run(&command, &loaded, cli.json)).await,
+        Command::Config { command } => return Box::pin(config_command::run(&command, &loaded, &additions, cli.json)).await,
         Command::Restore(args) => return Box::pin(restore::run(args, &loaded.config, cli.json)).await,
         Command::Backup(args) => {
             logs::start(&loaded.config.log.quiet())?;

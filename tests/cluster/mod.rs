@@ -1,6 +1,7 @@
 //! Cluster faults and operations with real processes: removal, loss of quorum, joining, draining and stopping all nodes at once.
 
 mod accounts;
+mod balance;
 mod observability;
 
 use std::io::{Read, Write};

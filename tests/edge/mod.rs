@@ -8,6 +8,7 @@ mod keep_alive;
 mod limits;
 mod listener;
 mod many_rooms;
+mod moves;
 mod properties;
 mod read_window;
 mod rooms;

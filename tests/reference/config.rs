@@ -1,6 +1,7 @@
 //! The configuration reference, from the doc comments and defaults of the section structs.
 
-use hubbub::config::{Config, standard_key};
+use hubbub::config::{Additions, Config, standard_key};
+use schemars::JsonSchema;
 use schemars::generate::SchemaSettings;
 use serde_json::Value;
 
@@ -23,11 +24,23 @@ fn description(schema: &Value) -> String {
     schema["description"].as_str().unwrap_or_default().to_owned()
 }
 
+fn schema_of<T: JsonSchema>() -> Value {
+    let generator = SchemaSettings::default().with(|settings| settings.inline_subschemas = true).into_generator();
+    generator.into_root_schema_for::<T>().to_value()
+}
+
 #[test]
 fn the_page_is_current() {
-    let generator = SchemaSettings::default().with(|settings| settings.inline_subschemas = true).into_generator();
-    let schema = generator.into_root_schema_for::<Config>().to_value();
+    let mut schema = schema_of::<Config>();
     let mut defaults = serde_json::to_value(Config::default()).unwrap();
+    let added_schema = schema_of::<Additions>();
+    let added_defaults = serde_json::to_value(Additions::default()).unwrap();
+    for (section, keys) in added_defaults.as_object().unwrap() {
+        for (key, default) in keys.as_object().unwrap() {
+            defaults[section][key] = default.clone();
+            schema["properties"][section]["properties"][key] = added_schema["properties"][section]["properties"][key].clone();
+        }
+    }
     defaults.sort_all_objects();
     let mut page = INTRODUCTION.to_owned();
     for (section, keys) in defaults.as_object().unwrap() {

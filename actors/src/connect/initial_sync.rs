@@ -132,7 +132,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
         heartbeat_ms: ctx.config.heartbeat.as_millis() as u32,
         limits: client_limits(),
         rooms,
-        nodes: ctx.config.nodes.clone(),
+        nodes: node_addresses(&ctx.config.nodes, connection),
     };
     let mut events = vec![EncodedEvent::new(ServerEvent::Ready(ready))];
     events.extend(notices);
@@ -342,6 +342,15 @@ async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>
         missed.extend(events.into_iter().map(|event: Arc<Event>| EncodedEvent::new(ServerEvent::Event(Arc::unwrap_or_clone(event)))));
     }
     Ok(missed)
+}
+
+/// Released clients try the addresses in the order given. Each connection gets another rotation, so that they do not all choose one node.
+fn node_addresses(nodes: &[String], connection: ConnectionId) -> Vec<String> {
+    let offset = connection.index as usize + usize::from(connection.lot) + usize::from(connection.generation);
+    let mut nodes = nodes.to_vec();
+    let first = offset.checked_rem(nodes.len()).unwrap_or(0);
+    nodes.rotate_left(first);
+    nodes
 }
 
 fn client_limits() -> ClientLimits {

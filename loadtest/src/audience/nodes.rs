@@ -45,7 +45,7 @@ impl Nodes {
         let (all, cluster) = if options.nodes > 1 {
             let keys = keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)).collect();
             let spec = ClusterSpec { nodes: options.nodes, keys, cpus, ..ClusterSpec::default() };
-            let cluster = LocalCluster::start(&options.server, folder.path(), spec).await?;
+            let cluster = LocalCluster::start_pinned(&options.server, folder.path(), spec).await?;
             wait_until_balanced(&cluster).await?;
             (cluster.nodes(), Some(cluster))
         } else {

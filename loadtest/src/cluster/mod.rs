@@ -67,6 +67,8 @@ pub struct LocalCluster {
     binary: PathBuf,
     folder: PathBuf,
     spec: ClusterSpec,
+    /// The nodes must not move clients to balance their connections.
+    pins_clients: bool,
     members: Mutex<Vec<Member>>,
     store: tokio::sync::Mutex<Store>,
     /// Empty unless a private network reaches a database.
@@ -79,6 +81,15 @@ impl LocalCluster {
     /// Starts the cluster and waits until every node serves. The first node founds it, and the others join. With `spec.net`, the calling
     /// thread and the threads that it spawns afterwards move into the cluster's network.
     pub async fn start(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
+        Self::launch(binary, folder, spec, false).await
+    }
+
+    /// Like [`Self::start`], for a measurement that chooses each client's node.
+    pub(crate) async fn start_pinned(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
+        Self::launch(binary, folder, spec, true).await
+    }
+
+    async fn launch(binary: &Path, folder: &Path, spec: ClusterSpec, pins_clients: bool) -> Result<Self> {
         let net = if spec.net { Some(Net::create(1 + spec.nodes + spec.spare)?) } else { None };
         let mut relays = Vec::new();
         if let Some(net) = &net {
@@ -95,7 +106,7 @@ impl LocalCluster {
         let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment: Vec::new() };
         let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
         let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
-        let cluster = Self { binary, folder, spec, members: Mutex::default(), store, relays, net };
+        let cluster = Self { binary, folder, spec, pins_clients, members: Mutex::default(), store, relays, net };
         for _ in 0..cluster.spec.nodes {
             cluster.add_node().await?;
         }
@@ -167,6 +178,10 @@ impl LocalCluster {
             let folder = self.folder.join(host.to_string());
             std::fs::create_dir_all(&folder)?;
             launch.environment = fault::faketime_environment(&folder)?;
+        }
+        if self.pins_clients {
+            // Earlier releases ignore an unknown variable, but reject an unknown key in the file.
+            launch.environment.push(("HUBBUB_CLUSTER_BALANCE_CONNECTIONS", "false".into()));
         }
         Ok((launch, listen))
     }

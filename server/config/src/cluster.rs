@@ -18,7 +18,7 @@ pub struct Cluster {
     pub advertise: String,
     /// Failure domain, such as a rack or building.
     pub zone: String,
-    /// Relative share of slots. 0 takes none.
+    /// Relative share of slots and client connections. 0 takes no slots, and leaves the node out of connection balancing.
     pub weight: u16,
     /// Seed nodes as `host:port`; a name may resolve to several. Also `serve --join`.
     ///

@@ -2,6 +2,7 @@
 //!
 //! It is read once at start-up and passed to each component by value.
 
+mod additions;
 mod api_keys;
 mod assistant;
 mod backup;
@@ -40,8 +41,11 @@ use schema::rest::DirectoryScope;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use crate::additions::{merge, table};
 use crate::limits::Limits;
 
+#[doc(hidden)]
+pub use additions::{Additions, ClusterAdditions};
 pub use api_keys::ApiKeys;
 pub use assistant::Assistant;
 pub use backup::Backup;
@@ -52,6 +56,8 @@ pub use data::{Backend, Rooms, Store};
 pub use encryption::Encryption;
 pub use files::Files;
 pub use hubbub_telemetry::logs::{Log, LogFormat};
+#[doc(hidden)]
+pub use load::load_with_additions;
 pub use load::{Error, FILE_VARIABLE, load};
 pub use notify::{Mail, Push};
 pub use outbound::Outbound;
@@ -297,8 +303,17 @@ pub struct Loaded {
 impl Loaded {
     /// Renders TOML with the source of each key that was set. Secrets are redacted.
     pub fn print(&self) -> String {
+        self.print_sections(table(&self.config))
+    }
+
+    #[doc(hidden)]
+    pub fn print_with(&self, additions: &Additions) -> String {
+        self.print_sections(merge(&self.config, additions))
+    }
+
+    fn print_sections(&self, sections: toml::Table) -> String {
         let mut text = String::new();
-        for (section, value) in table(&self.config) {
+        for (section, value) in sections {
             text.push_str(&format!("[{section}]\n"));
             for (key, value) in value.as_table().into_iter().flatten() {
                 let path = format!("{section}.{key}");
@@ -318,6 +333,11 @@ impl Loaded {
     pub fn to_json(&self) -> serde_json::Value {
         serde_json::to_value(redacted("", table(&self.config).into())).unwrap_or_default()
     }
+
+    #[doc(hidden)]
+    pub fn to_json_with(&self, additions: &Additions) -> serde_json::Value {
+        serde_json::to_value(redacted("", merge(&self.config, additions).into())).unwrap_or_default()
+    }
 }
 
 fn redacted(key: &str, value: toml::Value) -> toml::Value {
@@ -336,8 +356,4 @@ fn is_secret(key: &str) -> bool {
         || ["password", "secret", "token", "passphrase", "dsn", "secret_key", "private_key", "access_key"]
             .iter()
             .any(|word| key.ends_with(word))
-}
-
-fn table(config: &Config) -> toml::Table {
-    toml::Table::try_from(config).expect("every setting has a TOML form")
 }

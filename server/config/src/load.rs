@@ -10,9 +10,10 @@ use std::path::{Path, PathBuf};
 use toml::de::DeTable;
 use toml::{Table, Value};
 
+use super::additions::{Additions, merge, split};
 use super::nearest::nearest;
 use super::spelling::{released_key, standard_key};
-use super::{Config, Loaded, table};
+use super::{Config, Loaded};
 
 /// Names the configuration file, and is not itself a key.
 pub const FILE_VARIABLE: &str = "HUBBUB_CONFIG";
@@ -42,19 +43,28 @@ fn one_line(problem: &str) -> String {
 
 /// An explicit `file` must exist. Without one, `hubbub.toml` in the working directory is read if it is present.
 pub fn load(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, Error> {
-    let mut loader = Loader { values: table(&Config::default()), sources: BTreeMap::new(), warnings: Vec::new() };
+    load_with_additions(file, environment).map(|(loaded, _)| loaded)
+}
+
+#[doc(hidden)]
+pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<(Loaded, Additions), Error> {
+    let mut loader = Loader { values: default_values(), sources: BTreeMap::new(), warnings: Vec::new() };
     let default = PathBuf::from(FILE_NAME);
     if let Some(file) = file.or(default.is_file().then_some(&default)) {
         loader.read_file(file)?;
     }
     loader.read_environment(environment)?;
-    let config = loader.build()?;
+    let (config, additions) = loader.build()?;
     config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
     // An empty secret file must not turn encryption off unnoticed.
     if config.encryption.key.is_empty() && loader.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
         return Err(loader.invalid_key("encryption.key", "the key file is empty".to_owned()));
     }
-    Ok(Loaded { config, sources: loader.sources, warnings: loader.warnings })
+    Ok((Loaded { config, sources: loader.sources, warnings: loader.warnings }, additions))
+}
+
+fn default_values() -> Table {
+    merge(&Config::default(), &Additions::default())
 }
 
 struct Loader {
@@ -109,7 +119,7 @@ impl Loader {
 
     fn read_environment(&mut self, environment: impl Iterator<Item = (String, String)>) -> Result<(), Error> {
         // A variable is parsed as the type of the key's default, regardless of the value in the file.
-        let defaults = table(&Config::default());
+        let defaults = default_values();
         let variables: BTreeMap<String, String> =
             environment.filter(|(name, _)| name.starts_with(PREFIX) && name != FILE_VARIABLE).collect();
         let mut unused: Vec<&String> = variables.keys().collect();
@@ -151,16 +161,15 @@ impl Loader {
         keys.map(|(section, key)| variable(section, standard_key(section, key)))
     }
 
-    fn build(&self) -> Result<Config, Error> {
-        let parsed = self.values.clone().try_into::<Config>();
-        parsed.map_err(|error| {
+    fn build(&self) -> Result<(Config, Additions), Error> {
+        split(self.values.clone()).map_err(|error| {
             // Finds the invalid key by applying each one to the defaults on its own.
             let culprit = self.sources.keys().find_map(|path| {
                 let (section, key) = path.split_once('.')?;
-                let mut alone = table(&Config::default());
+                let mut alone = default_values();
                 let given = &self.values[section][key];
                 let default = alone.get_mut(section)?.as_table_mut()?.insert(key.into(), given.clone())?;
-                let error = alone.try_into::<Config>().err()?;
+                let error = split(alone).err()?;
                 Some(self.invalid_key(path, address_hint(given, &default).unwrap_or_else(|| simplify_type_error(error.message()))))
             });
             culprit.unwrap_or(Error::Wrong { place: "the configuration".into(), problem: error.message().to_owned() })
@@ -318,6 +327,18 @@ mod tests {
     }
 
     #[test]
+    fn an_added_key_loads_and_prints_like_a_released_one() {
+        let variable = [("HUBBUB_CLUSTER_BALANCE_CONNECTIONS".to_owned(), "false".to_owned())];
+        let (loaded, additions) = load_with_additions(None, variable.into_iter()).unwrap();
+        assert!(!additions.cluster.balance_connections && loaded.warnings.is_empty());
+        assert_eq!(loaded.to_json_with(&additions)["cluster"]["balance_connections"], false);
+        let printed = read(&loaded.print_with(&additions), &[]).unwrap();
+        assert!(printed.config == loaded.config && printed.sources.contains_key("cluster.balance_connections"));
+        let error = load_error("[cluster]\nbalance_connections = 1\n", &[]);
+        assert!(error.starts_with("hubbub.toml:2: cluster.balance_connections: invalid type"), "{error}");
+    }
+
+    #[test]
     fn an_unknown_variable_only_causes_a_warning() {
         let loaded = read("", &[("HUBBUB_LISTEN_HTP", "x"), ("HUBBUB_SERVICE_HOST", "10.0.0.1"), ("HOME", "/")]).unwrap();
         assert_eq!(loaded.warnings[0], "ignoring unknown environment variable HUBBUB_LISTEN_HTP: did you mean HUBBUB_LISTEN_HTTP?");
@@ -326,7 +347,7 @@ mod tests {
 
     #[test]
     fn kubernetes_service_links_collide_with_no_key() {
-        for section in table(&Config::default()).keys() {
+        for section in default_values().keys() {
             for suffix in ["PORT", "SERVICE_HOST", "SERVICE_PORT"] {
                 let name = format!("HUBBUB_{}_{suffix}", section.to_uppercase());
                 assert_eq!(read("", &[(&name, "tcp://192.0.2.1:80")]).unwrap().config, Config::default(), "{name}");

@@ -23,6 +23,7 @@ pub struct WorkerMetrics {
     pub rooms: Gauge,
     pub viewers: Gauge,
     pub ticks: Counter,
+    pub moves: Counter,
     pub refused_anonymous: Counter,
     pub iteration_seconds: Histogram,
     pub delivery_seconds: Histogram,
@@ -84,6 +85,10 @@ impl WorkerMetrics {
             ticks: counter!(
                 description: "Times the events of a busy room were written together after a tick.",
                 "hubbub_edge_ticks_total", "lot" => worker.clone()
+            ),
+            moves: counter!(
+                description: "Idle clients asked to reconnect because the node held more than its share of the connections.",
+                "hubbub_edge_moves_total"
             ),
             refused_anonymous: counter!("hubbub_edge_refused_total", "why" => "anonymous"),
             iteration_seconds: histogram!(

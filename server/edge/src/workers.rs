@@ -5,7 +5,7 @@
 use std::io;
 use std::net::{IpAddr, TcpStream};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU32, AtomicUsize, Ordering};
 use std::thread::JoinHandle;
 use std::time::Instant;
 
@@ -68,6 +68,8 @@ pub(super) struct Shared {
 
 pub(super) struct WorkerHandle {
     pub new_connections: Mutex<Vec<NewConnection>>,
+    /// The number of idle clients that the worker must ask to reconnect.
+    pub moves: AtomicU32,
     pub wakeup: Wake,
 }
 
@@ -92,7 +94,7 @@ impl IoWorkers {
         let mut prepared = Prepared { limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;
-            let handle = Arc::new(WorkerHandle { new_connections: Mutex::default(), wakeup: Wake::new(&poll)? });
+            let handle = Arc::new(WorkerHandle { new_connections: Mutex::default(), moves: AtomicU32::new(0), wakeup: Wake::new(&poll)? });
             let waker = handle.clone();
             let wake = move || waker.wake_after_ready_tasks();
             prepared.queues.push(WorkerQueue::new(worker, limits.lot_inbox_bytes_max, wake));
@@ -130,6 +132,17 @@ impl IoWorkers {
         let per_worker = bytes.div_ceil(self.shared.queues.len() as u64);
         if per_worker > 0 {
             self.shared.queues.iter().for_each(|queue| queue.push(WorkerCommand::Slowest { bytes: per_worker }));
+        }
+    }
+
+    /// Asks up to `count` idle clients to reconnect, taken evenly from all workers. It closes no connection.
+    #[doc(hidden)]
+    pub fn move_idle_clients(&self, count: u32) {
+        let first = rand::random_range(0..self.handles.len());
+        for handle in self.handles.iter().cycle().skip(first).take(count as usize) {
+            if handle.moves.fetch_add(1, Ordering::Relaxed) == 0 {
+                handle.wakeup.wake();
+            }
         }
     }
 

@@ -1,5 +1,6 @@
 //! Starts this node's cluster membership from the configuration, and rejects invalid setups. `placement.rs` applies the cluster's table.
 
+pub(super) mod balance;
 pub(super) mod clock;
 pub(super) mod exclusions;
 pub(super) mod fitness;

@@ -69,7 +69,7 @@ impl Launcher<'_> {
             database: self.options.database.clone(),
         };
         let folder = self.folder.join(name);
-        LocalCluster::start(&self.options.server, &folder, spec).await.context("cannot start the cluster")
+        LocalCluster::start_pinned(&self.options.server, &folder, spec).await.context("cannot start the cluster")
     }
 
     fn all_cpus(&self) -> Vec<usize> {

@@ -57,7 +57,7 @@ pub fn hubbub(options: &Options, nodes: usize, folder: &Path, processors: usize,
     }
     let keys = keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)).collect();
     let cluster =
-        runtime.block_on(LocalCluster::start(&options.server, folder, ClusterSpec { nodes, keys, cpus, ..Default::default() }))?;
+        runtime.block_on(LocalCluster::start_pinned(&options.server, folder, ClusterSpec { nodes, keys, cpus, ..Default::default() }))?;
     let guards = cluster.nodes().iter().map(|node| runtime.block_on(node.process())).collect::<Result<Vec<_>>>()?;
     let clients = connect(&runtime, &guards.iter().map(|node| &**node).collect::<Vec<_>>(), layout)?;
     let pids = guards.iter().map(|node| node.pid()).collect();

@@ -18,6 +18,7 @@ mod drain;
 mod fan_out;
 mod large_hello;
 mod messages;
+mod moves;
 mod read;
 mod subscriptions;
 mod ticks;
@@ -80,6 +81,8 @@ pub(super) struct IoWorker {
     draining: Option<Tick>,
     /// Set until every connection has been told to reconnect.
     staggered_drain: Option<StaggeredDrain>,
+    /// The slab index at which the next search for idle clients starts.
+    next_move: u32,
     scratch: Vec<u8>,
     /// A spare buffer that `take_inbox` swaps with the contents of `commands`. It is empty between calls.
     inbox: Vec<WorkerCommand>,
@@ -141,6 +144,7 @@ impl IoWorker {
             now_ms: 0,
             draining: None,
             staggered_drain: None,
+            next_move: 0,
             scratch: vec![0; SCRATCH_BYTES],
             inbox: Vec::new(),
             inbox_unchecked: false,
@@ -224,6 +228,7 @@ impl IoWorker {
         self.process_work();
         self.check_deadlines();
         self.drain_due();
+        self.move_idle_clients();
         self.flush_writes();
         self.report_backlog();
         self.record_delivery_latency();

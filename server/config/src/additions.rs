@@ -1,0 +1,58 @@
+//! The keys that 0.3.0 lacks. `Config` is released and cannot gain fields, so the loader fills both types from the same sections.
+
+use schemars::JsonSchema;
+use serde::{Deserialize, Serialize};
+use toml::{Table, Value};
+
+use super::Config;
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct Additions {
+    pub cluster: ClusterAdditions,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct ClusterAdditions {
+    /// Ask idle clients to reconnect while this node holds more than its share of the cluster's connections.
+    ///
+    /// Shares follow `cluster.weight`. With `false`, the node moves no clients, and no other node moves clients for its sake.
+    pub balance_connections: bool,
+}
+
+impl Default for ClusterAdditions {
+    fn default() -> Self {
+        Self { balance_connections: true }
+    }
+}
+
+pub(super) fn table(settings: &impl Serialize) -> Table {
+    Table::try_from(settings).expect("every setting has a TOML form")
+}
+
+/// The keys of both types, by section.
+pub(super) fn merge(config: &Config, additions: &Additions) -> Table {
+    let mut sections = table(config);
+    for (name, added) in table(additions) {
+        let section = sections.get_mut(&name).and_then(Value::as_table_mut).expect("`Config` has the section");
+        let Value::Table(keys) = added else { continue };
+        section.extend(keys);
+    }
+    sections
+}
+
+/// The reverse of [`merge`].
+pub(super) fn split(mut sections: Table) -> Result<(Config, Additions), toml::de::Error> {
+    let mut added = table(&Additions::default());
+    for (name, keys) in added.iter_mut() {
+        for (key, value) in keys.as_table_mut().into_iter().flatten() {
+            if let Some(given) = sections.get_mut(name).and_then(Value::as_table_mut).and_then(|section| section.remove(key)) {
+                *value = given;
+            }
+        }
+    }
+    Ok((sections.try_into()?, added.try_into()?))
+}

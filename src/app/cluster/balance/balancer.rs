@@ -1,0 +1,217 @@
+//! Pure. Decides how many clients each node asks to reconnect in a round.
+//!
+//! The nodes cannot choose where a client goes. An attempt therefore starts with a few moves, and runs at full speed only while the nodes
+//! below their share gain connections. If they stop gaining, the emptiest are no targets for a time that grows with each failure.
+
+use std::collections::BTreeMap;
+
+use cluster::NodeId;
+use serde::{Deserialize, Serialize};
+
+use super::shares::{Load, shares};
+
+/// A node with this many connections reports without being asked, which starts the rounds.
+pub const REPORTED_MIN: u32 = 50;
+/// A cluster with fewer connections moves none.
+const BALANCED_MIN: f64 = 200.0;
+/// An attempt starts when a node is further from its share than this, and ends when all are within `EVEN`.
+const UNEVEN: Tolerance = Tolerance { part: 0.15, connections: 8.0 };
+const EVEN: Tolerance = Tolerance { part: 0.08, connections: 4.0 };
+/// A node that exceeds its share by a smaller part moves nobody. Behind a round-robin balancer, filling one node of `n` costs `n` moves for
+/// each connection, which is not worth it in a large cluster.
+const EXCESS_MIN: f64 = 0.01;
+/// The part of its connections that a node moves in a round, without and with progress in the previous one.
+const PROBING_PART: f64 = 0.03;
+const FULL_SPEED_PART: f64 = 0.15;
+const MOVES_MIN: f64 = 4.0;
+const MOVES_MAX: f64 = 3_000.0;
+/// An attempt fails after one round without progress per node, within these limits: a client with a fixed list of addresses goes to the
+/// next one, so an excess advances by one node per round.
+const STALLED_ROUNDS_MIN: usize = 4;
+const STALLED_ROUNDS_MAX: usize = 12;
+/// The first pause. Each further one is four times as long, `PAUSE_GROWTHS_MAX` times.
+const PAUSE_ROUNDS: u64 = 12;
+const PAUSE_GROWTHS_MAX: u32 = 5;
+/// A node is forgotten after this many rounds without a report.
+const SILENT_ROUNDS_MAX: u64 = 3;
+
+/// How many clients each node must move. Other nodes move none.
+pub type Moves = Vec<(NodeId, u32)>;
+
+/// Exchanged between releases, so a new field needs a default.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub struct Report {
+    pub node: NodeId,
+    pub incarnation: u64,
+    /// Positive.
+    pub weight: u16,
+    pub connections: u32,
+    pub connections_max: u32,
+    pub is_ready: bool,
+    pub is_overloaded: bool,
+}
+
+#[derive(Debug, Default)]
+pub struct Round {
+    pub moves: Moves,
+    /// The nodes that stopped being targets in this round, because moved clients did not reach them.
+    pub paused: Vec<NodeId>,
+}
+
+#[derive(Debug, Default)]
+pub struct Balancer {
+    round: u64,
+    nodes: BTreeMap<NodeId, Tracked>,
+    /// The previous round's nodes with their incarnations, and whether each was a target.
+    layout: Vec<(NodeId, u64, bool)>,
+    attempt: Option<Attempt>,
+    /// Rounds of moves since the last progress. It outlives an attempt, so that a flapping node cannot keep the moves going.
+    stalled_rounds: usize,
+}
+
+#[derive(Debug)]
+struct Tracked {
+    report: Report,
+    reported_in: u64,
+    failures: u32,
+    paused_until: u64,
+}
+
+/// The state of an attempt at its last progress.
+#[derive(Debug)]
+struct Attempt {
+    /// What the nodes below their share lacked, as a part of all connections, so that a general rise or fall is no progress.
+    deficit: f64,
+    /// The moves since then.
+    moves: u32,
+}
+
+/// The larger of a part of the share and a number of connections.
+struct Tolerance {
+    part: f64,
+    connections: f64,
+}
+
+struct Position {
+    report: Report,
+    share: f64,
+}
+
+impl Position {
+    /// Negative below the share.
+    fn excess(&self) -> f64 {
+        f64::from(self.report.connections) - self.share
+    }
+
+    fn relative_excess(&self) -> f64 {
+        self.excess() / self.share.max(1.0)
+    }
+
+    fn is_within(&self, tolerance: &Tolerance) -> bool {
+        self.excess().abs() <= (self.share * tolerance.part).max(tolerance.connections)
+    }
+
+    fn moves(&self, part: f64) -> Option<(NodeId, u32)> {
+        let limit = (f64::from(self.report.connections) * part).clamp(MOVES_MIN, MOVES_MAX);
+        let count = self.excess().round().min(limit) as u32;
+        (count > 0 && self.relative_excess() >= EXCESS_MIN).then_some((self.report.node, count))
+    }
+}
+
+impl Balancer {
+    pub fn on_report(&mut self, report: Report) {
+        let known = self.nodes.get(&report.node).filter(|known| known.report.incarnation == report.incarnation);
+        let (failures, paused_until) = known.map_or((0, 0), |known| (known.failures, known.paused_until));
+        self.nodes.insert(report.node, Tracked { report, reported_in: self.round, failures, paused_until });
+    }
+
+    /// Starts the next round. Returns `None` if there are too few connections to ask the nodes for reports.
+    pub fn plan(&mut self, is_active: impl Fn(NodeId) -> bool) -> Option<Round> {
+        self.round += 1;
+        let round = self.round;
+        self.nodes.retain(|node, tracked| is_active(*node) && round - tracked.reported_in <= SILENT_ROUNDS_MAX);
+        let total: f64 = self.nodes.values().map(|tracked| f64::from(tracked.report.connections)).sum();
+        if total < f64::from(REPORTED_MIN) {
+            return None;
+        }
+        // Waiting for a round also gives a load balancer time to notice a new node.
+        let layout: Vec<_> = self.nodes.iter().map(|(node, it)| (*node, it.report.incarnation, self.is_target(it))).collect();
+        if layout != self.layout || total < BALANCED_MIN {
+            self.layout = layout;
+            self.attempt = None;
+            return Some(Round::default());
+        }
+        let positions = self.positions();
+        // An older report does not show the last moves, and would cause them again.
+        let is_outdated = self.nodes.values().any(|tracked| tracked.reported_in + 1 < round);
+        let is_target_overloaded = positions.iter().any(|position| position.report.is_overloaded && position.excess() < 0.0);
+        Some(if is_outdated || is_target_overloaded { Round::default() } else { self.advance(&positions, total) })
+    }
+
+    fn is_target(&self, tracked: &Tracked) -> bool {
+        tracked.report.is_ready && tracked.paused_until <= self.round
+    }
+
+    fn positions(&self) -> Vec<Position> {
+        let load = |tracked: &Tracked| Load {
+            weight: tracked.report.weight.into(),
+            connections: tracked.report.connections.into(),
+            connections_max: tracked.report.connections_max.into(),
+            is_target: self.is_target(tracked),
+        };
+        let loads: Vec<Load> = self.nodes.values().map(load).collect();
+        self.nodes.values().zip(shares(&loads)).map(|(tracked, share)| Position { report: tracked.report, share }).collect()
+    }
+
+    fn advance(&mut self, positions: &[Position], total: f64) -> Round {
+        let tolerance = if self.attempt.is_some() { EVEN } else { UNEVEN };
+        if positions.iter().all(|position| position.is_within(&tolerance)) {
+            self.finish();
+            return Round::default();
+        }
+        let deficit = positions.iter().map(|position| (-position.excess()).max(0.0)).sum::<f64>() / total;
+        let mut attempt = Attempt { deficit, moves: 0 };
+        let mut part = PROBING_PART;
+        if let Some(previous) = self.attempt.take() {
+            // A quarter of what a round-robin balancer would send to one node.
+            let required = f64::from(previous.moves) / (4 * positions.len()) as f64;
+            if (previous.deficit - deficit) * total >= required.max(0.5) {
+                self.stalled_rounds = 0;
+                part = FULL_SPEED_PART;
+            } else {
+                attempt = previous;
+            }
+        }
+        if self.stalled_rounds >= positions.len().clamp(STALLED_ROUNDS_MIN, STALLED_ROUNDS_MAX) {
+            return Round { moves: Moves::new(), paused: self.pause_emptiest(positions) };
+        }
+        let moves: Moves = positions.iter().filter_map(|position| position.moves(part)).collect();
+        if !moves.is_empty() {
+            attempt.moves += moves.iter().map(|(_, count)| count).sum::<u32>();
+            self.attempt = Some(attempt);
+            self.stalled_rounds += 1;
+        }
+        Round { moves, paused: Vec::new() }
+    }
+
+    /// Only a completed attempt shows that moved clients reach its targets.
+    fn finish(&mut self) {
+        self.stalled_rounds = 0;
+        if self.attempt.take().is_some() {
+            let round = self.round;
+            self.nodes.values_mut().filter(|tracked| tracked.paused_until <= round).for_each(|tracked| tracked.failures = 0);
+        }
+    }
+
+    fn pause_emptiest(&mut self, positions: &[Position]) -> Vec<NodeId> {
+        self.stalled_rounds = 0;
+        let lowest = positions.iter().map(Position::relative_excess).fold(0.0, f64::min);
+        let emptiest = positions.iter().filter(|position| position.relative_excess() <= lowest / 2.0);
+        let paused: Vec<NodeId> = emptiest.map(|position| position.report.node).collect();
+        for tracked in self.nodes.values_mut().filter(|tracked| paused.contains(&tracked.report.node)) {
+            tracked.paused_until = self.round + PAUSE_ROUNDS * 4_u64.pow(tracked.failures.min(PAUSE_GROWTHS_MAX));
+            tracked.failures += 1;
+        }
+        paused
+    }
+}

@@ -1,0 +1,180 @@
+//! Runs the balancer against simulated load balancers.
+
+use cluster::NodeId;
+
+use super::balancer::{Balancer, Report};
+
+/// In rounds. Three more pass before a new node has reported.
+const TWO_MINUTES: usize = 21;
+const HOUR: usize = 720;
+
+/// Where a client goes when it reconnects.
+#[derive(Clone, Copy, Debug)]
+enum Route {
+    RoundRobin,
+    Random,
+    LeastConnections,
+    /// The next address of a fixed list.
+    Next,
+    Sticky,
+}
+
+const SPREADING: [Route; 4] = [Route::RoundRobin, Route::Random, Route::LeastConnections, Route::Next];
+
+struct Simulation {
+    balancer: Balancer,
+    nodes: Vec<Report>,
+    route: Route,
+    /// Clients reach only this many nodes, from the first.
+    listed: usize,
+    /// The seed and the number of clients routed so far.
+    routed: u64,
+}
+
+impl Simulation {
+    fn new(route: Route, seed: u64, counts: &[u32]) -> Self {
+        let report = |(index, connections): (usize, &u32)| Report {
+            node: NodeId(index as u64),
+            incarnation: 1,
+            weight: 100,
+            connections: *connections,
+            connections_max: 1_000_000,
+            is_ready: true,
+            is_overloaded: false,
+        };
+        let nodes = counts.iter().enumerate().map(report).collect();
+        Self { balancer: Balancer::default(), nodes, route, listed: counts.len(), routed: seed << 32 }
+    }
+
+    fn reconnect(&mut self, from: usize) {
+        self.nodes[from].connections -= 1;
+        self.routed += 1;
+        let to = match self.route {
+            Route::RoundRobin => self.routed as usize,
+            Route::Random => xxhash_rust::xxh3::xxh3_64(&self.routed.to_le_bytes()) as usize,
+            Route::LeastConnections => (0..self.listed).min_by_key(|index| self.nodes[*index].connections).unwrap(),
+            Route::Next => from + 1,
+            Route::Sticky => from,
+        };
+        self.nodes[to % self.listed].connections += 1;
+    }
+
+    /// Returns the number of moves.
+    fn run(&mut self, rounds: usize) -> u32 {
+        let mut moved = 0;
+        for _ in 0..rounds {
+            self.nodes.iter().for_each(|report| self.balancer.on_report(*report));
+            let before = self.counts();
+            for (node, count) in self.balancer.plan(|_| true).unwrap_or_default().moves {
+                let from = node.0 as usize;
+                assert!(count <= (before[from] * 15 / 100).clamp(4, 3_000), "{count} of {}", before[from]);
+                (0..count).for_each(|_| self.reconnect(from));
+                moved += count;
+            }
+        }
+        moved
+    }
+
+    fn counts(&self) -> Vec<u32> {
+        self.nodes.iter().map(|report| report.connections).collect()
+    }
+
+    #[track_caller]
+    fn assert_near(&self, shares: &[u32]) {
+        let counts = self.counts();
+        let is_near = counts.iter().zip(shares).all(|(count, share)| count.abs_diff(*share) * 5 <= *share);
+        assert!(is_near, "{:?}: {counts:?} instead of {shares:?}", self.route);
+    }
+}
+
+#[test]
+fn a_larger_or_restarted_cluster_is_even_within_two_minutes_and_then_moves_nobody() {
+    for (route, mean) in SPREADING.into_iter().flat_map(|route| [(route, 100), (route, 1_000)]) {
+        let grown = [2 * mean, 2 * mean, 2 * mean, 0, 0, 0];
+        let restarted = [0, 1, 1, 1, 1, 1].map(|stayed| stayed * mean * 6 / 5);
+        for (seed, counts) in (0..5).flat_map(|seed| [(seed, grown), (seed, restarted)]) {
+            let mut simulation = Simulation::new(route, seed, &counts);
+            let moved = simulation.run(TWO_MINUTES);
+            simulation.assert_near(&[mean; 6]);
+            assert!(moved + simulation.run(TWO_MINUTES) <= 12 * mean, "{route:?}: a client moves at most twice on average");
+            assert_eq!(simulation.run(100), 0, "{route:?}");
+        }
+    }
+}
+
+#[test]
+fn a_large_node_moves_a_limited_number_per_round() {
+    let mut simulation = Simulation::new(Route::RoundRobin, 0, &[500_000, 0]);
+    assert_eq!(simulation.run(3), 6_000);
+}
+
+#[test]
+fn few_connections_or_a_small_spread_cause_no_moves() {
+    for counts in [[199, 0, 0], [1_140, 1_000, 860]] {
+        assert_eq!(Simulation::new(Route::RoundRobin, 0, &counts).run(100), 0);
+    }
+    let mut quiet = Simulation::new(Route::RoundRobin, 0, &[49]);
+    quiet.balancer.on_report(quiet.nodes[0]);
+    assert!(quiet.balancer.plan(|_| true).is_none());
+}
+
+#[test]
+fn moves_die_down_behind_a_sticky_balancer() {
+    let mut simulation = Simulation::new(Route::Sticky, 0, &[2_000, 2_000, 0]);
+    // Each attempt moves 3% of the clients four times. The pauses last 1, 4, 16 and 64 minutes, and then four hours.
+    assert_eq!(simulation.run(HOUR), 4 * 480);
+    assert_eq!(simulation.run(4 * HOUR), 480);
+    simulation.route = Route::RoundRobin;
+    simulation.nodes[2].incarnation += 1;
+    simulation.run(TWO_MINUTES);
+    simulation.assert_near(&[1_333; 3]);
+}
+
+#[test]
+fn a_node_whose_readiness_flaps_does_not_keep_the_moves_going() {
+    let mut simulation = Simulation::new(Route::Sticky, 0, &[2_000, 2_000, 0]);
+    let mut moved = 0;
+    for _ in 0..HOUR / 3 {
+        simulation.nodes[0].is_ready ^= true;
+        moved += simulation.run(3);
+    }
+    assert!((1..=4 * 480).contains(&moved), "{moved}");
+}
+
+#[test]
+fn the_others_are_balanced_without_a_node_that_no_client_reaches() {
+    for route in SPREADING {
+        let mut simulation = Simulation { listed: 3, ..Simulation::new(route, 0, &[3_000, 0, 0, 0]) };
+        simulation.run(2 * HOUR);
+        simulation.assert_near(&[1_000, 1_000, 1_000, 0]);
+        assert_eq!(simulation.run(HOUR), 0, "{route:?}");
+    }
+}
+
+#[test]
+fn connections_follow_weights_and_budgets() {
+    let mut simulation = Simulation::new(Route::RoundRobin, 0, &[1_000, 1_000, 1_000]);
+    simulation.nodes[0].weight = 300;
+    simulation.nodes[1].connections_max = 500;
+    simulation.run(2 * TWO_MINUTES);
+    simulation.assert_near(&[1_950, 400, 650]);
+}
+
+#[test]
+fn nobody_moves_for_a_node_that_is_unready_overloaded_inactive_or_silent() {
+    let mut simulation = Simulation::new(Route::RoundRobin, 0, &[1_000, 1_000, 0]);
+    let empty = simulation.nodes[2];
+    for report in [Report { is_ready: false, ..empty }, Report { is_overloaded: true, ..empty }] {
+        simulation.nodes[2] = report;
+        assert_eq!(simulation.run(20), 0);
+    }
+    simulation.nodes[2] = empty;
+    for _ in 0..20 {
+        simulation.nodes.iter().for_each(|report| simulation.balancer.on_report(*report));
+        assert!(simulation.balancer.plan(|node| node != empty.node).unwrap().moves.is_empty());
+    }
+    assert!(simulation.run(2) > 0);
+    simulation.nodes.pop();
+    simulation.listed = 2;
+    assert_eq!(simulation.run(20), 0);
+}
