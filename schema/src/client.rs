@@ -270,6 +270,7 @@ plain! {
     /// Keep the connection alive when nothing else was sent for one heartbeat interval.
     Ping { id: u32 }
     /// Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
+    /// From level 5, the service `resume` of the nil room renews a resume token.
     Rpc { id: u32, room: RoomId, service: String, data: String }
     /// View an open room without joining it. Give either `room` or `name`. As the first message, in place of `hello`, it opens an anonymous
     /// connection. Requires level 4.

@@ -25,6 +25,8 @@ pub mod placeholder;
 pub mod record;
 pub mod refusal;
 pub mod rest;
+#[doc(hidden)]
+pub mod resume;
 pub mod routes;
 pub mod server;
 pub mod viewer;

@@ -56,7 +56,7 @@ pub const CMID_SCAN_MAX: u64 = 50_000;
 /// The number of history rows per partition.
 pub const HISTORY_BUCKET: u64 = 4096;
 /// The protocol level within `hubbub.v1`. It rises with each addition.
-pub const LEVEL: u16 = 4;
+pub const LEVEL: u16 = 5;
 /// Clients from this level on receive `events` batches. Older clients receive one `event` at a time.
 pub const EVENTS_LEVEL: u16 = 2;
 /// Limits on one `events` batch. The byte limit is approximate.

@@ -4,6 +4,7 @@
 //! block; slow work is spawned. Every request with an ID gets exactly one response.
 
 mod hellos;
+mod resume;
 mod viewers;
 
 use std::collections::VecDeque;
@@ -175,7 +176,7 @@ impl Dispatcher {
             };
             let Hello { token, ticket, device: _, resume } = hello;
             let identity = match (token, ticket) {
-                (Some(token), None) => this.auth.check(&token),
+                (Some(token), None) => this.auth.check_hello_token(&token).await,
                 (None, Some(ticket)) => this.auth.check_ticket(&ticket).await,
                 _ => Err(ErrorCode::BadRequest),
             };
@@ -247,7 +248,13 @@ impl Dispatcher {
         }
         let this = self.clone();
         self.spawn_for(connection, async move {
-            let response = match this.node.rpc(RoomRpc { room, user, from_client: true, service, data }).await {
+            let result = if service == schema::resume::SERVICE && room == RoomId::default() {
+                // Boxed, so that the tasks of other requests stay small.
+                Box::pin(resume::renew(&this.auth, user, &data)).await
+            } else {
+                this.node.rpc(RoomRpc { room, user, from_client: true, service, data }).await
+            };
+            let response = match result {
                 Ok(data) => ServerEvent::Rpc(server::RpcResponse { id, data }),
                 Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
             };

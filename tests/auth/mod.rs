@@ -7,6 +7,7 @@ mod invites;
 mod logins;
 mod names;
 mod observed;
+mod resume;
 mod search;
 mod secrets;
 mod sign_outs;

@@ -1,10 +1,13 @@
 //! Initial sync and resume: there is no gap between missed events and live events.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use schema::client::{Read, Resume, RoomCommand};
 use schema::{ClientEvent, ServerEvent, limits};
+use store::op::Op;
+use store::sim::Fault;
 
 use crate::support::{TestNode, connection_id, header, user};
 
@@ -99,4 +102,27 @@ async fn read_marker_beyond_the_head_is_rejected() {
     let state = fixture.node.room(user(2), room).await.unwrap();
     assert_eq!((state.read_seq, state.read_ordinal), (head, state.ordinal), "a marker at the head takes the room's ordinal");
     assert!(fixture.node.read(user(2), room, head + 1, 1).await.is_err());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_reconnect_after_two_idle_hours_writes_nothing() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let seq = fixture.post(user(1), room, 1, "hello").await.unwrap().seq;
+    fixture.attach(user(2), 1, Vec::new()).await;
+    tokio::time::sleep(Duration::from_secs(2 * 3_600)).await; // poll: paused time; the client idles
+
+    let (record, writes) = std::sync::mpsc::channel();
+    fixture.store.set_faults(move |op| {
+        // A fence with the lowest epoch only reads the slot's epoch.
+        if !matches!(op, Op::Fence { epoch: 1, .. }) {
+            let _ = record.send(format!("{op:?}"));
+        }
+        Fault::None
+    });
+    fixture.node.detach(user(2), connection_id(1));
+    tokio::time::sleep(Duration::from_secs(60)).await; // poll: paused time; the user goes offline
+    assert_eq!(fixture.attach(user(2), 2, vec![Resume { room, seq }]).await.rooms[0].head, seq);
+    tokio::time::sleep(Duration::from_secs(60)).await; // poll: paused time; a delayed write would be due
+    assert_eq!(writes.try_recv().ok(), None);
 }

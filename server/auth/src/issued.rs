@@ -25,6 +25,16 @@ impl Auth {
 
     /// Like `issue_access`, for a session with limited rights.
     pub async fn issue_access_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<Tokens, Error> {
+        self.issue(delegation, user, origin, None).await
+    }
+
+    /// Like `issue_access`, in exchange for a JWT whose `exp` is `expires_at_s`. The client can renew resume tokens until then.
+    #[doc(hidden)]
+    pub async fn issue_access_for_jwt(&self, user: UserId, origin: Origin, expires_at_s: u64) -> Result<Tokens, Error> {
+        self.issue(Delegation::NONE, user, origin, Some(expires_at_s)).await
+    }
+
+    async fn issue(&self, delegation: Delegation, user: UserId, origin: Origin, resume_until_s: Option<u64>) -> Result<Tokens, Error> {
         self.user(user).await?.ok_or(Error::NotFound)?;
         let grant = self.new_grant(user, delegation).await?;
         // Read before the login, so that the token cannot outlive a concurrent revocation.
@@ -33,7 +43,7 @@ impl Auth {
             Some(login) => login,
             None => self.add_issued_login(user, &origin, grant).await?,
         };
-        let access = self.sign(Identity { user, login, device: origin.device }, now)?;
+        let access = self.sign_resumable(Identity { user, login, device: origin.device }, now, resume_until_s)?;
         Ok(Tokens { user, login, access, expires_in_s: u32::try_from(ACCESS_S).unwrap_or(u32::MAX), refresh: None })
     }
 

@@ -1,4 +1,4 @@
-//! Authentication: usernames and passwords, access and refresh tokens, signed-in devices, single-use tickets and revocation.
+//! Authentication: usernames and passwords, access, refresh and resume tokens, signed-in devices, single-use tickets and revocation.
 //!
 //! `Auth` is a cheap-to-clone handle over `Records`. `check` runs on every request and costs one in-memory look-up, plus a signature
 //! verification if the token is new to this node. Nothing here depends on HTTP, sockets or rooms; rooms authorise their own actions.
@@ -32,6 +32,8 @@ mod policy;
 mod profile;
 mod reauthenticate;
 mod refresh;
+mod resume;
+mod resume_token;
 mod revocations;
 mod revoked;
 mod rows;
@@ -47,6 +49,7 @@ mod verified;
 mod viewer_token;
 
 use std::net::IpAddr;
+use std::sync::atomic::AtomicU64;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -76,7 +79,7 @@ pub use users::profile as profile_of;
 
 use password::Passwords;
 use revoked::{Revoked, TokenStatus};
-use token::Keyring;
+use token::{Claims, Keyring};
 use verified::VerifiedTokens;
 
 pub use crate::deprecated::auth::*;
@@ -185,6 +188,8 @@ struct Inner {
     addresses: Budget,
     sign_ups: Budget,
     revoked: Mutex<Revoked>,
+    /// When the latest successful reload began. The load at start-up does not count, because the node receives no notifications yet.
+    revocations_loaded_at: AtomicU64,
     on_revoked: OnceLock<OnRevoked>,
     on_signed_out: OnceLock<OnSignedOut>,
     on_new_identity: OnceLock<external::OnNewIdentity>,
@@ -225,6 +230,7 @@ impl Auth {
             keys: ArcSwap::from_pointee(keyring),
             verified: VerifiedTokens::new()?,
             revoked: Mutex::default(),
+            revocations_loaded_at: AtomicU64::new(0),
             on_revoked: OnceLock::new(),
             on_signed_out: OnceLock::new(),
             on_new_identity: OnceLock::new(),
@@ -281,7 +287,11 @@ impl Auth {
 
     /// Signs an access token and caches it as verified, so that this node never checks its signature.
     fn sign(&self, identity: Identity, now: u64) -> Result<String, Error> {
-        let token = self.0.keys.load().sign(identity, now)?;
+        self.sign_resumable(identity, now, None)
+    }
+
+    fn sign_resumable(&self, identity: Identity, now: u64, resume_until_s: Option<u64>) -> Result<String, Error> {
+        let token = self.0.keys.load().sign(identity, now, resume_until_s)?;
         self.0.verified.add(&token);
         Ok(token)
     }
@@ -293,10 +303,18 @@ impl Auth {
 
     /// Errors: `Unauthenticated`, `TokenExpired` (refresh it), `LoginRevoked`.
     pub fn check(&self, access: &str) -> Result<Identity, ErrorCode> {
+        self.check_claims(access).map(|claims| claims.identity())
+    }
+
+    fn check_claims(&self, access: &str) -> Result<Claims, ErrorCode> {
         let claims = self.0.keys.load().verify(access, &self.0.verified, self.now())?;
-        let identity = Identity { user: claims.sub, login: claims.login, device: claims.device };
-        match self.0.revoked.lock().status(identity.login, claims.iat) {
-            TokenStatus::Valid => Ok(identity),
+        self.check_not_revoked(claims.login, claims.iat)?;
+        Ok(claims)
+    }
+
+    fn check_not_revoked(&self, login: LoginId, issued_s: u64) -> Result<(), ErrorCode> {
+        match self.0.revoked.lock().status(login, issued_s) {
+            TokenStatus::Valid => Ok(()),
             TokenStatus::Revoked => Err(ErrorCode::LoginRevoked),
             TokenStatus::Stale => Err(ErrorCode::TokenExpired),
         }

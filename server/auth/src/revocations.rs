@@ -6,6 +6,7 @@
 //! Nodes of feature level 1 keep their rows in the root partition, and those of the base level in one legacy partition. Both are always
 //! read, and are written until the cluster is upgraded.
 
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -99,7 +100,9 @@ impl Auth {
     pub(super) async fn refresh_revocations(&self) -> Result<(), Error> {
         let now = self.expiry_time();
         self.0.revoked.lock().remove_expired(now);
+        let started = self.now();
         self.load_revocations().await?;
+        self.0.revocations_loaded_at.store(started, Ordering::Release);
         tokio::time::timeout(SWEEP_TIME_MAX, self.sweep_revocations(now)).await.unwrap_or(Ok(()))
     }
 

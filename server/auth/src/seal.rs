@@ -1,20 +1,25 @@
-//! Pure. Authenticates a ticket's identity with an HMAC (RFC 2104), so that it can be kept in a store that other systems can write to.
+//! Pure. Authenticates the identity of a ticket or resume token with an HMAC (RFC 2104), so that other systems and clients can hold it.
 //!
-//! Only nodes have the keys, so a writer can delete a ticket but not forge one. The ids are not encrypted.
+//! Only nodes have the keys, so a holder can delete a seal but not forge one. The ids are not encrypted.
 
 use aws_lc_rs::hmac::{HMAC_SHA256, Key, Tag, sign, verify};
 use bytes::Bytes;
 use schema::record::SigningKey;
 use schema::{DeviceId, LoginId, UserId};
 use sha2::{Digest, Sha256};
-use uuid::Uuid;
 
 use super::Identity;
 use super::token::LEEWAY_S;
 
 const TAG_BYTES: usize = 32;
-/// Three ids and a time.
-const TEXT_BYTES: usize = 3 * 16 + 8;
+const IDS_BYTES: usize = 3 * 16;
+
+/// The content of an authentic seal.
+pub struct Sealed<const TIMES: usize> {
+    pub identity: Identity,
+    pub times: [u64; TIMES],
+    pub has_newest_key: bool,
+}
 
 pub struct Seals {
     newest: Key,
@@ -29,27 +34,39 @@ impl Seals {
 
     /// Binds the identity to the ticket with this hash. `until` is the expiry time in milliseconds.
     pub fn seal(&self, hash: &[u8; 32], identity: Identity, until: u64) -> Bytes {
-        let Identity { user, login, device } = identity;
-        let text = [user.0.as_bytes(), login.0.as_bytes(), device.0.as_bytes(), &until.to_be_bytes()[..]].concat();
-        let tag: Tag = sign(&self.newest, &[&hash[..], &text].concat());
-        [&text, tag.as_ref()].concat().into()
+        self.seal_times(hash, identity, &[until]).into()
     }
 
     pub fn open(&self, hash: &[u8; 32], sealed: &[u8], now: u64) -> Option<Identity> {
-        if sealed.len() != TEXT_BYTES + TAG_BYTES {
-            return None;
-        }
-        let (text, tag) = sealed.split_at(TEXT_BYTES);
-        let signed = [&hash[..], text].concat();
-        let is_authentic = self.all.iter().any(|key| verify(key, &signed, tag).is_ok());
-        let (ids, until) = text.split_at(3 * 16);
-        let until = u64::from_be_bytes(until.try_into().ok()?);
+        let Sealed { identity, times: [until], .. } = self.open_times::<1>(hash, sealed)?;
         // The leeway allows for clock skew between nodes.
-        if !is_authentic || now > until + LEEWAY_S * 1000 {
+        (now <= until + LEEWAY_S * 1000).then_some(identity)
+    }
+
+    /// `context` is authenticated but not included. With the times, it must give each kind of credential a different total length.
+    pub fn seal_times(&self, context: &[u8], identity: Identity, times: &[u64]) -> Vec<u8> {
+        let mut text = [*identity.user.as_bytes(), *identity.login.as_bytes(), *identity.device.as_bytes()].concat();
+        text.extend(times.iter().flat_map(|time| time.to_be_bytes()));
+        let tag: Tag = sign(&self.newest, &[context, text.as_slice()].concat());
+        text.extend_from_slice(tag.as_ref());
+        text
+    }
+
+    pub fn open_times<const TIMES: usize>(&self, context: &[u8], sealed: &[u8]) -> Option<Sealed<TIMES>> {
+        if sealed.len() != IDS_BYTES + TIMES * 8 + TAG_BYTES {
             return None;
         }
-        let id = |at: usize| Uuid::from_slice(&ids[at * 16..][..16]).ok();
-        Some(Identity { user: UserId(id(0)?), login: LoginId(id(1)?), device: DeviceId(id(2)?) })
+        let (text, tag) = sealed.split_at(sealed.len() - TAG_BYTES);
+        let signed = [context, text].concat();
+        let has_newest_key = verify(&self.newest, &signed, tag).is_ok();
+        if !has_newest_key && !self.all.iter().any(|key| verify(key, &signed, tag).is_ok()) {
+            return None;
+        }
+        let (ids, _) = text.as_chunks::<16>();
+        let (times, _) = text[IDS_BYTES..].as_chunks::<8>();
+        let identity =
+            Identity { user: UserId::from_bytes(ids[0]), login: LoginId::from_bytes(ids[1]), device: DeviceId::from_bytes(ids[2]) };
+        Some(Sealed { identity, times: std::array::from_fn(|at| u64::from_be_bytes(times[at])), has_newest_key })
     }
 }
 
@@ -60,6 +77,8 @@ fn key(signing: &SigningKey) -> Key {
 
 #[cfg(test)]
 mod tests {
+    use uuid::Uuid;
+
     use super::super::token::generate_key;
     use super::*;
 

@@ -39,9 +39,16 @@ pub struct Claims {
     pub iat: u64,
     pub nbf: u64,
     pub exp: u64,
+    /// The `exp` of the application's JWT that was exchanged for this token. Resume tokens end with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub resume_until: Option<u64>,
 }
 
 impl Claims {
+    pub fn identity(&self) -> Identity {
+        Identity { user: self.sub, login: self.login, device: self.device }
+    }
+
     fn is_current(&self, now_s: u64) -> bool {
         self.exp >= now_s.saturating_sub(LEEWAY_S) && self.nbf <= now_s + LEEWAY_S
     }
@@ -87,12 +94,17 @@ impl Keyring {
         &self.seals
     }
 
-    /// `now` is in milliseconds.
-    pub fn sign(&self, identity: Identity, now: u64) -> Result<String, Error> {
+    /// Whether an access token names the key that signs now.
+    pub fn has_newest_key(&self, token: &str) -> bool {
+        self.strip_access_header(token).is_some()
+    }
+
+    /// `now` is in milliseconds, `resume_until` in seconds.
+    pub fn sign(&self, identity: Identity, now: u64, resume_until: Option<u64>) -> Result<String, Error> {
         let iat = now / 1000;
         let Identity { user: sub, login, device } = identity;
         let (iss, aud) = (self.issuer.clone(), AUDIENCE.to_owned());
-        self.encode(&Claims { sub, login, device, iss, aud, iat, nbf: iat, exp: iat + LIFE_S })
+        self.encode(&Claims { sub, login, device, iss, aud, iat, nbf: iat, exp: iat + LIFE_S, resume_until })
     }
 
     pub(super) fn encode(&self, claims: &impl Serialize) -> Result<String, Error> {
@@ -202,7 +214,7 @@ mod tests {
         let key = generate_key(1).unwrap();
         let keyring = Keyring::new(std::slice::from_ref(&key), "hubbub").unwrap();
         let identity = Identity { user: UserId::default(), login: LoginId::default(), device: DeviceId::default() };
-        let token = keyring.sign(identity, jsonwebtoken::get_current_timestamp() * 1000).unwrap();
+        let token = keyring.sign(identity, jsonwebtoken::get_current_timestamp() * 1000, None).unwrap();
         let decoded = jsonwebtoken::decode::<Claims>(&token, &keyring.verifying[&key.kid], &keyring.validation).unwrap();
         let claims = decoded.claims;
         assert_eq!(jsonwebtoken::encode(&decoded.header, &claims, &EncodingKey::from_ed_der(&key.pkcs8)).unwrap(), token);

@@ -83,6 +83,7 @@ pub struct Vouched {
     pub email: Option<String>,
     /// For a new account only, because the user may be able to edit these claims.
     other_display: Option<String>,
+    expires_at_s: u64,
 }
 
 impl Vouched {
@@ -94,7 +95,15 @@ impl Vouched {
             _ => return Err(invalid("`sub` is missing or has the wrong type")),
         };
         let user = ExternalUser { issuer: issuer.to_owned(), subject, name: rules.username(claims), display: rules.display(claims) };
-        Ok(Self { user, email, other_display: other_display(claims) })
+        // RFC 7519, 2: a date may have a fraction.
+        let expires_at_s = claims["exp"].as_f64().map_or(0, |exp| exp as u64);
+        Ok(Self { user, email, other_display: other_display(claims), expires_at_s })
+    }
+
+    /// The token's `exp`, or 0 if the issuer sent none.
+    #[doc(hidden)]
+    pub fn expires_at_s(&self) -> u64 {
+        self.expires_at_s
     }
 
     pub fn for_new_account(&self) -> ExternalUser {

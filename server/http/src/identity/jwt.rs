@@ -25,7 +25,8 @@ pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): 
     if workspace.is_some() && !http.0.auth.is_disabled(user.id).await? && !tenants::join(&http, workspace, user.id).await? {
         return Err(RequestError::from(Denial::Sanctioned(SanctionKind::Ban)).into());
     }
-    Ok(Json(http.0.auth.issue_access(user.id, client.origin(body.device.unwrap_or_default(), body.label)).await?))
+    let origin = client.origin(body.device.unwrap_or_default(), body.label);
+    Ok(Json(http.0.auth.issue_access_for_jwt(user.id, origin, vouched.expires_at_s()).await?))
 }
 
 /// A new key signs at once, so intermediaries must not cache the set.

@@ -1,0 +1,119 @@
+//! Resume tokens, which open a WebSocket after the access token has expired. Nothing is stored for them, so a reconnect needs no write.
+//!
+//! A connected client exchanges its access token for the first token of a chain, and each token for the next. A token expires before any
+//! revocation that its issuer had not loaded, so the revocations in memory are enough to check it. A node that may have missed one reads
+//! the login instead.
+
+use std::sync::atomic::Ordering;
+
+use schema::record::{Issuer, Login};
+use schema::resume::Renewed;
+use schema::{ErrorCode, UserId};
+
+use super::grants::grant_of;
+use super::issued::NO_REFRESH_TOKEN;
+use super::resume_token::{PREFIX, ResumeToken};
+use super::token::LEEWAY_S;
+use super::{Auth, Error, Identity};
+
+/// Bounds the use of a stolen token, because a chain has none of the refresh token's reuse detection.
+const CHAIN_MS: u64 = 24 * 3_600_000;
+/// How often a chain repeats the checks of a refresh, which find what ends a login without revoking it.
+const READ_INTERVAL_MS: u64 = 3_600_000;
+/// Revocations are reloaded every 30 s.
+const REVOCATIONS_AGE_MAX_MS: u64 = 45_000;
+const CANNOT_EXTEND: Error = Error::Forbidden("this token cannot be extended; use a new access token once it has expired");
+
+impl Auth {
+    /// Like `check`, but also accepts a resume token, and must therefore authenticate nothing but a `hello`. Errors: those of `check`,
+    /// and of the store.
+    #[doc(hidden)]
+    pub async fn check_hello_token(&self, token: &str) -> Result<Identity, ErrorCode> {
+        if !token.starts_with(PREFIX) {
+            return self.check(token);
+        }
+        let now = self.now();
+        let (ResumeToken { identity, .. }, _) = self.check_resume_token(token, now)?;
+        if self.revocations_loaded_at(now).is_none() {
+            // Boxed, because this is rare and the future is large.
+            Box::pin(self.session(identity)).await.map_err(|error| error.code())?;
+        }
+        Ok(identity)
+    }
+
+    /// Exchanges an access or resume token of `user` for a resume token. Errors: those of `check_hello_token`, and `Forbidden` if the
+    /// token cannot be extended.
+    #[doc(hidden)]
+    pub async fn renew_resume_token(&self, user: UserId, token: &str) -> Result<Renewed, Error> {
+        // Taken before any check, so that the new token outlives neither a concurrent revocation nor a concurrent key rotation.
+        let now = self.now();
+        let keys = self.0.keys.load_full();
+        let next = if token.starts_with(PREFIX) { self.continue_chain(token, now).await? } else { self.start_chain(token, now).await? };
+        if next.identity.user != user {
+            return Err(Error::Forbidden("this token belongs to another user than the connection"));
+        }
+        let expires_in_s = (next.expires_at().saturating_sub(now) / 1000) as u32;
+        Ok(Renewed { token: next.encode(keys.seals()), expires_in_s })
+    }
+
+    async fn start_chain(&self, access: &str, now: u64) -> Result<ResumeToken, Error> {
+        let claims = self.check_claims(access).map_err(Error::of)?;
+        if !self.0.keys.load().has_newest_key(access) {
+            return Err(CANNOT_EXTEND);
+        }
+        let identity = claims.identity();
+        let (login, read_due_at) = self.read_login(identity, now).await?;
+        // Without a refresh token, the application decides how long the session lasts.
+        let allowed_until_s = if login.token_hash == NO_REFRESH_TOKEN { claims.resume_until.unwrap_or(0) } else { u64::MAX };
+        let ends_at = (claims.iat * 1000 + CHAIN_MS).min(login.expires_at).min(allowed_until_s.saturating_mul(1000));
+        if ends_at <= claims.exp * 1000 {
+            return Err(CANNOT_EXTEND);
+        }
+        Ok(ResumeToken { identity, confirmed_at: now, read_due_at, ends_at })
+    }
+
+    async fn continue_chain(&self, token: &str, now: u64) -> Result<ResumeToken, Error> {
+        // Read first, so that the check below covers every revocation of that load.
+        let loaded_at = self.revocations_loaded_at(now);
+        let (previous, has_newest_key) = self.check_resume_token(token, now).map_err(Error::of)?;
+        // A token that was forged with a retired key must not be exchanged for one of the new key.
+        if !has_newest_key || previous.expires_at() == previous.ends_at {
+            return Err(CANNOT_EXTEND);
+        }
+        if let Some(confirmed_at) = loaded_at.filter(|_| now < previous.read_due_at) {
+            return Ok(ResumeToken { confirmed_at, ..previous });
+        }
+        let (_, read_due_at) = self.read_login(previous.identity, now).await?;
+        Ok(ResumeToken { confirmed_at: now, read_due_at, ..previous })
+    }
+
+    /// Returns the token, and whether the newest key sealed it.
+    fn check_resume_token(&self, text: &str, now: u64) -> Result<(ResumeToken, bool), ErrorCode> {
+        let (token, has_newest_key) = ResumeToken::decode(text, self.0.keys.load().seals()).ok_or(ErrorCode::Unauthenticated)?;
+        // A token from a clock that is ahead would outlast the revocations.
+        if now >= token.expires_at() || token.confirmed_at > now + LEEWAY_S * 1000 {
+            return Err(ErrorCode::TokenExpired);
+        }
+        self.check_not_revoked(token.identity.login, token.confirmed_at / 1000)?;
+        Ok((token, has_newest_key))
+    }
+
+    /// Makes the checks of a refresh, without its writes. Returns the login, and the time when they are due again.
+    async fn read_login(&self, identity: Identity, now: u64) -> Result<(Login, u64), Error> {
+        let session = self.login(identity.user, identity.login).await?;
+        let (session, _) = session.filter(|(session, _)| !session.record.revoked).ok_or(Error::LoginRevoked)?;
+        let grant = grant_of(&session);
+        if !self.is_valid(&grant).await? || Box::pin(self.outlives_totp_rule(identity.user, &grant)).await? {
+            return Err(CANNOT_EXTEND);
+        }
+        // Revoking an API key or demoting an administrator revokes none of the logins that they issued.
+        let read_due_at = if grant.issuer == Issuer::Server { now + READ_INTERVAL_MS } else { now };
+        Ok((session.record, read_due_at))
+    }
+
+    /// When the latest reload of the revocations began. `None` if it is overdue, or if the node has only just started.
+    fn revocations_loaded_at(&self, now: u64) -> Option<u64> {
+        let loaded_at = self.0.revocations_loaded_at.load(Ordering::Acquire);
+        (loaded_at <= now && now - loaded_at <= REVOCATIONS_AGE_MAX_MS).then_some(loaded_at)
+    }
+}
