@@ -32,6 +32,8 @@ const STALLED_ROUNDS_MAX: usize = 12;
 /// The first pause. Each further one is four times as long, `PAUSE_GROWTHS_MAX` times.
 const PAUSE_ROUNDS: u64 = 12;
 const PAUSE_GROWTHS_MAX: u32 = 5;
+/// A pause ends early once the node's connections have doubled and reached this number.
+const RESUMES_AT_MIN: u32 = 10;
 /// A node is forgotten after this many rounds without a report.
 const SILENT_ROUNDS_MAX: u64 = 3;
 
@@ -65,7 +67,7 @@ pub struct Balancer {
     /// The previous round's nodes with their incarnations, and whether each was a target.
     layout: Vec<(NodeId, u64, bool)>,
     attempt: Option<Attempt>,
-    /// Rounds of moves since the last progress. It outlives an attempt, so that a flapping node cannot keep the moves going.
+    /// Rounds of moves since the last progress or new node. It outlives an attempt, so that flapping readiness cannot keep moves going.
     stalled_rounds: usize,
 }
 
@@ -75,6 +77,8 @@ struct Tracked {
     reported_in: u64,
     failures: u32,
     paused_until: u64,
+    /// The pause ends early at this many connections, because clients evidently reach the node.
+    resumes_at: u32,
 }
 
 /// The state of an attempt at its last progress.
@@ -120,9 +124,16 @@ impl Position {
 
 impl Balancer {
     pub fn on_report(&mut self, report: Report) {
-        let known = self.nodes.get(&report.node).filter(|known| known.report.incarnation == report.incarnation);
-        let (failures, paused_until) = known.map_or((0, 0), |known| (known.failures, known.paused_until));
-        self.nodes.insert(report.node, Tracked { report, reported_in: self.round, failures, paused_until });
+        let Some(known) = self.nodes.get_mut(&report.node).filter(|known| known.report.incarnation == report.incarnation) else {
+            self.nodes.insert(report.node, Tracked { report, reported_in: self.round, failures: 0, paused_until: 0, resumes_at: 0 });
+            self.stalled_rounds = 0;
+            return;
+        };
+        known.report = report;
+        known.reported_in = self.round;
+        if report.connections >= known.resumes_at {
+            known.paused_until = 0;
+        }
     }
 
     /// Starts the next round. Returns `None` if there are too few connections to ask the nodes for reports.
@@ -210,6 +221,7 @@ impl Balancer {
         let paused: Vec<NodeId> = emptiest.map(|position| position.report.node).collect();
         for tracked in self.nodes.values_mut().filter(|tracked| paused.contains(&tracked.report.node)) {
             tracked.paused_until = self.round + PAUSE_ROUNDS * 4_u64.pow(tracked.failures.min(PAUSE_GROWTHS_MAX));
+            tracked.resumes_at = tracked.report.connections.saturating_mul(2).max(RESUMES_AT_MIN);
             tracked.failures += 1;
         }
         paused

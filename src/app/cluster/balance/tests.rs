@@ -148,6 +148,11 @@ fn the_others_are_balanced_without_a_node_that_no_client_reaches() {
         simulation.run(2 * HOUR);
         simulation.assert_near(&[1_000, 1_000, 1_000, 0]);
         assert_eq!(simulation.run(HOUR), 0, "{route:?}");
+        // The node is added to the load balancer, and new clients arrive.
+        simulation.listed = 4;
+        simulation.nodes.iter_mut().for_each(|report| report.connections += 10);
+        simulation.run(TWO_MINUTES);
+        simulation.assert_near(&[760; 4]);
     }
 }
 
