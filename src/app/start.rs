@@ -92,7 +92,6 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     propagate_revocations(&auth, &node);
     features::task::spawn(auth.clone().run_maintenance());
     startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
-    startup.start_canary(&auth, &workers);
 
     let router = router::router(config, &auth, &node, &active, &workers, services).merge(router::probes(&startup.health));
     let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
@@ -103,6 +102,9 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     startup.start_balancing(&node, budget, &workers, additions);
     let (serving, socket) = (listener.clone(), listen(socket, config.listen.http, "listen.http")?);
     features::task::spawn(async move { serving.serve(socket).await });
+    startup.cluster.member.membership().accept_slots().await;
+    // The canary registers under the incarnation, which accepting slots changes.
+    startup.start_canary(&auth, &workers);
     let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
     health.serving();
     let drain_ms = config.node.drain_ms;
@@ -141,7 +143,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     let level = store::level::read(&*store.records).await?;
     let (standalone, invites) = (standalone_reason(config), Invites { records: store.records.clone(), installation: store.installation });
     let highest_grant = data::until_writable(|| data::highest_grant(&*store.journal, store.slots)).await?;
-    let member = Arc::new(cluster::start(config, standalone, (store.slots, highest_grant), &invites, peers).await?);
+    let member = Arc::new(cluster::start_without_slots(config, standalone, (store.slots, highest_grant), &invites, peers).await?);
     if standalone.is_none() && !config.cluster.listen.is_empty() {
         features::task::spawn(invites.publish_tokens(member.clone()));
         features::task::spawn(exclusions::exchange(member.membership().clone(), store.records.clone()));

@@ -149,10 +149,27 @@ pub async fn start_mode(dir: &Path) -> Result<StartMode, Error> {
     })
 }
 
+/// Whether a node can serve slots as soon as it has activated.
+#[derive(Clone, Copy)]
+enum Readiness {
+    Serving,
+    Starting,
+}
+
 impl Member {
     /// Returns once the cluster has registered this process. That needs a majority of voters, so the call waits for other nodes. `chat`
     /// receives chat-lane traffic from the start of the call.
     pub async fn start(config: Config, chat: Arc<dyn LinkHandler>) -> Result<Self, Error> {
+        Self::start_on_tcp(config, chat, Readiness::Serving).await
+    }
+
+    /// Like [`Self::start`], but the node gets no further slots until the caller calls `Membership::accept_slots`.
+    #[doc(hidden)]
+    pub async fn start_without_slots(config: Config, chat: Arc<dyn LinkHandler>) -> Result<Self, Error> {
+        Self::start_on_tcp(config, chat, Readiness::Starting).await
+    }
+
+    async fn start_on_tcp(config: Config, chat: Arc<dyn LinkHandler>, readiness: Readiness) -> Result<Self, Error> {
         let transport = TcpTransport::listen(config.listen).await.map_err(|error| match config.listen {
             Some(address) if error.kind() == io::ErrorKind::AddrInUse => Error::Taken { address },
             Some(address) => Error::Listen { address, error },
@@ -164,11 +181,20 @@ impl Member {
             Ok(address) => address.to_string(),
             Err(_) => String::new(),
         };
-        Self::start_on(Arc::new(transport), Config { advertise: address, ..config }, chat).await
+        Self::launch(Arc::new(transport), Config { advertise: address, ..config }, chat, readiness).await
     }
 
     /// Like [`Self::start`], but over any transport. The node's address is `config.advertise`.
     pub async fn start_on<T: Transport>(transport: Arc<T>, config: Config, chat: Arc<dyn LinkHandler>) -> Result<Self, Error> {
+        Self::launch(transport, config, chat, Readiness::Serving).await
+    }
+
+    async fn launch<T: Transport>(
+        transport: Arc<T>,
+        config: Config,
+        chat: Arc<dyn LinkHandler>,
+        readiness: Readiness,
+    ) -> Result<Self, Error> {
         let files = KeyFiles::open(&config.folder)?;
         if files.is_removed() {
             return Err(Error::Removed(config.folder));
@@ -183,8 +209,14 @@ impl Member {
         let listener = Listener::listen(transport, local_node, Limits::default(), lanes);
         let (removed_tx, mut removed) = watch::channel(false);
         let tasks = Mutex::new(vec![tokio::spawn(prober.run(removed_tx))]);
+        let activation = async {
+            match readiness {
+                Readiness::Serving => membership.wait_until_active().await,
+                Readiness::Starting => membership.activate_without_slots().await,
+            }
+        };
         let active = tokio::select! {
-            active = membership.wait_until_active() => active.map_err(Error::from),
+            active = activation => active.map_err(Error::from),
             () = wait_until_set(&mut removed) => Err(Error::Removed(files.dir().to_owned())),
         };
         // The cluster may reject the activation before the prober has detected the removal.

@@ -1,5 +1,7 @@
 //! Handles heartbeats and requests on the cluster lane. The link has already authenticated their senders.
 
+use std::sync::atomic::Ordering;
+
 use openraft::error::{ClientWriteError, RaftError};
 use openraft::raft::AppendEntriesResponse;
 use tokio::runtime::Handle;
@@ -61,6 +63,7 @@ impl Membership {
                 let now_ms = self.now_ms();
                 self.inner.election_backoff.lock().on_leader_contact(now_ms);
                 self.inner.heartbeat_target.lock().on_leader_contact(NodeId(request.vote.leader_id.node_id), now_ms);
+                self.inner.leader_commit.fetch_max(request.leader_commit.map_or(0, |id| id.index), Ordering::Relaxed);
                 if let Some(silence_ms) = silence_ms {
                     self.inner.detector.lock().adopt_timeout(silence_ms, now_ms);
                 }

@@ -4,6 +4,7 @@
 //! 1. **Raft** replicates the [`State`]: the members and each slot's owner. Any node can propose a [`Command`], which is forwarded to the
 //!    leader. Up to five nodes vote and the rest are learners.
 //! 2. **Activation.** A starting process commits `Activate`, or `Found` if it creates the cluster. That log index is its incarnation.
+//!    A server that owns no slots activates with a weight of 0, and again with its own weight once it serves.
 //! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact.
 //! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent for 250 ms. Each false positive doubles that
 //!    timeout, up to 2 s, and 30 s without one halve it. A live node that finds itself marked down activates again.
@@ -110,6 +111,10 @@ struct Inner {
     drains: Drains,
     /// The log index of the last activation that ended a drain. A later drain is still in force.
     undrained_at: AtomicU64,
+    /// While set, this process activates with a weight of 0, because it cannot serve a slot yet.
+    is_starting: watch::Sender<bool>,
+    /// The highest commit index that a leader has reported to this process, or 0.
+    leader_commit: AtomicU64,
     no_quorum: watch::Sender<Option<SystemTime>>,
     /// The current leader. Watching openraft's metrics instead would wake a task on every heartbeat.
     leader: watch::Sender<Option<NodeId>>,

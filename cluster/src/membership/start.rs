@@ -115,6 +115,8 @@ impl Membership {
             is_abstaining: false.into(),
             drains,
             undrained_at: 0.into(),
+            is_starting: watch::Sender::new(false),
+            leader_commit: 0.into(),
             no_quorum: watch::Sender::new(None),
             leader: watch::Sender::new(None),
             election_backoff: Mutex::new(ElectionBackoff::new(0)),
@@ -166,7 +168,7 @@ impl Membership {
         let tasks = [
             tokio::spawn(self.clone().track_cluster()),
             tokio::spawn(self.clone().send_heartbeats()),
-            tokio::spawn(self.clone().reactivate_when_marked_down()),
+            tokio::spawn(self.clone().maintain_activation()),
             tokio::spawn(self.clone().run_leader_loop()),
             tokio::spawn(self.clone().maintain_voters()),
             tokio::spawn(self.clone().monitor_quorum()),

@@ -95,6 +95,50 @@ async fn node_joins_with_a_token_and_exchanges_messages() {
     assert_eq!(second.member.ring().slots(), 64);
 }
 
+async fn start_without_slots(dir: &TempDir, join: Option<Token>) -> TestNode {
+    let (sender, messages) = mpsc::unbounded_channel();
+    let member = Member::start_without_slots(config(dir.path(), join), Arc::new(ChatRecorder(sender))).await.unwrap();
+    TestNode { member, messages }
+}
+
+/// Whether the node has slots, or its own state lets it get any.
+fn takes_slots(node: &TestNode) -> bool {
+    let (id, state) = (node.member.membership().node(), node.member.membership().state());
+    let mut moves = cluster::plan::plan(&state, usize::MAX).begin.into_iter().chain(cluster::plan::in_flight(&state));
+    state.slot_count_of(id) > 0 || moves.any(|step| step.to == id)
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn starting_node_gets_slots_only_once_it_accepts_them() {
+    let dirs = [temp_dir(), temp_dir()];
+    let first = start_without_slots(&dirs[0], None).await;
+    assert_eq!(first.member.membership().state().nodes[&NodeId(1)].spec.weight, 100, "a node that owns slots keeps its weight");
+    let mut token = Some(first.member.create_token().await.unwrap());
+    // A join, and then a restart.
+    for _ in 0..2 {
+        let second = start_without_slots(&dirs[1], token.take()).await;
+        let id = second.member.membership().node();
+        assert!(!takes_slots(&second));
+        second.member.membership().accept_slots().await;
+        wait_for_state(&second, |state| cluster::plan::in_flight(state).any(|step| step.to == id)).await;
+        second.member.stop().await;
+        wait_for_state(&first, |state| state.has_status(id, Status::Down)).await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn accepting_slots_does_not_end_a_drain() {
+    let dirs = [temp_dir(), temp_dir()];
+    let first = start(&dirs[0], None).await;
+    let second = start_without_slots(&dirs[1], Some(first.member.create_token().await.unwrap())).await;
+    let id = second.member.membership().node();
+    // The drain is refused while the node is wrongly marked down.
+    while first.member.membership().drain(id).await.is_err() {}
+    wait_for_state(&second, |state| state.has_status(id, Status::Draining)).await;
+    second.member.membership().accept_slots().await;
+    assert!(!takes_slots(&second));
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn token_is_single_use_and_bound_to_its_cluster() {
     let dirs = [temp_dir(), temp_dir(), temp_dir()];

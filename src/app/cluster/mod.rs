@@ -45,6 +45,19 @@ pub async fn start(
     invites: &Invites,
     chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
+    let member = start_without_slots(config, standalone, (slots, above), invites, chat).await?;
+    member.membership().accept_slots().await;
+    Ok(member)
+}
+
+/// Like [`start`], but the caller must call `Membership::accept_slots` once the node serves.
+pub(super) async fn start_without_slots(
+    config: &Config,
+    standalone: StandaloneReason,
+    (slots, above): (u16, u64),
+    invites: &Invites,
+    chat: Arc<dyn LinkHandler>,
+) -> anyhow::Result<Member> {
     let options = &config.cluster;
     let folder = folder(&config.node.data_dir);
     let token = (!options.token.is_empty()).then(|| options.token.parse::<Token>().context("cluster.token")).transpose()?;
@@ -70,7 +83,7 @@ pub async fn start(
         seeds: options.join.clone(),
         certificates_last: NODE_CERTIFICATE_LIFETIME,
     };
-    let start_member = |join| Member::start(cluster::member::Config { join, ..settings.clone() }, chat.clone());
+    let start_member = |join| Member::start_without_slots(cluster::member::Config { join, ..settings.clone() }, chat.clone());
     let member = if standalone.is_none() && token.is_none() {
         let own_address = if options.advertise.is_empty() { &options.listen } else { &options.advertise };
         invites.start_member(&settings.folder, settings.listen.map(|_| own_address.as_str()), start_member).await?
