@@ -87,7 +87,7 @@ impl Reader {
         self.ring.slot(Kind::User, user.as_bytes())
     }
 
-    fn session_owner(&self, user: UserId) -> NodeId {
+    pub(super) fn session_owner(&self, user: UserId) -> NodeId {
         self.ring.placement(self.session_slot(user)).owner
     }
 }

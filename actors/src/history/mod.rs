@@ -8,6 +8,7 @@ mod annotations;
 mod cache;
 mod channels;
 mod compact;
+mod confirm;
 mod expired;
 mod floor;
 mod heads;
@@ -48,6 +49,7 @@ use crate::routing::Peers;
 use cache::PageCache;
 
 pub use crate::deprecated::history::*;
+pub(crate) use confirm::Mark;
 pub(crate) use owner::ALL_MESSAGES;
 pub use owner::Confirmation;
 use owner::{FetchedTail, TailSource};
@@ -82,6 +84,7 @@ pub struct Reader {
     mentions: Arc<mentions::MentionCache>,
     activity: Arc<activity::ActivityCache>,
     inbox: Arc<inbox::InboxCache>,
+    outbox: Arc<confirm::Outbox>,
     prefetched: Option<Arc<FastMap<RoomId, PrefetchedTail>>>,
     pub(crate) restrictions: SharedSource,
     pub(crate) clock: Arc<CheckedClock>,
@@ -106,6 +109,7 @@ impl Reader {
             mentions: Arc::default(),
             activity: Arc::default(),
             inbox: Arc::default(),
+            outbox: Arc::default(),
             prefetched: None,
             clock: Arc::default(),
         }

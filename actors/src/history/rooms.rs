@@ -31,7 +31,7 @@ impl Reader {
     /// Returns the user's membership changes in the tails of all slots.
     ///
     /// Waits briefly for slots that are between owners. If a slot is taken over later, its new owner notifies the session owners of its
-    /// tail. If an owner does not respond, the lookup is repeated when it becomes reachable.
+    /// tail. If an owner does not respond, the session owner repeats the lookup when that node is reachable or replaced.
     ///
     /// `is_notified` means that the user's session receives all notifications from now on, so only nodes whose tails already mention the
     /// user need to be asked.
@@ -74,7 +74,9 @@ impl Reader {
                 return (recent, true);
             }
             if Instant::now() + delay > deadline {
-                self.peers.notifications.lock().record_unreachable(nodes);
+                if is_session_owner {
+                    self.peers.notifications.lock().record_incomplete(user, nodes);
+                }
                 return (recent, false);
             }
             tokio::time::sleep(delay).await;

@@ -329,7 +329,12 @@ impl Node {
         if tokio::time::timeout(SAVE_TIMEOUT, saved).await.is_err() {
             tracing::warn!("timed out saving recent read markers and drafts; the store is not accepting writes");
         }
-        Ok(self.projector.flush().await?)
+        self.projector.flush().await?;
+        // If this process stopped with unconfirmed changes, the other nodes would reread all room lists.
+        if let Some(retry) = crate::remote::retry_confirmations(&self.services.inbound) {
+            let _ = tokio::time::timeout(SAVE_TIMEOUT, retry).await;
+        }
+        Ok(())
     }
 }
 

@@ -150,7 +150,6 @@ impl Services {
             connector: connector.clone(),
             early: Default::default(),
             subscribes: Default::default(),
-            is_rescan_scheduled: Default::default(),
             rescans: Default::default(),
             on_revoked: Default::default(),
             on_metrics: Default::default(),

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use cluster::NodeId;
 use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, RoomJoin};
 
-use super::messages;
+use super::{messages, rescan};
 use crate::remote::Inbound;
+use crate::routing::UnconfirmedChanges;
 
 /// Called in link order, so it must not block. `table` is the sender's table version.
 pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: ExtraMessage) {
@@ -21,6 +22,10 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Ext
 pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, _table: u64, request: ExtraRequest) -> ExtraResponse {
     match request {
         ExtraRequest::Join { rooms } => serve_joins(ctx, from, &rooms).await,
+        ExtraRequest::ConfirmChanges { changes, slots } => {
+            let is_confirmed = rescan::confirm(ctx, &UnconfirmedChanges { changes, slots: slots.into_iter().collect() });
+            if is_confirmed { ExtraResponse::ConfirmChanges {} } else { ExtraResponse::Unavailable }
+        }
     }
 }
 

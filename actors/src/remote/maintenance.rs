@@ -1,10 +1,13 @@
 //! The background task that retries forwarded requests and expires peer state.
 
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cluster::NodeId;
 use tokio::time::Instant;
 
+use super::rescan;
 use crate::remote::Inbound;
 
 /// The delay before forwarded requests are sent again after a failed or misdirected send.
@@ -12,6 +15,7 @@ const RESEND_DELAY: Duration = Duration::from_millis(20);
 
 /// The task runs until the node is dropped.
 pub(super) fn spawn(ctx: &Arc<Inbound>) {
+    let mut was_mixed = rescan::is_needed_after_link_loss(ctx);
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(async move {
         let mut interval = crate::tick::interval(Duration::from_secs(1));
@@ -24,6 +28,12 @@ pub(super) fn spawn(ctx: &Arc<Inbound>) {
                 _ = interval.tick() => {
                     let Some(strong) = ctx.upgrade() else { return };
                     tick(&strong);
+                    // The last older node may have lost notifications when it stopped.
+                    let is_mixed = rescan::is_needed_after_link_loss(&strong);
+                    if was_mixed && !is_mixed && strong.peers.is_clustered() {
+                        rescan::schedule_all(&strong);
+                    }
+                    was_mixed = is_mixed;
                     continue;
                 }
                 () = rooms.forwards.resend_now.notified() => {}
@@ -53,10 +63,13 @@ fn tick(ctx: &Arc<Inbound>) {
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);
-        let unreachable = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();
+        let unreachable: HashSet<NodeId> = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();
+        let incomplete = peers.notifications.lock().take_incomplete(&unreachable);
         peers.unreachable_owners.lock().tick(unreachable);
-        if peers.notifications.lock().take_reachable(&reachable) {
-            super::resync::schedule_rescan(ctx);
+        rescan::schedule_users(ctx, incomplete);
+        peers.received_changes.lock().expire(Instant::now().into_std());
+        if !ctx.reader.is_retrying_confirmations() {
+            rescan::retry_confirmations(ctx);
         }
     }
 }

@@ -60,6 +60,9 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
                 ctx.sessions.invalidate_cached_updates(user, matches!(change, UserChange::Mentioned { .. }));
                 return ctx.sessions.notify(user, room, seq, change);
             }
+            if ctx.router.session_owner(user).is_none() && !matches!(change, UserChange::Mentioned { .. }) {
+                ctx.peers.received_changes.lock().record((user, room, seq), tokio::time::Instant::now().into_std());
+            }
             ctx.sessions.handle_notification(user, room, seq, change);
         }
         PeerMessage::Said { user, connection, event, beyond } => {

@@ -5,12 +5,12 @@ mod early;
 mod extra;
 mod maintenance;
 mod messages;
+mod rescan;
 mod resync;
 mod rpc;
 mod subscribe_requests;
 mod table_diff;
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 
 use cluster::Ring;
@@ -30,6 +30,8 @@ use crate::routing::{PeerReceiver, Peers, Router};
 use crate::session::Sessions;
 use crate::telemetry::hot::HotRooms;
 use early::EarlyMessages;
+use rescan::Rescans;
+pub use rescan::retry_confirmations;
 pub use resync::apply_table;
 pub use rpc::{serve_handover, serve_tail};
 use subscribe_requests::InFlightSubscribes;
@@ -59,10 +61,7 @@ pub struct Inbound {
     pub connector: Arc<Connector>,
     pub early: EarlyMessages,
     pub subscribes: InFlightSubscribes,
-    /// A rescan of connected users' room lists is scheduled.
-    pub is_rescan_scheduled: AtomicBool,
-    /// Held during a rescan; counts the rescans started.
-    pub rescans: tokio::sync::Mutex<u64>,
+    pub rescans: Rescans,
     pub on_revoked: OnceLock<OnRevoked>,
     pub on_metrics: OnceLock<OnMetrics>,
     pub on_report: OnceLock<Box<dyn Fn() -> String + Send + Sync>>,

@@ -2,28 +2,25 @@
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
-use std::time::Duration;
 
 use cluster::{NodeId, Table};
 use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
 use schema::peer::{PeerMessage, SessionRoom};
-use schema::{CloseCode, ConnectionId, RoomId, SlotId, UserId};
+use schema::{CloseCode, ConnectionId, ErrorCode, RoomId, SlotId, UserId};
 use tokio::time::Instant;
 
-use super::TableDiff;
+use super::{TableDiff, rescan};
 use crate::journal::SlotMessage;
 use crate::remote::Inbound;
-use crate::session::{Attachment, SessionMessage};
+use crate::session::Attachment;
 
-/// Maximum users that are rescanned or reattached concurrently.
+/// Maximum users that are reattached concurrently.
 const CONCURRENT_USERS_MAX: usize = 64;
 /// Maximum users whose room states are refreshed concurrently, and maximum concurrent rooms for each of them.
 const CONCURRENT_REFRESHES_MAX: usize = 8;
-const RESCAN_DELAY: Duration = Duration::from_secs(1);
-/// The first and the longest delay between retries while the store is unavailable.
-const RESCAN_RETRY_DELAY: Duration = Duration::from_millis(250);
-const RESCAN_RETRY_DELAY_MAX: Duration = Duration::from_secs(4);
+/// How often a reattachment is attempted before the user's connections are closed. An attempt lasts 4 s or more.
+const REATTACH_ATTEMPTS: usize = 15;
 
 /// The outbound link to `node` is up. The node may have missed earlier messages.
 pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
@@ -31,6 +28,7 @@ pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
     ctx.peers.send(node, &PeerMessage::Begin { missed });
     resync_peer(ctx, node, false);
     resend_membership_changes(ctx, |user| ctx.router.session_owner(user) == Some(node));
+    rescan::retry_confirmations(ctx);
 }
 
 /// Resends the matching users' unprojected membership changes to their session owners.
@@ -45,9 +43,10 @@ pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, missed: 
     resync_peer(ctx, node, was_long_outage);
     let has_missed = ctx.peers.notifications.lock().on_link_session_started(node, missed);
     update_notification_coverage(ctx);
-    if has_missed {
-        schedule_rescan(ctx);
+    if has_missed && rescan::is_needed_after_link_loss(ctx) {
+        rescan::schedule_all(ctx);
     }
+    rescan::schedule_if_marked(ctx, node);
 }
 
 /// Tells the session cache whether notifications are being received from all slot owners.
@@ -65,69 +64,10 @@ fn resync_peer(ctx: &Arc<Inbound>, node: NodeId, was_long_outage: bool) {
     resync_slots(ctx, |slot| ctx.ring.placement(slot).owner == node, |_| was_long_outage);
 }
 
-/// Schedules a rescan of the room lists of connected users with local sessions, because a peer's notifications may have been lost. Peers
-/// that return at about the same time share one rescan.
-pub(super) fn schedule_rescan(ctx: &Arc<Inbound>) {
-    ctx.sessions.asleep.invalidate_updates();
-    // Users who connect later get their rooms from notifications or from the store.
-    if ctx.presence.attachments_matching(|_| true).iter().all(|(user, _)| ctx.router.session_owner(*user).is_some()) {
-        return;
-    }
-    if ctx.is_rescan_scheduled.swap(true, Ordering::Relaxed) {
-        return;
-    }
-    let ctx = ctx.clone();
-    tokio::spawn(async move {
-        tokio::time::sleep(RESCAN_DELAY).await;
-        // Rescans run one at a time. A slow peer triggers further rescans, and concurrent ones would slow it down more.
-        let mut rescans = ctx.rescans.lock().await;
-        ctx.is_rescan_scheduled.store(false, Ordering::Relaxed);
-        *rescans += 1;
-        let (generation, mut delay) = (*rescans, RESCAN_RETRY_DELAY);
-        let attached = ctx.presence.attachments_matching(|_| true);
-        let mut users: HashSet<UserId> = attached.into_iter().map(|(user, _)| user).collect();
-        // A later rescan covers all users and supersedes this one.
-        while *rescans == generation {
-            let results = stream::iter(users).map(|user| rescan_user(&ctx, user)).buffer_unordered(CONCURRENT_USERS_MAX);
-            users = results.filter_map(std::future::ready).collect().await;
-            drop(rescans);
-            if users.is_empty() {
-                return;
-            }
-            tokio::time::sleep(delay).await;
-            delay = (delay * 2).min(RESCAN_RETRY_DELAY_MAX);
-            rescans = ctx.rescans.lock().await;
-        }
-    });
-}
-
-/// Reloads an active session. For a passive one, reads only the room list and activates the session if the list has changed. Returns the
-/// user if the store was unavailable: activating every session would only add to its load.
-async fn rescan_user(ctx: &Arc<Inbound>, user: UserId) -> Option<UserId> {
-    // A user who has disconnected or whose session has moved is brought up to date elsewhere.
-    let is_local = ctx.router.session_owner(user).is_none() && ctx.presence.is_attached(user);
-    if !is_local || ctx.sessions.directory.send_if_active(user, SessionMessage::Reload) {
-        return None;
-    }
-    match has_room_list_changed(ctx, user).await {
-        Ok(false) => {}
-        Err(store::Error::Unknown(_)) => return Some(user),
-        Ok(true) | Err(_) => ctx.sessions.send_to_session(user, SessionMessage::Reload),
-    }
-    None
-}
-
-/// Whether the user's rooms differ from those that their connections are subscribed to. Errors: the store is unavailable.
-async fn has_room_list_changed(ctx: &Inbound, user: UserId) -> Result<bool, store::Error> {
-    let subscribed: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
-    let rooms = ctx.reader.rooms_from_all_owners(user).await?;
-    let missing = subscribed.iter().copied().filter(|room| !rooms.contains_key(room));
-    Ok(rooms.keys().any(|room| !subscribed.contains(room)) || !ctx.reader.departed_rooms(user, missing).await.is_empty())
-}
-
 /// The inbound link from `node` has ended. Drops the node's subscriptions, watches and attachments; it renews those that it still needs.
 pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
-    if ctx.peers.notifications.lock().on_link_session_ended(node) {
+    let may_have_missed = ctx.peers.notifications.lock().on_link_session_ended(node);
+    if may_have_missed && rescan::is_needed_after_link_loss(ctx) {
         ctx.sessions.asleep.invalidate_updates();
     }
     ctx.peers.outages.lock().start(node, Instant::now().into_std());
@@ -167,6 +107,10 @@ pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
         resync_slots(ctx, |slot| changed.contains(&slot), |slot| long_outages.contains(&previous.slots[usize::from(slot.0)].owner));
         let table = ctx.ring.table();
         ctx.peers.outages.lock().retain(|node| table.slots.iter().any(|slot| slot.owner == node));
+        // An owner that did not hand its slot over may have failed with unconfirmed changes.
+        let taken_over = changed.iter().filter(|slot| table.slots[usize::from(slot.0)].from.is_none());
+        let failed = taken_over.map(|slot| previous.slots[usize::from(slot.0)].owner).filter(|node| *node != ctx.ring.node());
+        failed.for_each(|node| rescan::schedule_if_marked(ctx, node));
         // Notifications to the former session owners were lost if those had the new table first.
         resend_membership_changes(ctx, |user| changed.contains(&ctx.router.session_slot(user)));
     }
@@ -185,18 +129,32 @@ fn resync_slots(ctx: &Arc<Inbound>, is_affected: impl Fn(SlotId) -> bool, needs_
     // Collected now, because they may expire before each user is handled.
     let markers = ctx.peers.forwarded_markers.lock().matching(|user| is_affected(ctx.router.session_slot(user)));
     users.extend(markers.keys());
-    let stale: Vec<UserId> = users.iter().copied().filter(|user| needs_refresh(ctx.router.session_slot(*user))).collect();
+    let mut stale: HashSet<UserId> = users.iter().copied().filter(|user| needs_refresh(ctx.router.session_slot(*user))).collect();
     if !users.is_empty() {
         let ctx = ctx.clone();
         tokio::spawn(async move {
-            let resync_user = async |user| {
-                reattach(&ctx, user).await;
-                // Markers are resent even if the user has disconnected meanwhile.
-                let markers = markers.get(&user).into_iter().flatten();
-                markers.for_each(|entry| _ = ctx.sessions.send_marker(user, entry.room, entry.marker, true));
-            };
-            stream::iter(users).for_each_concurrent(CONCURRENT_USERS_MAX, resync_user).await;
-            stream::iter(stale).for_each_concurrent(CONCURRENT_REFRESHES_MAX, async |user| refresh_room_states(&ctx, user).await).await;
+            // The connections stay open meanwhile, because they receive their rooms' events without the session.
+            for _ in 0..REATTACH_ATTEMPTS {
+                let failed = Mutex::new(HashSet::<UserId>::new());
+                let resync_user = async |user| {
+                    if !reattach(&ctx, user).await {
+                        failed.lock().insert(user);
+                    }
+                    // Markers are resent even if the user has disconnected meanwhile.
+                    let markers = markers.get(&user).into_iter().flatten();
+                    markers.for_each(|entry| _ = ctx.sessions.send_marker(user, entry.room, entry.marker, true));
+                };
+                stream::iter(users).for_each_concurrent(CONCURRENT_USERS_MAX, resync_user).await;
+                users = failed.into_inner();
+                let due: Vec<UserId> = stale.difference(&users).copied().collect();
+                stream::iter(due).for_each_concurrent(CONCURRENT_REFRESHES_MAX, async |user| refresh_room_states(&ctx, user).await).await;
+                if users.is_empty() {
+                    return;
+                }
+                // These users may miss more than their sessions replay.
+                stale.clone_from(&users);
+            }
+            users.into_iter().for_each(|user| close_connections(&ctx, user));
         });
     }
 }
@@ -226,10 +184,11 @@ fn local_attachments(ctx: &Inbound, user: UserId) -> Vec<Attachment> {
 }
 
 /// Attaches the user's local connections to the session again, and updates their subscriptions to the user's current rooms.
-async fn reattach(ctx: &Arc<Inbound>, user: UserId) {
+/// Returns false if the session owner was unavailable.
+async fn reattach(ctx: &Arc<Inbound>, user: UserId) -> bool {
     let attachments = local_attachments(ctx, user);
     if attachments.is_empty() {
-        return;
+        return true;
     }
     let subscribed: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
     let mut rooms: Vec<SessionRoom> = Vec::new();
@@ -242,8 +201,11 @@ async fn reattach(ctx: &Arc<Inbound>, user: UserId) {
             Ok(current) => rooms = current,
             // This connection has closed, which does not affect the others.
             Err(_) if !ctx.presence.has(user, attachment.connection) => {}
-            // The clients reconnect and find the session owner.
-            Err(_) => return attachments.iter().for_each(|attachment| ctx.subscribers.close(attachment.connection, CloseCode::Busy)),
+            Err(ErrorCode::Unavailable) => return false,
+            Err(_) => {
+                close_connections(ctx, user);
+                return true;
+            }
         }
     }
     for joined in rooms.iter().filter(|joined| !subscribed.contains(&joined.room)) {
@@ -256,4 +218,10 @@ async fn reattach(ctx: &Arc<Inbound>, user: UserId) {
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, current_rooms));
     }
+    true
+}
+
+/// The clients reconnect and find the session owner.
+fn close_connections(ctx: &Inbound, user: UserId) {
+    local_attachments(ctx, user).iter().for_each(|attachment| ctx.subscribers.close(attachment.connection, CloseCode::Busy));
 }

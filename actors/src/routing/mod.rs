@@ -18,6 +18,7 @@ mod router;
 mod session_requests;
 mod tail_users;
 mod transport;
+mod unconfirmed;
 
 pub(crate) use batches::MessageBatches;
 pub use handovers::HANDOVER_TTL;
@@ -28,3 +29,4 @@ pub use pending::{Due, Pending};
 pub use router::Router;
 pub use session_requests::PendingSessionRequests;
 pub use transport::PeerTransport;
+pub(crate) use unconfirmed::UnconfirmedChanges;

@@ -1,9 +1,11 @@
-//! Pure. Tracks whether room owners' notifications have reached session owners. Room lists are rescanned only if some may have been lost,
-//! because a rescan of all connected users loads the store too much to run on every restart.
+//! Pure. Tracks the links over which room owners' notifications may have been lost, and the membership lookups that a peer did not answer.
+//!
+//! A lost link calls for a rescan of all connected users only in a cluster with nodes of 0.3.0 or earlier, which confirm no notifications.
 
 use std::collections::HashSet;
 
 use cluster::NodeId;
+use schema::UserId;
 
 #[derive(Debug, Default)]
 pub struct NotificationTracker {
@@ -15,6 +17,8 @@ pub struct NotificationTracker {
     shut_down: HashSet<NodeId>,
     /// Peers that did not respond to a membership lookup.
     unreachable: HashSet<NodeId>,
+    /// The users of those lookups.
+    incomplete: HashSet<UserId>,
 }
 
 impl NotificationTracker {
@@ -27,14 +31,20 @@ impl NotificationTracker {
         self.missed.remove(&node)
     }
 
-    pub fn record_unreachable(&mut self, nodes: impl IntoIterator<Item = NodeId>) {
-        self.unreachable.extend(nodes);
+    /// `nodes` did not respond to a lookup for a user whose session is local.
+    pub fn record_incomplete(&mut self, user: UserId, nodes: Vec<NodeId>) {
+        if !nodes.is_empty() {
+            self.unreachable.extend(nodes);
+            self.incomplete.insert(user);
+        }
     }
-    /// Returns whether a peer that failed a lookup is now among `up`, which calls for a rescan.
-    pub fn take_reachable(&mut self, up: &[NodeId]) -> bool {
-        let before = self.unreachable.len();
-        self.unreachable.retain(|node| !up.contains(node));
-        self.unreachable.len() < before
+    /// Returns the users whose lookups must be repeated, once a peer that failed one is no longer among `unreachable_owners`.
+    pub fn take_incomplete(&mut self, unreachable_owners: &HashSet<NodeId>) -> HashSet<UserId> {
+        if self.unreachable.is_subset(unreachable_owners) {
+            return HashSet::new();
+        }
+        self.unreachable.clear();
+        std::mem::take(&mut self.incomplete)
     }
 
     /// `node` announced that it owns no more rooms.
@@ -93,11 +103,12 @@ mod tests {
     }
 
     #[test]
-    fn rescan_is_due_once_an_unreachable_peer_returns() {
-        let mut tracker = NotificationTracker::default();
-        tracker.record_unreachable([NODE]);
-        assert!(!tracker.take_reachable(&[NodeId(2)]));
-        assert!(tracker.take_reachable(&[NODE, NodeId(2)]) && !tracker.take_reachable(&[NODE]));
+    fn incomplete_lookup_is_due_once_its_peer_returns_or_is_replaced() {
+        let (mut tracker, user) = (NotificationTracker::default(), UserId::from_bytes([1; 16]));
+        tracker.record_incomplete(user, vec![NODE]);
+        assert!(tracker.take_incomplete(&HashSet::from([NODE])).is_empty());
+        assert_eq!(tracker.take_incomplete(&HashSet::from([NodeId(2)])), HashSet::from([user]));
+        assert!(tracker.take_incomplete(&HashSet::new()).is_empty());
     }
 
     #[test]

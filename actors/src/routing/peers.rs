@@ -26,6 +26,7 @@ use super::remote_connections::RemoteConnections;
 use super::session_requests::PendingSessionRequests;
 use super::tail_users::TailUsers;
 use super::transport::PeerTransport;
+use super::unconfirmed::ReceivedChanges;
 use crate::clock::Uptime;
 use crate::journal;
 use crate::telemetry::metrics::metrics;
@@ -51,6 +52,7 @@ pub struct Peers {
     /// The slots that their owners reported as unserved in the last probe for a deferred room, with their grants at that time.
     pub(crate) unserved_slots: Mutex<HashMap<SlotId, u64>>,
     pub(crate) notifications: Mutex<NotificationTracker>,
+    pub(crate) received_changes: Mutex<ReceivedChanges>,
     pub(crate) tail_users: Mutex<TailUsers>,
     forwarded_changes: Mutex<ForwardedChanges>,
     pub(crate) handovers: Mutex<RoomHandovers>,

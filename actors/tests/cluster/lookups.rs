@@ -14,7 +14,7 @@ use crate::support::{TestCluster, header};
 async fn stable_cluster(nodes: u64) -> (TestCluster, UserId) {
     let cluster = TestCluster::without_projection(nodes).await;
     let user = cluster.user_owned_by(1);
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan that follows new links
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
     assert_eq!(rooms(&cluster, 1, user).await, []);
     (cluster, user)
 }

@@ -14,6 +14,7 @@ mod peer_messages;
 mod presence;
 mod reasons;
 mod reconnects;
+mod rereads;
 mod rooms;
 mod seeds;
 mod sessions;

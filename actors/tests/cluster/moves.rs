@@ -152,8 +152,7 @@ async fn markers_and_rooms_move_with_the_session_without_lookups() {
     let user = cluster.user_owned_by(3);
     let room = cluster.create_group(1, 1, user, &[]).await;
     cluster.node(1).attach(user, 1, Vec::new()).await;
-    // Newly linked nodes rescan all room lists once.
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan is over
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
     cluster.node(1).post(user, room, 1, "one").await.unwrap();
     cluster.node(1).node.handle_client_event(user, connection_id(1), ClientEvent::Read(Read { id: 4, room, seq: 2, ordinal: 1 }));
     cluster.node(1).wait_for_event(1, |event| matches!(event, ServerEvent::Ok(done) if done.id == 4).then_some(())).await;

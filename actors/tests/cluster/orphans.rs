@@ -67,7 +67,7 @@ async fn session_reload_keeps_a_room_that_is_between_owners() {
     let (ada, bob) = (cluster.user_owned_by(2), cluster.user_owned_by(1));
     let room = cluster.create_group(3, 3, ada, &[bob]).await;
     cluster.node(2).attach(ada, 1, Vec::new()).await;
-    // Activates the session, so that it reloads when the link comes back.
+    // Activates the session.
     cluster.node(2).node.rooms(ada).await.unwrap();
     cluster.crash(3);
     let (one, two) = (cluster.node(1).id, cluster.node(2).id);

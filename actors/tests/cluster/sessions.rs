@@ -158,8 +158,7 @@ async fn session_owner_that_skipped_a_table_finds_rooms_joined_meanwhile() {
     // Activates the session.
     cluster.node(2).node.handle_client_event(bob, connection_id(1), ClientEvent::Draft(Draft { id: 5, room: old, text: "half a".into() }));
     cluster.node(2).wait_for_event(1, |event| matches!(event, ServerEvent::Ok(done) if done.id == 5).then_some(())).await;
-    // Newly linked nodes rescan all room lists once.
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan is over
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
     cluster.move_slots_without_telling(1, |_, owner| owner == NodeId(2), 2);
     let room = cluster.create_group(1, 1, ada, &[bob]).await;
     cluster.move_slots(2, |slot, _| slot == cluster.session_slot(bob));
@@ -186,8 +185,7 @@ async fn invitation_sent_to_a_former_session_owner_reaches_the_new_one() {
     let (ada, bob) = (cluster.user_owned_by(2), cluster.user_owned_by(1));
     let session_slot = cluster.session_slot(ada);
     cluster.node(3).attach(ada, 1, Vec::new()).await;
-    // Newly linked nodes rescan all room lists once.
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan is over
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
     cluster.move_slots_without_telling(3, |slot, _| slot == session_slot, 1);
     cluster.node(3).wait_for_membership_lookups(ada, 1).await;
     let room = cluster.create_group(1, 1, bob, &[ada]).await;
@@ -200,8 +198,7 @@ async fn connect_skips_peers_without_changes_for_the_user() {
     let cluster = TestCluster::without_projection(3).await;
     let mut users = (1..=u8::MAX).map(user).filter(|user| cluster.owner(cluster.session_slot(*user)) == NodeId(1));
     let [ann, bob, eve] = [(); 3].map(|()| users.next().expect("enough test users"));
-    // Newly linked nodes rescan all room lists once.
-    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the rescan is over
+    tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time, until the new links are quiet
     cluster.node(1).attach(ann, 1, Vec::new()).await;
     assert!(cluster.node(1).has_looked_up_memberships(ann));
     cluster.node(1).attach(bob, 2, Vec::new()).await;

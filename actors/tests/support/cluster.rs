@@ -23,6 +23,7 @@ pub struct TestCluster {
     pub nodes: Vec<ClusterNode>,
     pub table: Mutex<Table>,
     slots: u16,
+    config: Config,
 }
 
 impl TestCluster {
@@ -56,7 +57,21 @@ impl TestCluster {
                 status.wait_for(|status| *status != Status::Away).await.unwrap();
             }
         }
-        Self { net, store, nodes, table: Mutex::new(table), slots: config.slots }
+        Self { net, store, nodes, table: Mutex::new(table), slots: config.slots, config }
+    }
+
+    /// Starts a new node without slots, or a new process of a crashed node.
+    pub async fn start_node(&mut self, n: u64) {
+        let ids = self.nodes.iter().map(|node| node.id).chain([NodeId(n)]);
+        let addresses: BTreeMap<NodeId, String> = ids.map(|id| (id, id.0.to_string())).collect();
+        let table = self.table.lock().clone();
+        let started = ClusterNode::start((&self.net, &self.store), NodeId(n), &table, &addresses, self.config.clone()).await;
+        for node in &self.nodes {
+            self.net.heal(node.id, NodeId(n));
+            self.net.heal(NodeId(n), node.id);
+            node.mesh.set_peers(&addresses);
+        }
+        self.nodes.push(started);
     }
 
     pub fn node(&self, n: u64) -> &ClusterNode {

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{PeerMessage, RoomView};
 use crate::event::Event;
-use crate::id::RoomId;
+use crate::id::{RoomId, SlotId, UserId};
 
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -22,6 +22,9 @@ pub enum ExtraMessage {
 pub enum ExtraRequest {
     /// To the owner of `rooms`: returns what a connection needs to join each of them, and subscribes the sender where it asks for that.
     Join { rooms: Vec<RoomJoin> },
+    /// To a session owner: these membership changes, each with its seq, are leaving the caller's tails. The recipient rereads the room
+    /// list of each user whose notification it has not received. `slots` are session slots with more changes than the caller could list.
+    ConfirmChanges { changes: Vec<(UserId, RoomId, u64)>, slots: Vec<SlotId> },
 }
 
 #[doc(hidden)]
@@ -32,6 +35,8 @@ pub enum ExtraResponse {
     Unavailable,
     /// In the order of the request. `None`: the room is not ready here. If the list is shorter, the caller asks again for the rest.
     Join { rooms: Vec<Option<JoinedRoom>> },
+    /// The recipient has received, or will reread, every change.
+    ConfirmChanges {},
 }
 
 #[doc(hidden)]

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::SlotId;
-use schema::record::Key;
+use schema::record::{Key, Table};
 use tokio::sync::{oneshot, watch};
 
 pub use self::core::{Fault, Outcome, SimCore, Ticket};
@@ -31,6 +31,7 @@ struct Inner {
     faults: Faults,
     waiting: HashMap<Ticket, oneshot::Sender<Done>>,
     failing_reads: usize,
+    scans: HashMap<Table, usize>,
 }
 
 impl Default for SimStore {
@@ -42,7 +43,8 @@ impl Default for SimStore {
 impl SimStore {
     /// `faults` is called once for every write, in order.
     pub fn new(faults: impl FnMut(&Op) -> Fault + Send + 'static) -> Self {
-        let inner = Inner { core: SimCore::default(), faults: Box::new(faults), waiting: HashMap::new(), failing_reads: 0 };
+        let inner =
+            Inner { core: SimCore::default(), faults: Box::new(faults), waiting: HashMap::new(), failing_reads: 0, scans: HashMap::new() };
         Self { inner: Arc::new(Mutex::new(inner)), stalled: watch::Sender::new(false) }
     }
 
@@ -58,6 +60,12 @@ impl SimStore {
     /// Blocks journal and record reads until this is called with `false`.
     pub fn stall_reads(&self, stall: bool) {
         self.stalled.send_replace(stall);
+    }
+
+    /// How many scans of the table were requested so far.
+    #[doc(hidden)]
+    pub fn scan_count(&self, table: Table) -> usize {
+        self.inner.lock().scans.get(&table).copied().unwrap_or(0)
     }
 
     /// Held calls, oldest first.
@@ -145,6 +153,7 @@ impl Records for SimStore {
         Box::pin(async move { self.run_read(|core| core.get(&key)).await })
     }
     fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
+        *self.inner.lock().scans.entry(range.partition.table).or_default() += 1;
         Box::pin(async move { self.run_read(|core| core.scan(&range)).await })
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {

@@ -86,6 +86,7 @@ impl Projector {
         let trim_every = barrier.is_none().then_some(trim_every);
         let synced = barrier.unwrap_or_else(|| self.reader.records.sync());
         synced.await.inspect_err(|error| self.fail(batches, error))?;
+        self.reader.confirm_changes(membership_events(batches)).await.inspect_err(|error| self.fail(batches, error))?;
         // Concurrent, so that the store can commit the watermarks as one group.
         let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, trim_every)).collect();
         join_all(raises).await.into_iter().collect()
@@ -133,6 +134,11 @@ impl Projector {
         }
         try_join_all(calls).await.map(drop)
     }
+}
+
+fn membership_events(batches: &[Batch]) -> Vec<&Event> {
+    let events = batches.iter().flat_map(|(_, _, events)| events).map(|event| &**event);
+    events.filter(|event| matches!(event.body, EventBody::Created { .. } | EventBody::Member { .. })).collect()
 }
 
 /// One row per room, in the order of their keys.

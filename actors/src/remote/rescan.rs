@@ -1,0 +1,195 @@
+//! Rereads the room lists of users with local sessions who may have missed a membership change. `history/confirm.rs` finds those users.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use cluster::NodeId;
+use futures_util::{StreamExt, stream};
+use parking_lot::Mutex;
+use schema::{RoomId, UserId};
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use crate::history::Mark;
+use crate::remote::Inbound;
+use crate::routing::UnconfirmedChanges;
+use crate::session::SessionMessage;
+
+const CONCURRENT_USERS_MAX: usize = 64;
+/// Requests that arrive within this time share one pass. It doubles while the store is unavailable.
+const DELAY: Duration = Duration::from_secs(1);
+const DELAY_MAX: Duration = Duration::from_secs(4);
+/// Long enough for a peer that is still running to send its unconfirmed changes and remove its mark.
+const MARK_DELAY: Duration = Duration::from_secs(3);
+
+/// The work of one background task, which runs only while there is any. Concurrent passes would slow down a slow peer even more.
+#[derive(Default)]
+pub struct Rescans(Mutex<Pending>);
+
+#[derive(Default)]
+struct Pending {
+    users: HashSet<UserId>,
+    all_users: bool,
+    /// The peers whose marks must be read, and when.
+    peers: HashMap<NodeId, Instant>,
+    /// Each peer's marks that have caused a rescan.
+    handled_marks: HashMap<NodeId, Vec<Mark>>,
+    is_running: bool,
+}
+
+/// Whether a lost link must be taken to have lost notifications, because some node does not confirm them.
+pub(super) fn is_needed_after_link_loss(ctx: &Inbound) -> bool {
+    ctx.ring.has_older_nodes() || !ctx.reader.is_upgraded()
+}
+
+/// Schedules a rescan of these users.
+pub(super) fn schedule_users(ctx: &Arc<Inbound>, users: impl IntoIterator<Item = UserId>) {
+    let users: Vec<UserId> = users.into_iter().collect();
+    if !users.is_empty() {
+        // Treated like a mention, so that a session which is loading or passivating now caches nothing either.
+        users.iter().for_each(|user| ctx.sessions.invalidate_cached_updates(*user, true));
+        schedule(ctx, |pending| pending.users.extend(users));
+    }
+}
+
+/// Schedules a rescan of all connected users. Those who connect later get their rooms from the store.
+pub(super) fn schedule_all(ctx: &Arc<Inbound>) {
+    ctx.sessions.asleep.invalidate_updates();
+    schedule(ctx, |pending| pending.all_users = true);
+}
+
+/// Schedules a rescan of all connected users if a process of `node` turns out to have failed with unconfirmed changes.
+pub(super) fn schedule_if_marked(ctx: &Arc<Inbound>, node: NodeId) {
+    schedule(ctx, |pending| _ = pending.peers.entry(node).or_insert(Instant::now() + MARK_DELAY));
+}
+
+/// Schedules a rescan of the users whose notifications did not arrive. Returns false unless all the sessions are local.
+pub(super) fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> bool {
+    let UnconfirmedChanges { changes, slots } = unconfirmed;
+    let is_local = changes.iter().all(|(user, ..)| ctx.router.session_owner(*user).is_none())
+        && slots.iter().all(|slot| slot.0 < ctx.ring.slots() && ctx.ring.is_local(*slot));
+    if !is_local {
+        return false;
+    }
+    let missed = ctx.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
+    schedule_users(ctx, missed);
+    if !slots.is_empty() {
+        schedule_all(ctx);
+    }
+    true
+}
+
+/// Sends this node's unconfirmed changes again, if it has any.
+pub fn retry_confirmations(ctx: &Arc<Inbound>) -> Option<JoinHandle<()>> {
+    let ctx = ctx.reader.has_unconfirmed_changes().then(|| ctx.clone())?;
+    Some(tokio::spawn(async move {
+        let local = ctx.clone();
+        ctx.reader.retry_confirmations(move |unconfirmed: &UnconfirmedChanges| confirm(&local, unconfirmed)).await;
+    }))
+}
+
+fn schedule(ctx: &Arc<Inbound>, add: impl FnOnce(&mut Pending)) {
+    let mut pending = ctx.rescans.0.lock();
+    add(&mut pending);
+    if std::mem::replace(&mut pending.is_running, true) {
+        return;
+    }
+    let ctx = Arc::downgrade(ctx);
+    tokio::spawn(async move {
+        let mut delay = DELAY;
+        loop {
+            tokio::time::sleep(delay).await;
+            let Some(ctx) = ctx.upgrade() else { return };
+            let are_marks_read = read_marks(&ctx).await;
+            let are_users_read = rescan_users(&ctx).await;
+            delay = if are_marks_read && are_users_read { DELAY } else { (delay * 2).min(DELAY_MAX) };
+            if ctx.rescans.stop_if_idle() {
+                return;
+            }
+        }
+    });
+}
+
+impl Rescans {
+    fn stop_if_idle(&self) -> bool {
+        let mut pending = self.0.lock();
+        pending.is_running = pending.all_users || !pending.users.is_empty() || !pending.peers.is_empty();
+        !pending.is_running
+    }
+
+    fn take_due_peer(&self, now: Instant) -> Option<NodeId> {
+        self.0.lock().peers.extract_if(|_, due| *due <= now).map(|(node, _)| node).next()
+    }
+
+    /// Returns whether any of the marks is new.
+    fn record_marks(&self, node: NodeId, marks: Vec<Mark>) -> bool {
+        let mut pending = self.0.lock();
+        let handled = pending.handled_marks.remove(&node).unwrap_or_default();
+        let has_new = marks.iter().any(|mark| !handled.contains(mark));
+        if !marks.is_empty() {
+            pending.handled_marks.insert(node, marks);
+        }
+        has_new
+    }
+}
+
+/// Returns false if the store was unavailable.
+async fn read_marks(ctx: &Arc<Inbound>) -> bool {
+    let now = Instant::now();
+    while let Some(node) = ctx.rescans.take_due_peer(now) {
+        let is_marked = match ctx.reader.marks_of(node).await {
+            Ok(marks) => ctx.rescans.record_marks(node, marks),
+            Err(store::Error::Unknown(_)) => {
+                ctx.rescans.0.lock().peers.insert(node, now);
+                return false;
+            }
+            Err(_) => true,
+        };
+        if is_marked {
+            tracing::info!(node = node.0, "a node has unconfirmed membership changes; rereading the room lists of connected users");
+            ctx.sessions.asleep.invalidate_updates();
+            ctx.rescans.0.lock().all_users = true;
+        }
+    }
+    true
+}
+
+/// Returns false if the store was unavailable.
+async fn rescan_users(ctx: &Arc<Inbound>) -> bool {
+    let (mut users, all_users) = {
+        let mut pending = ctx.rescans.0.lock();
+        (std::mem::take(&mut pending.users), std::mem::take(&mut pending.all_users))
+    };
+    if all_users {
+        users.extend(ctx.presence.attachments_matching(|_| true).into_iter().map(|(user, _)| user));
+    }
+    let results = stream::iter(users).map(|user| rescan_user(ctx, user)).buffer_unordered(CONCURRENT_USERS_MAX);
+    let failed: Vec<UserId> = results.filter_map(std::future::ready).collect().await;
+    ctx.rescans.0.lock().users.extend(&failed);
+    failed.is_empty()
+}
+
+/// Reloads an active session. For a passive one, reads only the room list and activates the session if the list has changed. Returns the
+/// user if the store was unavailable: activating every session would only add to its load.
+async fn rescan_user(ctx: &Arc<Inbound>, user: UserId) -> Option<UserId> {
+    // A session that has moved, or is passive and has no connection, reads the room list when it is next used.
+    let is_remote = ctx.router.session_owner(user).is_some();
+    if is_remote || ctx.sessions.directory.send_if_active(user, SessionMessage::Reload) || !ctx.presence.is_attached(user) {
+        return None;
+    }
+    match has_room_list_changed(ctx, user).await {
+        Ok(false) => {}
+        Err(store::Error::Unknown(_)) => return Some(user),
+        Ok(true) | Err(_) => ctx.sessions.send_to_session(user, SessionMessage::Reload),
+    }
+    None
+}
+
+/// Whether the user's rooms differ from those that their connections are subscribed to. Errors: the store is unavailable.
+async fn has_room_list_changed(ctx: &Inbound, user: UserId) -> Result<bool, store::Error> {
+    let subscribed: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
+    let rooms = ctx.reader.rooms_from_all_owners(user).await?;
+    let missing = subscribed.iter().copied().filter(|room| !rooms.contains_key(room));
+    Ok(rooms.keys().any(|room| !subscribed.contains(room)) || !ctx.reader.departed_rooms(user, missing).await.is_empty())
+}
