@@ -4,12 +4,25 @@ import asyncio
 import json
 import sys
 from collections import defaultdict
+from collections.abc import AsyncIterator
 from contextlib import suppress
 from functools import partial
 from urllib.request import urlopen
 
 from hubbub.models import Json
-from hubbub.realtime import Credentials, Message, Password, ReadMarker, RealtimeClient, RealtimeError, Typing
+from hubbub.realtime import (
+    Credentials,
+    Deletion,
+    Edit,
+    Message,
+    Password,
+    Reaction,
+    ReadMarker,
+    RealtimeClient,
+    RealtimeError,
+    RoomEvent,
+    Typing,
+)
 
 
 def write(line: Json) -> None:
@@ -51,7 +64,7 @@ class Driver:
         match command["op"]:
             case "start":
                 await client.__aenter__()
-                self.tasks.create_task(self.report_messages())
+                self.tasks.create_task(self.report_events(client.events() if command.get("changes") else client.messages()))
                 self.tasks.create_task(self.report_notices())
                 return {"user": client.user} if client.user else {}
             case "send":
@@ -76,11 +89,22 @@ class Driver:
     def report(self, event: str, **fields: object) -> None:
         write({"client": self.name, "event": event, **fields})
 
-    async def report_messages(self) -> None:
+    async def report_events(self, events: AsyncIterator[RoomEvent]) -> None:
         try:
-            async for message in self.client.messages():
-                self.received[message.room, message.seq] = message
-                self.report("message", room=message.room, **describe(message))
+            async for event in events:
+                report = partial(self.report, room=event.room, seq=event.seq, user=event.user, at=event.at)
+                match event:
+                    case Message():
+                        self.received[event.room, event.seq] = event
+                        report("message", text=event.text)
+                    case Edit(text=str()):
+                        report("edit", target=event.target, text=event.text)
+                    case Edit(custom=dict()):
+                        report("edit_custom", target=event.target, custom=event.custom)
+                    case Deletion():
+                        report("delete", target=event.target)
+                    case Reaction():
+                        report("react", target=event.target, emoji=event.emoji, on=event.on)
         except RealtimeError as error:
             self.report("closed", code=error.code)
 

@@ -3,8 +3,8 @@
 import random
 import unittest
 
-from hubbub.realtime import InstallationChanged, Positions, RealtimeError, RoomClosed
-from hubbub.realtime.delivery import FETCHES_MAX, PAGE_EVENTS, REFUSALS_MAX, Delivery
+from hubbub.realtime import Deletion, Edit, HistoryDropped, InstallationChanged, Positions, Reaction, RealtimeError, RoomClosed
+from hubbub.realtime.delivery import FETCHES_MAX, LEFT_ROOMS_MAX, PAGE_EVENTS, REFUSALS_MAX, Delivery
 from hubbub.realtime.events import history_page
 
 ME = "me"
@@ -200,6 +200,67 @@ class DeliveryTest(unittest.TestCase):
         world.delivery = Delivery(10, world.notices.append, world.delivery.positions())
         world.ready("a", "b")
         self.assertEqual(world.drain(), ["2", "3"])
+
+    def test_changes_arrive_in_order_with_the_messages_live_or_from_history(self):
+        world = self.world
+        world.append("a", text("1"), {"edit": {"target": 3, "text": ""}}, live=True)
+        world.append("a", {"edit_custom": {"target": 3, "custom": {}}}, {"encrypted_edit": {"target": 3}}, {"pin": {"target": 3}})
+        world.append("a", {"react": {"target": 3, "emoji": "👍", "on": False}}, {"delete": {"target": 3, "reason": "spam"}})
+        world.append("a", {"history_dropped": {"through": 2}}, live=True)
+        world.delivery.select(changes=True)
+        world.delivery.fetched("a", world.page(world.delivery.fetches(world.now)[0]), world.now)
+        self.assertEqual((world.delivery.take().text, world.delivery.positions().rooms), ("1", {"a": 3}))
+        expected = [
+            Edit("a", 4, 1_000_000, "u", 3, text=""),
+            Edit("a", 5, 1_000_000, "u", 3, custom={}),
+            Edit("a", 6, 1_000_000, "u", 3, encrypted=True),
+            Reaction("a", 8, 1_000_000, "u", 3, "👍", False),
+            Deletion("a", 9, 1_000_000, "u", 3, "spam"),
+            HistoryDropped("a", 10, 1_000_000, "u", 2),
+        ]
+        self.assertEqual(list(world.delivery.queue), expected)
+        self.assertRaises(RuntimeError, world.delivery.select, changes=False)
+
+    def test_changes_take_no_space_from_a_reader_of_messages(self):
+        world, like = self.world, {"react": {"target": 2, "emoji": "👍", "on": True}}
+        world.append("a", text("1"), like, live=True)
+        world.delivery.select(changes=False)
+        world.append("a", *[like] * 1000, text("2"), live=True)
+        self.assertEqual([message.text for message in world.delivery.queue], ["1", "2"])
+
+    def visit(self, rooms):
+        """Join, read and leave each room, as a support bot does."""
+        for room in rooms:
+            self.world.append(room, created(ME), text("question"), live=True)
+            self.assertEqual(self.world.drain(), ["question"])
+            self.world.delivery.marked_read({"room": room, "seq": 2, "ordinal": 1})
+            self.world.append(room, LEAVE, live=True)
+
+    def test_only_the_latest_left_rooms_are_remembered_and_a_return_to_a_forgotten_one_repeats_nothing(self):
+        world, rooms = self.world, range(LEFT_ROOMS_MAX + 500)
+        self.visit(rooms)
+        self.assertEqual([room for room in ["a", *rooms] if world.delivery.head(room)], ["a", *rooms[500:]])
+        world.append(0, text("absent"), JOIN, text("back"))
+        world.announce(0)
+        self.assertEqual(world.drain(), ["back"])
+
+    def test_a_room_that_only_refused_history_keeps_its_position(self):
+        world = self.world
+        world.append("a", text("missed"))
+        world.receive("gap", {"room": "a", "from": 3, "to": 3})
+        while world.delivery.fetches(world.now):
+            world.delivery.fetched("a", RealtimeError("", "not_found"), world.now)
+            world.now += 20
+        self.visit(range(LEFT_ROOMS_MAX + 1))
+        world.ready("a")
+        self.assertEqual(world.drain(), ["missed"])
+
+    def test_a_read_marker_that_the_server_lost_is_found(self):
+        markers = [{"room": "a", "seq": seq, "ordinal": seq - 1} for seq in (2, 1)]
+        for marker in markers:
+            self.world.delivery.marked_read(marker)
+        states = [{"read_seq": 1}, {"read_seq": 2}, {"read_seq": 1, "unread_from": 2}]
+        self.assertEqual([self.world.delivery.lost_read_markers([{"room": "a", **state}]) for state in states], [markers[:1], [], []])
 
     def test_another_installation_resets_the_positions(self):
         world = self.world

@@ -2,12 +2,14 @@
 
 import asyncio
 import base64
+import gc
 import json
 import logging
 import subprocess
 import sys
 import threading
 import unittest
+import weakref
 from pathlib import Path
 from unittest import mock
 from uuid import uuid4
@@ -31,7 +33,7 @@ def client_tasks():
 class LifecycleTest(unittest.IsolatedAsyncioTestCase):
     async def asyncSetUp(self):
         asyncio.get_running_loop().set_debug(False)
-        self.enterContext(mock.patch("hubbub.realtime.connection.backoff", return_value=0))
+        self.enterContext(mock.patch("hubbub.realtime.addresses.backoff", return_value=0))
         self.enterContext(mock.patch.object(logging.getLogger("hubbub.realtime"), "handlers", [logging.NullHandler()]))
         self.sockets, self.rooms = asyncio.Queue(), [{"room": ROOM, "head": 1}]
         self.refusal = None
@@ -135,6 +137,27 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
             post = json.loads(await socket.recv())["post"]
             await socket.send(json.dumps({"ok": {"id": post["id"], "seq": 2, "ordinal": 1, "at": 0}}))
             self.assertEqual((post["text"], (await small).seq), ("small", 2))
+
+    async def test_a_request_in_flight_follows_a_move_to_the_other_address_at_once(self):
+        async with RealtimeClient([f"{self.url}/a", f"{self.url}/b"], access_token) as client:
+            page = asyncio.create_task(client.history(ROOM))
+            first = await self.sockets.get()
+            await first.recv()
+            await first.send(json.dumps({"reconnect": {"delay_ms": 600_000}}))
+            second = await asyncio.wait_for(self.sockets.get(), 60)
+            number = json.loads(await second.recv())["messages"]["id"]
+            await second.send(json.dumps({"messages": {"id": number, "from": 1, "events": [], "marks": [], "authors": []}}))
+            self.assertEqual((await page).messages, ())
+        self.assertNotEqual(first.request.path, second.request.path)
+
+    async def test_an_unread_notice_does_not_keep_its_connection_in_memory(self):
+        async with RealtimeClient(self.url, access_token) as client:
+            link = weakref.ref(client._connection.link)
+            await (await self.sockets.get()).close(1001)
+            await self.sockets.get()
+            gc.collect()
+            self.assertIsNone(link())
+            self.assertEqual((await anext(client.notices())).error.code, "offline")
 
     async def test_a_final_close_code_stops_the_client(self):
         for code in (1009, 4100, 4199):

@@ -33,7 +33,7 @@ class OutboxTest(unittest.TestCase):
             for post in due:
                 self.assertEqual(first_attempts.setdefault(post, dict(post.request)), post.request)
             if not in_flight:
-                if not outbox:
+                if len(outcomes) == len(posts):
                     break
                 continue
             post = in_flight.pop(rng.randrange(len(in_flight)))

@@ -3,7 +3,7 @@
 import asyncio
 import json
 from collections.abc import AsyncIterator, Callable, Sequence, Sized
-from typing import Self, TypeVar
+from typing import Self, TypeVar, cast
 from urllib.parse import urlencode, urlsplit
 
 from ..models import Json
@@ -13,7 +13,7 @@ from .errors import RealtimeError
 from .events import history_page
 from .inbox import InboxPage, inbox_page
 from .link import encode
-from .models import HistoryPage, Message, Notice, Positions, Sent, Subscription
+from .models import HistoryPage, Message, Notice, Positions, RoomEvent, Sent, Subscription
 from .outbox import uuid7
 from .session import Session
 from .stream import StreamWriter
@@ -33,12 +33,12 @@ class RealtimeClient:
     reconnects and retries by itself, so methods wait through an outage; limit them with `asyncio.timeout`.
 
     Args:
-        urls: The server's HTTP base URL, or several to fail over between.
+        urls: The server's HTTP base URL, or several to choose from at random.
         credentials: How to sign in. Without any, the client can only subscribe to open rooms.
         positions: Where an earlier client stopped. By default, delivery starts with the messages posted after signing in.
         device: A UUID that identifies this installation of your program in the user's device list.
-        queue_size: How many messages may wait for `messages`. Further ones stay on the server until there is space. Pages that are
-            already being fetched can add up to 800.
+        queue_size: How many items may wait for `messages` or `events`, in all rooms together. Further ones stay on the server until
+            there is space. Pages that are already being fetched can add up to 800.
         token_timeout: Seconds after which a token callback counts as failed.
     """
 
@@ -92,7 +92,7 @@ class RealtimeClient:
 
     @property
     def positions(self) -> Positions | None:
-        """The position after the last message taken from `messages`, in each room of which the user is a member.
+        """The position after the last item taken from `messages` or `events`, in each room of which the user is a member.
 
         Save it after handling a message. It is None until the client has signed in, unless you passed positions.
         """
@@ -103,7 +103,16 @@ class RealtimeClient:
 
         All iterators share one queue. If the client stops by itself, they yield what is queued and then raise `RealtimeError`.
         """
-        return _Stream(self._session, self._session.delivery.queue, self._take_message)
+        self._session.delivery.select(changes=False)
+        return cast(AsyncIterator[Message], _Stream(self._session, self._session.delivery.queue, self._take_event))
+
+    def events(self) -> AsyncIterator[RoomEvent]:
+        """Iterate like `messages`, over the messages and also their edits, deletions and reactions.
+
+        A client uses either this or `messages`. Calling the other one raises `RuntimeError`.
+        """
+        self._session.delivery.select(changes=True)
+        return _Stream(self._session, self._session.delivery.queue, self._take_event)
 
     def notices(self) -> AsyncIterator[Notice]:
         """Iterate over button clicks, typing, read markers, closed rooms and retried failures. Only the latest 1,000 are kept."""
@@ -168,7 +177,8 @@ class RealtimeClient:
         """Return a page of up to 200 of the user's rooms by recent activity. With `unread`, only rooms with unread messages are listed."""
         self._require_user()
         query = urlencode({"cursor": cursor or "", "limit": limit, "unread": json.dumps(bool(unread))})
-        return inbox_page(await self._connection.get(f"/v1/inbox?{query}"))
+        with self._connection.urgent():
+            return inbox_page(await self._connection.get(f"/v1/inbox?{query}"))
 
     async def typing(self, room: str, on: bool = True) -> None:
         """Show or clear the typing indicator. It expires after 5 s, so repeat it every 3 s. While offline, nothing is sent."""
@@ -180,9 +190,9 @@ class RealtimeClient:
     async def mark_read(self, message: Message | Sent) -> None:
         """Move the user's read marker forward to this message."""
         self._require_user()
-        marker, markers = {"room": message.room, "seq": message.seq, "ordinal": message.ordinal}, self._session.read_markers
+        marker = {"room": message.room, "seq": message.seq, "ordinal": message.ordinal}
         await self._session.request("read", marker)
-        markers[message.room] = max(markers.get(message.room, marker), marker, key=lambda each: each["seq"])
+        self._session.delivery.marked_read(marker)
 
     async def subscribe(
         self, room: str | None = None, *, name: str | None = None, token: str | TokenCallback | None = None
@@ -198,14 +208,15 @@ class RealtimeClient:
             raise ValueError("pass either room or name")
         target = {"name": name} if room is None else {"room": checked_id(room, "room")}
         _checked_frame("subscribe", {**target, "token": None if callable(token) else token})
-        frame = await self._session.subscriptions.add(target, token)
+        with self._connection.urgent():
+            frame = await self._session.subscriptions.add(target, token)
         return Subscription(frame["room"], history_page(frame))
 
     async def unsubscribe(self, room: str) -> None:
         """Stop following an open room. Messages that are already queued are still delivered."""
         await self._session.subscriptions.remove(checked_id(room, "room"))
 
-    def _take_message(self) -> Message:
+    def _take_event(self) -> RoomEvent:
         self._connection.wake()
         return self._session.delivery.take()
 

@@ -2,14 +2,15 @@
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable, Coroutine, Sequence
-from contextlib import suppress
-from itertools import cycle
+import time
+from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
+from contextlib import contextmanager, suppress
 from typing import Any, Protocol, TypeVar
 
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 
 from ..models import Json
+from .addresses import Addresses
 from .credentials import Authenticator
 from .errors import RealtimeError, backoff
 from .link import Link, open_socket
@@ -43,7 +44,6 @@ class Handler(Protocol):
     """What the connection needs from the layer above it."""
 
     def resume(self) -> list[Json]: ...
-    def has_posts(self) -> bool: ...
     def reject_largest_post(self) -> bool: ...
     def receive(self, kind: str, frame: Json) -> None: ...
     def pump(self, link: Link) -> None: ...
@@ -68,8 +68,8 @@ class Connection:
         self.is_anonymous = authenticator is None
         self.viewers = 0
         """Subscriptions that exist or are being made. An anonymous client connects only while there are any."""
-        self._urls = urls
-        self._url = urls[0]
+        self._addresses = Addresses(urls)
+        self._urgent_calls = 0
         self._authenticator = authenticator
         self._handler = handler
         self._tasks: set[asyncio.Task[None]] = set()
@@ -100,6 +100,17 @@ class Connection:
         if self.link:
             self.link.wake.set()
 
+    @contextmanager
+    def urgent(self) -> Iterator[None]:
+        """Mark a call of the application, which ends the delay that a node asked for with `reconnect`."""
+        self._urgent_calls += 1
+        if not (self.link and self.link.is_ready):
+            self.changed.notify()
+        try:
+            yield
+        finally:
+            self._urgent_calls -= 1
+
     async def until(self, condition: Callable[[], object], timeout: float | None = None) -> None:
         """Wait for a condition that `changed` signals, or for the timeout. Raise if the connection stops."""
         with suppress(TimeoutError):
@@ -127,7 +138,9 @@ class Connection:
         authenticator = self._authenticator
         assert authenticator
         # Shielded, because an interrupted refresh would lose the only valid refresh token.
-        return await self.call(lambda _: asyncio.shield(authenticator.get(self._url, path)), lambda link: bool(link and link.is_ready))
+        return await self.call(
+            lambda _: asyncio.shield(authenticator.get(self._addresses.current, path)), lambda link: bool(link and link.is_ready)
+        )
 
     async def request(self, link: Link, kind: str, body: Json, on_response: Callable[[Json, bool], None] | None = None) -> Json:
         """Send one request. `on_response` runs before the next frame is read, and learns whether the caller is still waiting."""
@@ -147,29 +160,28 @@ class Connection:
         return reply
 
     async def run(self) -> None:
-        failures = 0
-        for url in cycle(self._urls):
+        addresses = self._addresses
+        while True:
             await self.changed.until(lambda: not self.is_anonymous or self.viewers)
             self.link = None
             try:
-                await self._serve(url)
+                await self._serve(addresses.current)
             except ReconnectRequested as request:
-                failures = 0
-                await self.until(self._handler.has_posts, request.delay)
+                await asyncio.sleep(addresses.moved(time.monotonic()))
+                await self.until(lambda: self._urgent_calls, request.delay)
             except Exception as cause:
                 error = self._classify(cause)
                 if not error.temporary:
                     LOGGER.error("stopped: %s (%s)", error, error.code)
                     return self.stop(error)
+                if self.link:
+                    _drop_tracebacks(cause)
                 if not self.is_anonymous or self.viewers:
                     self._handler.notify(Retrying(error))
-                failures = 0 if self.link and self.link.was_served else failures
-                # The delay grows only after every address has failed.
-                await asyncio.sleep(max(error.retry_after, backoff(failures // len(self._urls), 0.5, 30)))
-                failures += 1
+                next_delay = addresses.lost if self.link and self.link.was_served else addresses.failed
+                await asyncio.sleep(next_delay(error, time.monotonic()))
 
     async def _serve(self, url: str) -> None:
-        self._url = url
         token = await self._authenticator.access(url) if self._authenticator else None
         link = self.link = Link(await open_socket(url), self._receive, self._handler.pump)
         if self._authenticator:
@@ -213,3 +225,10 @@ class Connection:
             self._authenticator.invalidate()
             return RealtimeError("the server refused the access token", "unauthenticated", temporary=True)
         return RealtimeError(f"the server closed the connection with code {code}", retry_after=retry_after)
+
+
+def _drop_tracebacks(error: BaseException | None) -> None:
+    """An unread `Retrying` notice would otherwise keep the closed link and its last frame in memory."""
+    while error and error.__traceback__:
+        error.__traceback__ = None
+        error = error.__cause__ or error.__context__

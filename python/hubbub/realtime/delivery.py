@@ -1,19 +1,19 @@
-"""Pure. Turns frames and history pages into each room's messages: once, in order and without holes.
+"""Pure. Turns frames and history pages into each room's events: once, in order and without holes.
 
 An event is accepted only if it is the next of its room and the queue has space. Any other event merely raises the room's head, and is
 fetched from history later. Memory is therefore bounded although the socket is always read, so a full queue never delays an `ok`.
 """
 
-from collections import defaultdict, deque
+from collections import OrderedDict, defaultdict, deque
 from collections.abc import Callable
 from dataclasses import dataclass
 from itertools import islice
 
 from ..models import Json
 from .errors import RealtimeError, backoff
-from .events import membership_after, message_of
+from .events import membership_after, message_of, room_event_of
 from .join_search import JoinSearch
-from .models import InstallationChanged, Message, Notice, Positions, RoomClosed
+from .models import InstallationChanged, Message, Notice, Positions, RoomClosed, RoomEvent
 
 PAGE_EVENTS = 200
 FETCHES_MAX = 4
@@ -22,6 +22,8 @@ RESUME_ROOMS_MAX = 200
 JOIN_MARGIN_MS = 60_000
 REFUSALS_MAX = 4
 """A node can refuse a new member for a moment, so one refusal does not prove a removal."""
+LEFT_ROOMS_MAX = 1000
+"""The position in a room that was left shortens the search after a return. Without it, the search ends at the user's removal."""
 
 
 @dataclass(slots=True)
@@ -30,6 +32,8 @@ class Room:
     """Every event up to here was queued or skipped."""
     head: int = 0
     is_member: bool = False
+    may_be_member: bool = False
+    """No event or `ready` has shown a removal. If only refusals suggest one, forgetting `seq` could repeat messages."""
     member_at: int = 0
     """The highest head at which the user is known to have been a member."""
     removed_at: int = 0
@@ -43,6 +47,7 @@ class Room:
     failures: int = 0
     refusals: int = 0
     retry_at: float = 0
+    read_marker: Json | None = None
 
     @property
     def needs_fetch(self) -> bool:
@@ -50,27 +55,41 @@ class Room:
 
 
 class Delivery:
-    """Tracks each room's position and the messages that the application has not taken. `now` is monotonic time in seconds."""
+    """Tracks each room's position and the events that the application has not taken. `now` is monotonic time in seconds."""
 
     def __init__(self, capacity: int, notify: Callable[[Notice], None], saved: Positions | None = None) -> None:
         self.user: str | None = None
-        self.queue: deque[Message] = deque()
+        self.queue: deque[RoomEvent] = deque()
+        # None until the application has chosen.
+        self._has_changes: bool | None = None
         self._capacity = capacity
         self._notify = notify
         self._installation = saved.installation if saved else None
         self._has_positions = saved is not None
         saved_rooms = saved.rooms.items() if saved else ()
         # Ordered by latest activity.
-        self._rooms = defaultdict(Room, {room: Room(seq, is_member=True) for room, seq in saved_rooms})
+        self._rooms = defaultdict(Room, {room: Room(seq, is_member=True, may_be_member=True) for room, seq in saved_rooms})
+        self._left: OrderedDict[str, None] = OrderedDict()
         self._lagging: dict[str, None] = {}
         self._fetching: dict[str, JoinSearch | None] = {}
         self._paused_until = 0.0
         self._clock_offset_ms = 0.0
         self._last_frame_ms: float | None = None
-        # The number of queued messages that belong to an earlier installation.
+        # The number of queued events that belong to an earlier installation.
         self._outdated = 0
 
-    def take(self) -> Message:
+    def select(self, *, changes: bool) -> None:
+        """Choose, once, whether the queue holds changes to messages. Unwanted ones would take the space of messages."""
+        if self._has_changes not in (None, changes):
+            raise RuntimeError("use either messages() or events(), which includes the messages")
+        if self._has_changes is None and not changes:
+            self._outdated = sum(isinstance(event, Message) for event in islice(self.queue, self._outdated))
+            messages = [event for event in self.queue if isinstance(event, Message)]
+            self.queue.clear()
+            self.queue.extend(messages)
+        self._has_changes = changes
+
+    def take(self) -> RoomEvent:
         self._outdated = max(self._outdated - 1, 0)
         return self.queue.popleft()
 
@@ -80,9 +99,9 @@ class Delivery:
         members = ((key, room) for key, room in self._rooms.items() if room.is_member and not room.search)
         # A client that continues during an absence has to see the removal again.
         rooms = {key: room.removed_at - 1 if room.removed_at else room.seq for key, room in members}
-        for message in islice(self.queue, self._outdated, None):
-            if message.room in rooms:
-                rooms[message.room] = min(rooms[message.room], message.seq - 1)
+        for event in islice(self.queue, self._outdated, None):
+            if event.room in rooms:
+                rooms[event.room] = min(rooms[event.room], event.seq - 1)
         return Positions(self._installation, rooms)
 
     def resume(self) -> list[Json]:
@@ -98,6 +117,19 @@ class Delivery:
         """Return the known head, or None while requests for the room must wait for its subscription to be restored."""
         room = self._rooms.get(key) or Room()
         return None if room.is_viewer and not room.is_subscribed and not room.is_member else room.head
+
+    def marked_read(self, marker: Json) -> None:
+        room = self._rooms.get(marker["room"])
+        if room and (room.read_marker is None or marker["seq"] > room.read_marker["seq"]):
+            room.read_marker = marker
+
+    def lost_read_markers(self, states: list[Json]) -> list[Json]:
+        """Return the markers that are ahead of the rooms in `ready`. A node that crashes can lose the latest ones."""
+        return [
+            marker
+            for state in states
+            if (marker := self._rooms[state["room"]].read_marker) and marker["seq"] > state["read_seq"] and "unread_from" not in state
+        ]
 
     def receive(self, kind: str, frame: Json, now: float) -> None:
         """Apply a frame that is not a response."""
@@ -130,7 +162,7 @@ class Delivery:
         """End a subscription. `reason` is None if the application ended it."""
         room = self._rooms[key]
         room.is_viewer = room.is_subscribed = False
-        self._update_lag(key)
+        self._classify(key)
         if reason and not room.is_member:
             self._notify(RoomClosed(key, room.seq, reason))
 
@@ -171,7 +203,7 @@ class Delivery:
                 room.seq, room.search = start, None
             for event in page["events"]:
                 self._accept(event, now, has_space=True)
-        self._update_lag(key)
+        self._classify(key)
 
     def _fetch_failed(self, key: str, error: RealtimeError, now: float) -> None:
         if error.code == "offline":
@@ -190,8 +222,10 @@ class Delivery:
         self._check_installation(frame["installation"])
         self.user, self._clock_offset_ms = frame["user"], frame["now"] - now * 1000
         heads = {state["room"]: state["head"] for state in frame["rooms"]}
-        for key in [key for key, room in self._rooms.items() if room.is_member and key not in heads]:
-            self._removed(key)
+        for key, room in list(self._rooms.items()):
+            if (room.is_member or room.may_be_member) and key not in heads:
+                room.may_be_member = False
+                self._removed(key)
         for key, head in heads.items():
             if not self._has_positions:
                 self._rooms[key] = Room(head, head, is_member=True)
@@ -201,6 +235,7 @@ class Delivery:
     def _check_installation(self, installation: str) -> None:
         if self._installation not in (None, installation):
             self._rooms.clear()
+            self._left.clear()
             self._lagging.clear()
             self._has_positions, self._outdated = False, len(self.queue)
             self._notify(InstallationChanged(installation))
@@ -211,15 +246,17 @@ class Delivery:
         room = self._rooms[key]
         if not room.is_member and not room.is_viewer:
             room.search = JoinSearch(self.user, room.seq, head, None if absent_ms is None else absent_ms - JOIN_MARGIN_MS)
-        room.is_member, room.member_at, room.refusals = True, max(room.member_at, head), 0
+        room.is_member = room.may_be_member = True
+        room.member_at = max(room.member_at, head)
+        room.refusals = 0
         self._raise_head(key, head)
 
     def _removed(self, key: str) -> None:
         room = self._rooms[key]
-        room.is_member, room.removed_at, room.search = False, 0, None
-        self._update_lag(key)
-        if not room.is_viewer:
+        if room.is_member and not room.is_viewer:
             self._notify(RoomClosed(key, room.seq, "removed"))
+        room.is_member, room.removed_at, room.search = False, 0, None
+        self._classify(key)
 
     def _accept(self, event: Json, now: float, *, has_space: bool) -> None:
         key, seq = event["room"], event["seq"]
@@ -227,12 +264,15 @@ class Delivery:
         is_member = membership_after(event, self.user)
         if is_member and seq > room.seq:
             self._joined(key, seq, self._server_ms(now))
+        elif is_member is False and seq >= room.member_at:
+            room.may_be_member = False
         if (room.is_member or room.is_viewer) and not room.search and seq == room.seq + 1:
-            message = message_of(event) if room.is_viewer or not room.removed_at else None
-            if has_space or not message:
+            convert = message_of if self._has_changes is False else room_event_of
+            item = convert(event) if room.is_viewer or not room.removed_at else None
+            if has_space or not item:
                 room.seq = seq
-                if message:
-                    self.queue.append(message)
+                if item:
+                    self.queue.append(item)
                 if is_member is not None:
                     room.removed_at = 0 if is_member else seq
                 if room.removed_at and seq >= room.member_at:
@@ -242,13 +282,20 @@ class Delivery:
     def _raise_head(self, key: str, head: int) -> None:
         room = self._rooms[key]
         room.head = max(room.head, head)
-        self._update_lag(key)
+        self._classify(key)
 
-    def _update_lag(self, key: str) -> None:
-        if self._rooms[key].needs_fetch:
+    def _classify(self, key: str) -> None:
+        """File a room that has changed as lagging, as left or as neither, and forget the oldest left one."""
+        room = self._rooms[key]
+        if room.needs_fetch:
             self._lagging[key] = None
         else:
             self._lagging.pop(key, None)
+        self._left.pop(key, None)
+        if not (room.is_member or room.may_be_member or room.is_viewer):
+            self._left[key] = None
+            if len(self._left) > LEFT_ROOMS_MAX:
+                del self._rooms[self._left.popitem(last=False)[0]]
 
     def _server_ms(self, now: float) -> float:
         return now * 1000 + self._clock_offset_ms

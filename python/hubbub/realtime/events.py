@@ -4,7 +4,20 @@ import json
 from dataclasses import replace
 
 from ..models import Json
-from .models import Authors, ButtonClick, HistoryPage, Message, Notice, ReadMarker, Typing
+from .models import (
+    Authors,
+    ButtonClick,
+    Deletion,
+    Edit,
+    HistoryDropped,
+    HistoryPage,
+    Message,
+    Notice,
+    Reaction,
+    ReadMarker,
+    RoomEvent,
+    Typing,
+)
 
 SYSTEM_USER = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 
@@ -30,6 +43,25 @@ def message_of(event: Json) -> Message | None:
     )
 
 
+def room_event_of(event: Json) -> RoomEvent | None:
+    """Return the message, or the change to messages, that this event holds."""
+    header = event["room"], event["seq"], event["at"], event["user"]
+    match event["body"]:
+        case {"edit": {"target": target, "text": text}}:
+            return Edit(*header, target, text=text)
+        case {"edit_custom": {"target": target, "custom": custom}}:
+            return Edit(*header, target, custom=custom)
+        case {"encrypted_edit": {"target": target}}:
+            return Edit(*header, target, encrypted=True)
+        case {"delete": {"target": target} as body}:
+            return Deletion(*header, target, body.get("reason"))
+        case {"react": {"target": target, "emoji": emoji, "on": on}}:
+            return Reaction(*header, target, emoji, on)
+        case {"history_dropped": {"through": through}}:
+            return HistoryDropped(*header, through)
+    return message_of(event)
+
+
 def membership_after(event: Json, user: str | None) -> bool | None:
     """Return whether the user is a member after this event, or None if the event does not concern them."""
     if (member := body_of(event, "member")) and member["user"] == user:
@@ -43,14 +75,15 @@ def history_page(frame: Json) -> HistoryPage:
     """Fold a `messages` frame, or a `subscribed` frame with recent messages."""
     messages: dict[int, Message] = {}
     for event in sorted(frame["events"] + frame["marks"], key=lambda event: event["seq"]):
-        if message := message_of(event):
-            messages[message.seq] = message
-        elif (edit := body_of(event, "edit")) and edit["target"] in messages:
-            messages[edit["target"]] = replace(messages[edit["target"]], text=edit["text"])
-        elif (edit := body_of(event, "edit_custom")) and edit["target"] in messages:
-            messages[edit["target"]] = replace(messages[edit["target"]], custom=edit["custom"])
-        elif delete := body_of(event, "delete"):
-            messages.pop(delete["target"], None)
+        match room_event_of(event):
+            case Message() as message:
+                messages[message.seq] = message
+            case Edit(target=target, text=str(text)) if target in messages:
+                messages[target] = replace(messages[target], text=text)
+            case Edit(target=target, custom=dict(custom)) if target in messages:
+                messages[target] = replace(messages[target], custom=custom)
+            case Deletion(target=target):
+                messages.pop(target, None)
     return HistoryPage(tuple(messages.values()), frame["from"] if frame["from"] > 1 else None, _names(frame))
 
 

@@ -41,6 +41,63 @@ class Message:
 
 
 @dataclass(frozen=True, slots=True)
+class Edit:
+    """`user` replaced the `text` or the `custom` data of the message at `target`. What did not change is None.
+
+    After an `encrypted` edit both are None, because this client cannot read the new text.
+    """
+
+    room: str
+    seq: int
+    at: int
+    user: str
+    target: int
+    text: str | None = None
+    custom: Json | None = field(default=None, hash=False)
+    encrypted: bool = False
+
+
+@dataclass(frozen=True, slots=True)
+class Deletion:
+    """`user` deleted the message at `target`. Only a moderator or the server gives a `reason`."""
+
+    room: str
+    seq: int
+    at: int
+    user: str
+    target: int
+    reason: str | None = None
+
+
+@dataclass(frozen=True, slots=True)
+class Reaction:
+    """`user` added (`on`) or removed the reaction `emoji` on the message at `target`."""
+
+    room: str
+    seq: int
+    at: int
+    user: str
+    target: int
+    emoji: str
+    on: bool
+
+
+@dataclass(frozen=True, slots=True)
+class HistoryDropped:
+    """Retention removed all messages up to the seq `through`, without a `Deletion` for each."""
+
+    room: str
+    seq: int
+    at: int
+    user: str
+    through: int
+
+
+RoomEvent = Message | Edit | Deletion | Reaction | HistoryDropped
+"""What `RealtimeClient.events` yields. Each has its own `seq` and time `at`. Later versions may add types."""
+
+
+@dataclass(frozen=True, slots=True)
 class Sent:
     """Where and when a message was stored, with the same meanings as in `Message`."""
 

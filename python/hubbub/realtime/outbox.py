@@ -44,9 +44,6 @@ class Outbox:
         self._interrupted: list[Post] = []
         self._paused_until = 0.0
 
-    def __bool__(self) -> bool:
-        return bool(self._rooms)
-
     def add(self, post: Post) -> None:
         self._rooms.setdefault(post.request["room"], deque()).append(post)
 

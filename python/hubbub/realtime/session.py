@@ -33,7 +33,6 @@ class Session:
         self.delivery = Delivery(queue_size, self.notify, saved)
         self.connection = Connection(urls, authenticator, self)
         self.subscriptions = Subscriptions(self.connection, self.delivery, self._subscribed, self.notify, token_timeout)
-        self.read_markers: dict[str, Json] = {}
         self._outbox = Outbox(self.delivery.head)
         self._unsettled: set[Callable[[Sent | RealtimeError], None]] = set()
 
@@ -46,10 +45,9 @@ class Session:
         self._outbox.add(post)
         self._unsettled.add(post.settle)
         self.connection.wake()
-        if not (self.connection.link and self.connection.link.is_ready):
-            self.connection.changed.notify()
         try:
-            outcome = await future
+            with self.connection.urgent():
+                outcome = await future
         finally:
             self._unsettled.remove(post.settle)
             self._outbox.withdraw(post)
@@ -66,13 +64,11 @@ class Session:
                 raise RealtimeError("an anonymous client must subscribe to the room first", "not_found")
             return link is not None and link.is_ready and self.delivery.head(room) is not None
 
-        return await connection.call(lambda link: connection.request(link, kind, body), is_usable)
+        with connection.urgent():
+            return await connection.call(lambda link: connection.request(link, kind, body), is_usable)
 
     def resume(self) -> list[Json]:
         return self.delivery.resume()
-
-    def has_posts(self) -> bool:
-        return bool(self._outbox)
 
     def reject_largest_post(self) -> bool:
         return self._outbox.reject_largest()
@@ -83,8 +79,8 @@ class Session:
             self._received(frame["events"] if kind == "events" else [frame])
         elif kind == "unsubscribed":
             self.subscriptions.end(frame["room"], frame["reason"])
-        elif kind == "ready":
-            self._restore_read_markers(frame["rooms"])
+        elif kind == "ready" and (lost := self.delivery.lost_read_markers(frame["rooms"])):
+            self.connection.spawn(self._send_read_markers(lost))
         for notice in notices_of(kind, frame, self.delivery.user):
             self.notify(notice)
 
@@ -100,7 +96,6 @@ class Session:
             LOGGER.warning("retrying: %s", notice.error)
         elif isinstance(notice, InstallationChanged):
             LOGGER.warning("the server's installation has changed; delivery restarts at the newest messages")
-            self.read_markers.clear()
         self.notices.append(notice)
         self.has_output.notify()
 
@@ -128,16 +123,6 @@ class Session:
         for event in events:
             self._outbox.seen(event)
         self.has_output.notify()
-
-    def _restore_read_markers(self, rooms: list[Json]) -> None:
-        """A node that crashes can lose the latest markers."""
-        lost = [
-            marker
-            for state in rooms
-            if (marker := self.read_markers.get(state["room"])) and marker["seq"] > state["read_seq"] and "unread_from" not in state
-        ]
-        if lost:
-            self.connection.spawn(self._send_read_markers(lost))
 
     async def _send_read_markers(self, markers: list[Json]) -> None:
         for marker in markers:

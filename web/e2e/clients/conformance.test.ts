@@ -12,7 +12,7 @@ import type { Driver } from './conformance/driver-process';
 import { selectDrivers } from './conformance/languages';
 import { MUTANTS, withMutant } from './conformance/mutants';
 import { FaultProxy } from './conformance/proxy';
-import { SCENARIOS } from './conformance/scenarios';
+import { OPTIONAL_SCENARIOS, SCENARIOS } from './conformance/scenarios';
 import { NodeKill } from './conformance/scenarios/node-kill';
 import { Scene, type Scenario } from './conformance/scene';
 import { TranscriptMismatch } from './conformance/transcript';
@@ -23,6 +23,7 @@ const isOverloaded = loadavg()[0]! > 4 * availableParallelism();
 vi.setConfig({ maxConcurrency: isOverloaded ? 8 : 24, testTimeout: 540_000 });
 
 const starters = selectDrivers(process.env);
+const hasOptional = !('custom' in starters) || process.env.HUBBUB_CONFORMANCE_OPTIONAL === '1';
 const drivers = new Map<string, Promise<Driver>>();
 let cluster: Cluster;
 
@@ -40,7 +41,7 @@ beforeAll(async () => {
 afterAll(() => Promise.allSettled([...drivers.values()].map(async (driver) => (await driver).stop())));
 
 describe('with all nodes running', () => {
-  for (const [name, scenario] of Object.entries(SCENARIOS)) {
+  for (const [name, scenario] of Object.entries({ ...SCENARIOS, ...(hasOptional && OPTIONAL_SCENARIOS) })) {
     for (const language of Object.keys(starters)) test.concurrent(`${language}: ${name}`, () => run(language, scenario));
   }
 

@@ -6,12 +6,13 @@ import type { Message } from './cluster';
 
 export type DriverEvent =
   | ({ event: 'message'; room: string } & Message)
+  | { event: 'edit' | 'edit_custom' | 'delete' | 'react'; room: string; seq: number; user: string; at: number; target: number }
   | { event: 'typing'; room: string; user: string; on: boolean }
   | { event: 'read'; room: string; user: string; seq: number }
   | { event: 'closed'; code: string };
 
 interface Commands {
-  start: [{ urls: string[] } & Partial<Record<'name' | 'password' | 'token_url', string>>, { user?: string }];
+  start: [{ urls: string[]; changes?: boolean } & Partial<Record<'name' | 'password' | 'token_url', string>>, { user?: string }];
   send: [{ room: string; text: string }, { seq: number }];
   history: [{ room: string; limit: number; before?: number }, { messages: Message[]; before: number | null }];
   typing: [{ room: string; on: boolean }, object];
@@ -111,7 +112,8 @@ export class Driver {
 }
 
 export class DriverClient {
-  private readonly events: DriverEvent[] = [];
+  /** In the order in which the driver reported them. */
+  readonly events: DriverEvent[] = [];
   private readonly transcripts = new Map<string, Message[]>();
 
   constructor(

@@ -7,6 +7,8 @@ import { RoomViewer } from '@hubbub/sdk/viewer';
 /** The error codes behind the final states of a `RoomViewer`. */
 const VIEWER_ERRORS = { closed: 'not_found', banned: 'forbidden', expired: 'unauthenticated', refused: 'bad_request' };
 
+const CHANGES = ['edit', 'edit_custom', 'delete', 'react'];
+
 const write = (line) => process.stdout.write(`${JSON.stringify(line)}\n`);
 const fieldsOf = ({ seq, user, text, at }) => ({ seq, user, text, at });
 
@@ -20,6 +22,7 @@ async function fetchToken(url) {
 class Session {
   #name;
   #urls = [];
+  #hasChanges = false;
   /** Null for an anonymous session. */
   #client = null;
   #viewers = new Map();
@@ -29,12 +32,14 @@ class Session {
     this.#name = name;
   }
 
-  async start({ urls, name, password, token_url }) {
+  async start({ urls, name, password, token_url, changes = false }) {
     this.#urls = urls;
+    this.#hasChanges = changes;
     if (!name && !token_url) return {};
     const client = (this.#client = new Client({ base: urls, getToken: token_url && (() => fetchToken(token_url)) }));
     const typists = new Map();
     client.on('message', (message) => this.#onMessage(message));
+    if (changes) client.rooms.on('event', (event) => this.#onChange(event));
     client.on('said', ({ typing, read }) => {
       for (const { user, seq } of read?.marks ?? []) {
         if (user !== client.ready.user && seq > 0) this.#emit('read', { room: read.room, user, seq });
@@ -75,6 +80,7 @@ class Session {
     const client = this.#client;
     const viewer = new RoomViewer({ url: this.#urls, room, name, token, getToken: client ? () => client.auth.access() : undefined });
     viewer.on('message', (message) => this.#onMessage(message));
+    if (this.#hasChanges) viewer.on('event', (event) => this.#onChange(event));
     await new Promise((resolve, reject) => {
       viewer.on('state', (state) => {
         const code = VIEWER_ERRORS[state];
@@ -101,6 +107,11 @@ class Session {
   #onMessage(message) {
     this.#ordinals.set(`${message.room} ${message.seq}`, message.ordinal);
     this.#emit('message', { room: message.room, ...fieldsOf(message) });
+  }
+
+  #onChange({ room, seq, user, at, body }) {
+    const kind = CHANGES.find((each) => body[each]);
+    if (kind) this.#emit(kind, { room, seq, user, at, ...body[kind] });
   }
 
   #emit(event, fields) {

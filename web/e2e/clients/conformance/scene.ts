@@ -13,8 +13,10 @@ export type Scenario = (scene: Scene) => Promise<void>;
 export interface ConnectOptions {
   /** The default is a token callback that returns access tokens. */
   credentials?: { name: string; password: string } | { token_url: string };
-  /** The node that the client tries first. By default the scenarios take turns. */
+  /** The node whose address comes first. By default the scenarios take turns. */
   node?: number;
+  /** Whether the driver also reports edits, deletions and reactions. */
+  changes?: boolean;
 }
 
 const STEP_TIMEOUT_MS = 60_000;
@@ -69,7 +71,11 @@ export class Scene {
   }
 
   /** Starts a client, signed in as `user` or anonymous, that must deliver what is posted to `rooms` from now on. */
-  async connect(user: User | null, rooms: string[] = [], { credentials, node = turn++ }: ConnectOptions = {}): Promise<DriverClient> {
+  async connect(
+    user: User | null,
+    rooms: string[] = [],
+    { credentials, node = turn++, changes }: ConnectOptions = {},
+  ): Promise<DriverClient> {
     const heads = await Promise.all(rooms.map((room) => this.cluster.head(room)));
     const urls = this.proxy.urls.map((_, index, all) => all[(node + index) % all.length]!);
     if (user) credentials ??= { token_url: this.proxy.serve(async (out) => void out.end(await this.cluster.accessToken(user))) };
@@ -77,7 +83,7 @@ export class Scene {
       const client = this.driver.client();
       this.clients.push(client);
       try {
-        assert.equal((await client.call('start', { urls, ...credentials })).user, user?.id, 'the user in the reply to start');
+        assert.equal((await client.call('start', { urls, changes, ...credentials })).user, user?.id, 'the user in the reply to start');
         for (const [index, room] of rooms.entries()) this.follow(client, room, heads[index]!);
         return client;
       } catch (error) {

@@ -2,7 +2,9 @@
 
 import type { Scenario } from '../scene';
 import { basics } from './basics';
+import { changes } from './changes';
 import { delivery } from './delivery';
+import { moves } from './moves';
 import { rooms } from './rooms';
 import { sends } from './sends';
 import { tokens } from './tokens';
@@ -10,3 +12,6 @@ import { viewers } from './viewers';
 
 /** Those that mostly wait for a client's timers come first. */
 export const SCENARIOS: Record<string, Scenario> = { ...tokens, ...delivery, ...sends, ...viewers, ...rooms, ...basics };
+
+/** A driver from outside this repository may predate these, so it runs them only on request. */
+export const OPTIONAL_SCENARIOS: Record<string, Scenario> = { ...changes, ...moves };

@@ -8,26 +8,23 @@ import kotlinx.coroutines.withTimeoutOrNull
 import okhttp3.HttpUrl
 import okhttp3.OkHttpClient
 
-/** Grows with each round of failed attempts, so that a slow network can still connect. */
+/** Grows with each failed attempt, so that a slow network can still connect. */
 private const val HANDSHAKE_TIMEOUT_MS = 10_000L
 
 /** Keeps one socket open for [session]. */
 internal class Connection(
-    private val addresses: List<HttpUrl>,
+    private val addresses: Addresses,
     private val http: OkHttpClient,
     private val authenticator: Authenticator,
     private val session: Session,
 ) {
     private val wake = Channel<Unit>(Channel.CONFLATED)
     private var socket: Socket? = null
-    private var index = 0
-    private var failures = 0
-    private var isDraining = false
+    private var isMoving = false
+    private var urgentCalls = 0
 
-    val address: HttpUrl get() = addresses[index]
+    val address: HttpUrl get() = addresses.current
 
-    /** How often every address has failed since the last connection. */
-    private val round: Int get() = failures / addresses.size
     private val isIdle: Boolean get() = session.isAnonymous && session.subscriptions.isEmpty
 
     /** Throws the first permanent error. */
@@ -37,35 +34,40 @@ internal class Connection(
                 session.state.value = ConnectionState.Idle
                 session.subscriptions.awaitAny()
                 session.state.value = ConnectionState.Connecting()
-                failures = 0
+                addresses.restart()
             }
             val error = attempt()
             val ended = socket
             socket = null
-            if (ended?.isEstablished == true) failures = 0
             if (error.code == "token_expired") authenticator.invalidate()
             if (error.code == "login_revoked") authenticator.forget()
             if (!error.temporary) throw error
-            if (!isIdle) pause(error, error.retryAfterMs ?: ended?.retryAfterMs ?: 0)
+            if (!isIdle) pause(error, ended)
         }
     }
 
     fun reconnectNow() {
-        failures = 0
+        addresses.restart()
         socket?.abort(offline("the application asked to reconnect"))
         wake.trySend(Unit)
     }
 
-    /** A message to send outweighs the delay that a draining node asked for. */
-    fun hurry() {
-        if (isDraining) wake.trySend(Unit)
+    /** Runs a call of the application, which ends the delay that a node asked for with `reconnect`. */
+    suspend fun <T> urgent(block: suspend () -> T): T {
+        urgentCalls++
+        if (isMoving) wake.trySend(Unit)
+        try {
+            return block()
+        } finally {
+            urgentCalls--
+        }
     }
 
     private suspend fun attempt(): HubbubException = try {
         val token = authenticator.accessToken(address)
         wake.tryReceive()
         coroutineScope {
-            val opened = Socket(this, http, address, HANDSHAKE_TIMEOUT_MS * minOf(round + 1, 3))
+            val opened = Socket(this, http, address, HANDSHAKE_TIMEOUT_MS * minOf(addresses.failures + 1, 3))
             socket = opened
             session.serve(opened, token, authenticator.device)
         }
@@ -73,14 +75,24 @@ internal class Connection(
         error
     }
 
-    private suspend fun pause(error: HubbubException, retryAfterMs: Long) {
+    private suspend fun pause(error: HubbubException, ended: Socket?) {
         session.state.value = ConnectionState.Connecting(error)
+        val retryAfterMs = error.retryAfterMs ?: ended?.retryAfterMs ?: 0
+        val wasServed = ended?.isEstablished == true
+        if (wasServed && error.code == "draining") return move(retryAfterMs)
         session.report(Notice.Retrying(error))
-        isDraining = error.code == "draining" && failures == 0
-        if (!session.outbox.isEmpty) hurry()
-        withTimeoutOrNull(maxOf(retryAfterMs, backoff(500, 30_000, round))) { wake.receive() }
-        isDraining = false
-        failures++
-        index = (index + 1) % addresses.size
+        sleep(if (wasServed) addresses.lost(error, retryAfterMs) else addresses.failed(error, retryAfterMs))
+    }
+
+    private suspend fun move(delayMs: Long) {
+        val leastMs = addresses.moved()
+        sleep(leastMs)
+        isMoving = true
+        if (urgentCalls == 0 && session.outbox.isEmpty) sleep(delayMs - leastMs)
+        isMoving = false
+    }
+
+    private suspend fun sleep(ms: Long) {
+        withTimeoutOrNull(ms) { wake.receive() }
     }
 }

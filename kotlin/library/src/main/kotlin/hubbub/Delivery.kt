@@ -1,13 +1,14 @@
-// Turns frames into each room's messages, once and in order, and decides which history to fetch. Performs no I/O.
+// Turns frames into each room's events, once and in order, and decides which history to fetch. Performs no I/O.
 
 package hubbub
 
+import kotlinx.serialization.json.JsonObject
 import java.util.TreeMap
 
 internal const val PAGE_SIZE = 200
 internal const val FETCHES_MAX = 4
 
-/** Live messages are queued up to this length. Fetches stop at a far shorter queue, so catching up leaves space for other rooms. */
+/** Live events are queued up to this length. Fetches stop at a far shorter queue, so catching up leaves space for other rooms. */
 internal const val QUEUE_MAX = 2_000
 
 /** Events that wait for an earlier one, in all rooms together. */
@@ -15,6 +16,9 @@ internal const val HELD_MAX = 500
 
 /** As many positions as fit in a `hello` of 64 KiB. */
 internal const val RESUME_MAX = 800
+
+/** The position in a room that was left shortens the search after a return. Without it, the search ends at the user's removal. */
+internal const val LEFT_ROOMS_MAX = 1_000
 
 /** A room that refuses this many fetches in a row is left alone until it has news. */
 private const val REFUSALS_MAX = 5
@@ -46,11 +50,16 @@ internal class RoomStream(val id: String) {
     var failures = 0
     var lastActive = 0L
     var search: JoinSearch? = null
+    var readMarker: ReadMarker? = null
     val held = TreeMap<Long, Event>()
 
     val next: Long? get() = if (search == null) cursor?.plus(1) else null
     val isFollowed: Boolean get() = memberAt != null || isViewer
     val needsFetch: Boolean get() = !isBusy && (memberAt != null || isSubscribed) && (search != null || isPaused || wanted > (cursor ?: 0))
+}
+
+internal class ReadMarker(val room: String, val seq: Long, val ordinal: Long) {
+    fun toRequest(): JsonObject = fields("room" to room, "seq" to seq, "ordinal" to ordinal)
 }
 
 /** One `history` request: forwards from the cursor, or backwards for a [search]. */
@@ -61,13 +70,19 @@ internal class Fetch(val room: RoomStream) {
 }
 
 /**
- * Tracks every room's position, and queues messages for the collector. An event that does not fit in memory is dropped here and
+ * Tracks every room's position, and queues events for the collector. An event that does not fit in memory is dropped here and
  * fetched later. Thread-safe, because the collector polls from its own thread.
  */
 internal class Delivery(saved: Positions?) {
     private val rooms = HashMap<String, RoomStream>()
-    private val queue = ArrayDeque<Message>()
+    private val queue = ArrayDeque<RoomEvent>()
     private val due = LinkedHashSet<RoomStream>()
+
+    /** The rooms that are not followed, least recently changed first. */
+    private val left = LinkedHashSet<RoomStream>()
+
+    /** Null until the application has chosen. */
+    private var hasChanges: Boolean? = null
     private var installation = saved?.installation
     private var user: String? = null
     private var resumed = emptySet<String>()
@@ -82,13 +97,21 @@ internal class Delivery(saved: Positions?) {
         }
     }
 
+    /** Chooses, once, whether the queue holds changes to messages. Unwanted ones would take the space of messages. */
     @Synchronized
-    fun poll(): Message? = queue.removeFirstOrNull()
+    fun select(changes: Boolean) {
+        check(hasChanges != !changes) { "collect either messages or events, which includes the messages" }
+        if (hasChanges == null && !changes) queue.retainAll { it is RoomEvent.Posted }
+        hasChanges = changes
+    }
+
+    @Synchronized
+    fun poll(): RoomEvent? = queue.removeFirstOrNull()
 
     @Synchronized
     fun positions(): Positions? {
         val positions = memberCursors(rooms.values)
-        for (message in queue.asReversed()) if (message.room in positions) positions[message.room] = message.seq - 1
+        for (event in queue.asReversed()) if (event.room in positions) positions[event.room] = event.seq - 1
         return installation?.let { Positions(it, positions) }
     }
 
@@ -101,6 +124,17 @@ internal class Delivery(saved: Positions?) {
 
     @Synchronized
     fun cursor(id: String): Long? = rooms[id]?.next?.minus(1)
+
+    @Synchronized
+    fun markedRead(marker: ReadMarker) {
+        val room = rooms[marker.room] ?: return
+        if (marker.seq > (room.readMarker?.seq ?: 0)) room.readMarker = marker
+    }
+
+    /** Returns the markers that are ahead of the rooms in `ready`. A node that crashes can lose the latest ones. */
+    @Synchronized
+    fun lostReadMarkers(states: List<RoomHead>): List<ReadMarker> =
+        states.mapNotNull { state -> rooms[state.room]?.readMarker?.takeIf { it.seq > state.readSeq && state.unreadFrom == null } }
 
     /** The positions for `hello`. The most recently active rooms are the likeliest to have news. */
     @Synchronized
@@ -120,7 +154,7 @@ internal class Delivery(saved: Positions?) {
         val isReset = adopt(ready.installation)
         user = ready.user
         val listed = ready.rooms.mapTo(HashSet()) { it.room }
-        for (room in rooms.values) if (room.id !in listed) endMembership(room)
+        for (room in rooms.values.filter { it.id !in listed }) endMembership(room)
         for (state in ready.rooms) {
             val room = room(state.room)
             if (startsAtHead) room.cursor = state.head else beginMembership(room, since)
@@ -165,6 +199,7 @@ internal class Delivery(saved: Positions?) {
         if (room.isFollowed) return
         flush(room)
         room.cursor = null
+        track(room)
     }
 
     @Synchronized
@@ -269,6 +304,7 @@ internal class Delivery(saved: Positions?) {
             rooms.clear()
             queue.clear()
             due.clear()
+            left.clear()
             heldCount = 0
         }
         return isReset
@@ -283,6 +319,19 @@ internal class Delivery(saved: Positions?) {
     private fun endMembership(room: RoomStream) {
         room.memberAt = null
         if (!room.isFollowed) flush(room)
+        track(room)
+    }
+
+    /** Records whether a room that has changed is left, and forgets the oldest left one. A fetch can outlive its room. */
+    private fun track(room: RoomStream) {
+        left.remove(room)
+        if (room.isFollowed || rooms[room.id] !== room) return
+        left.add(room)
+        if (left.size <= LEFT_ROOMS_MAX) return
+        val oldest = left.first()
+        left.remove(oldest)
+        rooms.remove(oldest.id)
+        dropHeld(oldest)
     }
 
     /** History is no longer readable, so this delivers what has arrived and follows without a hole. */
@@ -290,6 +339,10 @@ internal class Delivery(saved: Positions?) {
         if (room.search != null && room.held.isNotEmpty()) room.cursor = room.held.firstKey() - 1
         room.search = null
         advance(room, emptyList())
+        dropHeld(room)
+    }
+
+    private fun dropHeld(room: RoomStream) {
         heldCount -= room.held.size
         room.held.clear()
     }
@@ -298,6 +351,7 @@ internal class Delivery(saved: Positions?) {
         room.head = maxOf(room.head, seq)
         room.wanted = maxOf(room.wanted, seq)
         if (room.needsFetch) due.add(room)
+        track(room)
     }
 
     /** Queues those of [events], and then those of the held events, that continue the room's stream. */
@@ -311,7 +365,8 @@ internal class Delivery(saved: Positions?) {
 
     private fun accept(room: RoomStream, event: Event) {
         if (event.seq != room.next) return
-        if (room.removedAt == null || room.isViewer) event.toMessage()?.let(queue::addLast)
+        val item = if (room.removedAt == null || room.isViewer) event.toRoomEvent() else null
+        if (item != null && (item is RoomEvent.Posted || hasChanges != false)) queue.addLast(item)
         val isMember = event.membershipOf(user)
         if (isMember != null) room.removedAt = if (isMember) null else event.seq
         room.cursor = event.seq

@@ -17,6 +17,7 @@ import kotlinx.coroutines.flow.asSharedFlow
 import kotlinx.coroutines.flow.asStateFlow
 import kotlinx.coroutines.flow.first
 import kotlinx.coroutines.flow.flow
+import kotlinx.coroutines.flow.map
 import kotlinx.coroutines.launch
 import kotlinx.coroutines.sync.Mutex
 import kotlinx.coroutines.sync.withLock
@@ -51,7 +52,7 @@ public class HubbubClient internal constructor(
      * Starts to connect.
      *
      * @param scope The client is a child of this scope: cancelling the scope closes it, and the scope completes only after [close].
-     * @param urls The HTTP base URLs of one or more nodes, which are tried in turn.
+     * @param urls The HTTP base URLs of one or more nodes, which are tried in a random order.
      * @param credentials How to sign in.
      * @param http The application's HTTP client, which is never shut down. Without one, all clients share a default.
      * @param resumeFrom The result of an earlier client's [positions], for the same user. Without it, [messages] starts with the
@@ -67,7 +68,7 @@ public class HubbubClient internal constructor(
 
     private val session = Session(credentials is Credentials.Anonymous, resumeFrom.takeIf { credentials !is Credentials.Anonymous }, timing)
     private val authenticator = Authenticator(credentials, http, timing)
-    private val connection = Connection(parseUrls(urls), http, authenticator, session)
+    private val connection = Connection(Addresses(parseUrls(urls), timing.now), http, authenticator, session)
     private val job = SupervisorJob(parent.coroutineContext[Job])
     private val scope = CoroutineScope(parent.coroutineContext + job + timing.serial)
     private val collecting = Mutex()
@@ -88,19 +89,13 @@ public class HubbubClient internal constructor(
      * any function of the client. A second collector waits for the first to end, and continues with the next message.
      * The flow completes after [close], and throws [HubbubException] if the client stops by itself.
      */
-    public val messages: Flow<Message> = flow {
-        collecting.withLock {
-            do {
-                while (true) {
-                    currentCoroutineContext().ensureActive()
-                    val message = session.delivery.poll() ?: break
-                    if (session.delivery.canFetch()) scope.launch { session.pump() }
-                    emit(message)
-                }
-            } while (session.arrivals.receiveCatching().isSuccess)
-        }
-        failure?.let { throw it }
-    }
+    public val messages: Flow<Message> = deliveries(changes = false).map { (it as RoomEvent.Posted).message }
+
+    /**
+     * Like [messages], with the messages and also their edits, deletions and reactions.
+     * A client uses either this or [messages]. Collecting the other one throws [IllegalStateException].
+     */
+    public val events: Flow<RoomEvent> = deliveries(changes = true)
 
     init {
         job.invokeOnCompletion {
@@ -142,10 +137,7 @@ public class HubbubClient internal constructor(
         if (custom != null) checkReadable(custom, CUSTOM_DEPTH_MAX)
         val content = fields("text" to text, "reply" to reply, "thread" to thread?.let { fields("root" to it) }, "custom" to custom)
         if (content.toString().encodeToByteArray().size > CONTENT_BYTES_MAX) throw HubbubException("too_long", "the message is too large")
-        return call {
-            connection.hurry()
-            session.send(id, content)
-        }
+        return call { session.send(id, content) }
     }
 
     /**
@@ -210,7 +202,7 @@ public class HubbubClient internal constructor(
     }
 
     /**
-     * Returns how far [messages] has been collected in the user's rooms, including the message that the collector is handling.
+     * Returns how far [messages] or [events] has been collected in the user's rooms, including the item that the collector is handling.
      * It is null before the first connection, unless the client was given positions.
      */
     public fun positions(): Positions? = session.delivery.positions()
@@ -231,10 +223,30 @@ public class HubbubClient internal constructor(
         job.cancel()
     }
 
+    private fun deliveries(changes: Boolean): Flow<RoomEvent> = flow {
+        session.delivery.select(changes)
+        collecting.withLock {
+            fetchIfDue()
+            do {
+                while (true) {
+                    currentCoroutineContext().ensureActive()
+                    val event = session.delivery.poll() ?: break
+                    fetchIfDue()
+                    emit(event)
+                }
+            } while (session.arrivals.receiveCatching().isSuccess)
+        }
+        failure?.let { throw it }
+    }
+
+    private fun fetchIfDue() {
+        if (session.delivery.canFetch()) scope.launch { session.pump() }
+    }
+
     /** Runs [block] on the serial dispatcher, in the order of the calls, until it ends or either the caller or the client is cancelled. */
     private suspend fun <T> call(block: suspend () -> T): T {
         currentCoroutineContext().ensureActive()
-        val work = scope.async { block() }
+        val work = scope.async { connection.urgent(block) }
         try {
             return work.await()
         } catch (_: CancellationException) {

@@ -55,7 +55,7 @@ public data class Attachment(val id: String, val name: String, val size: Long, v
 public data class HistoryPage(val room: String, val messages: List<Message>, val before: Long?, val authors: Map<String, String>)
 
 /**
- * How far the application has collected [HubbubClient.messages]. Save it to continue after a restart.
+ * How far the application has collected [HubbubClient.messages] or [HubbubClient.events]. Save it to continue after a restart.
  *
  * @property installation The server's data set. Positions from another one are discarded.
  * @property rooms The last delivered `seq` by room ID.

@@ -23,7 +23,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     val state = MutableStateFlow<ConnectionState>(if (isAnonymous) ConnectionState.Idle else ConnectionState.Connecting())
     val notices = MutableSharedFlow<Notice>(0, 1024, BufferOverflow.DROP_OLDEST)
 
-    /** Signals that [delivery] may have queued a message. */
+    /** Signals that [delivery] may have queued an event. */
     val arrivals = Channel<Unit>(Channel.CONFLATED)
     val delivery = Delivery(saved)
     val outbox = Outbox()
@@ -31,7 +31,6 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
 
     /** The socket, once its handshake is complete. */
     private val live = MutableStateFlow<Socket?>(null)
-    private val markers = HashMap<String, Pair<Long, JsonObject>>()
     private var lastTyping: Pair<String, Long>? = null
     private var clockOffset = 0L
 
@@ -92,9 +91,9 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     }
 
     suspend fun markRead(message: Message) {
-        val body = fields("room" to message.room, "seq" to message.seq, "ordinal" to message.ordinal)
-        request(message.room, "read", body) {}
-        if (message.seq > (markers[message.room]?.first ?: 0)) markers[message.room] = message.seq to body
+        val marker = ReadMarker(message.room, message.seq, message.ordinal)
+        request(message.room, "read", marker.toRequest()) {}
+        delivery.markedRead(marker)
     }
 
     fun typing(room: String, on: Boolean) {
@@ -170,7 +169,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
             "read" -> body.decode<ReadFrame>().run { for (mark in marks) if (mark.seq > 0) report(Notice.Read(room, mark.user, mark.seq)) }
             "authors" -> body.decode<Page>().let { report(Notice.Authors(it.room, it.names)) }
             "unsubscribed" -> body.decode<UnsubscribedFrame>().let { subscriptions.ended(it.room, it.reason) }
-            "reconnect" -> throw HubbubException("draining", "the node is shutting down", true, body.decode<ReconnectFrame>().delayMs)
+            "reconnect" -> throw HubbubException("draining", "the node asked for a move", true, body.decode<ReconnectFrame>().delayMs)
         }
         pump()
     }
@@ -184,27 +183,18 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
         // Queued messages must not be sent under another user's name.
         if (user != null && user != ready.user) throw userChanged()
         user = ready.user
-        if (delivery.ready(ready, joinsSince)) reset(ready.installation)
+        if (delivery.ready(ready, joinsSince)) report(Notice.Reset(ready.installation))
         clockOffset = ready.now - timing.now()
         joinsSince = ready.now - JOIN_MARGIN_MS
         establish(socket, ready.heartbeatMs, ready.installation)
         subscriptions.connected(socket)
-        for (room in ready.rooms) {
-            // A node that crashes can lose recent read markers.
-            val (seq, body) = markers[room.room] ?: continue
-            if (room.readSeq < seq && room.unreadFrom == null) socket.scope.launch { socket.call("read", body) {} }
-        }
+        for (marker in delivery.lostReadMarkers(ready.rooms)) socket.scope.launch { socket.call("read", marker.toRequest()) {} }
     }
 
     private fun subscribed(socket: Socket, frame: Subscribed, page: Page) {
-        if (delivery.subscribed(frame, page)) reset(frame.installation)
+        if (delivery.subscribed(frame, page)) report(Notice.Reset(frame.installation))
         establish(socket, frame.heartbeatMs, frame.installation)
         pump()
-    }
-
-    private fun reset(installation: String) {
-        markers.clear()
-        report(Notice.Reset(installation))
     }
 
     private fun establish(socket: Socket, heartbeatMs: Long, installation: String) {

@@ -52,6 +52,21 @@ internal class Event(
         val files = attachments.map { Attachment(it.id, it.name, it.size, it.type) }
         Message(room, seq, ordinal, at, user, text, reply, thread?.root, custom, files, encrypted != null)
     }
+
+    /** Returns the message, or the change to messages, that this event holds. */
+    fun toRoomEvent(): RoomEvent? {
+        val (kind, content) = (body as? JsonObject)?.entries?.firstOrNull() ?: return null
+        return when (kind) {
+            "message" -> toMessage()?.let { RoomEvent.Posted(it) }
+            "edit", "edit_custom", "encrypted_edit" -> content.decode<ChangeBody>().let {
+                RoomEvent.Edited(room, seq, at, user, it.target, it.text, it.custom, kind == "encrypted_edit")
+            }
+            "delete" -> content.decode<ChangeBody>().let { RoomEvent.Deleted(room, seq, at, user, it.target, it.reason) }
+            "react" -> content.decode<ReactBody>().let { RoomEvent.Reacted(room, seq, at, user, it.target, it.emoji, it.on) }
+            "history_dropped" -> RoomEvent.HistoryDropped(room, seq, at, user, content.decode<DroppedBody>().through)
+            else -> null
+        }
+    }
 }
 
 @Serializable
@@ -76,9 +91,15 @@ internal class CreatedBody(val members: List<MemberBody>)
 @Serializable
 internal class MemberBody(val user: String, val role: String? = null)
 
-/** The body of `edit` or `delete`. */
+/** The body of an edit or a deletion. */
 @Serializable
-internal class ChangeBody(val target: Long, val text: String = "", val custom: JsonObject? = null)
+internal class ChangeBody(val target: Long, val text: String? = null, val custom: JsonObject? = null, val reason: String? = null)
+
+@Serializable
+internal class ReactBody(val target: Long, val emoji: String, val on: Boolean)
+
+@Serializable
+internal class DroppedBody(val through: Long)
 
 @Serializable
 internal class Ready(
@@ -115,12 +136,12 @@ internal class Page(
     fun toHistory(): HistoryPage {
         val messages = events.mapNotNull { it.toMessage() }.associateByTo(LinkedHashMap<Long, Message>()) { it.seq }
         val reachesStart = from <= 1 || messages.values.any { it.ordinal == 1L }
-        for (event in (events + marks).sortedBy { it.seq }) {
-            event.bodyOf<ChangeBody>("edit")?.let { edit -> messages[edit.target]?.let { messages[it.seq] = it.copy(text = edit.text) } }
-            event.bodyOf<ChangeBody>("edit_custom")?.let { edit ->
-                messages[edit.target]?.let { messages[it.seq] = it.copy(custom = edit.custom) }
+        for (event in (events + marks).sortedBy { it.seq }.mapNotNull { it.toRoomEvent() }) {
+            if (event is RoomEvent.Deleted) messages.remove(event.target)
+            if (event is RoomEvent.Edited) {
+                val message = messages[event.target] ?: continue
+                messages[event.target] = message.copy(text = event.text ?: message.text, custom = event.custom ?: message.custom)
             }
-            event.bodyOf<ChangeBody>("delete")?.let { messages.remove(it.target) }
         }
         return HistoryPage(room, messages.values.toList(), from.takeUnless { reachesStart }, names)
     }

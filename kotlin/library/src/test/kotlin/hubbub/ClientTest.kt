@@ -109,7 +109,8 @@ class ClientTest {
         socket.closeWith(4101)
         delay(1_000)
         assertEquals("access 2", socket.sent("hello").single().text("token"))
-        assertEquals("http://b.invalid/chat/v1/ws?level=4", socket.request().url.toString())
+        val urls = setOf("http://a.invalid/v1/ws?level=4", "http://b.invalid/chat/v1/ws?level=4")
+        assertEquals(urls, server.sockets.map { it.request().url.toString() }.toSet())
         client.close()
         connected(Credentials.Stored(store)).signOut()
         val expected = listOf("login" to null, "refresh" to "refresh 1", "refresh" to "refresh 2", "logout" to "refresh 3")
@@ -144,7 +145,7 @@ class ClientTest {
         val client = client(Credentials.Token { attempts.removeAt(0)() })
         val codes = ArrayList<String>()
         backgroundScope.launch { client.notices.collect { codes.add((it as Notice.Retrying).cause.code) } }
-        delay(14_000)
+        delay(16_000)
         assertEquals(listOf("timeout", "callback_failed", "callback_failed"), codes)
         assertEquals("access 2", socket.sent("hello").single().text("token"))
     }
@@ -190,14 +191,17 @@ class ClientTest {
     fun `Retry-After is honoured until the application asks to reconnect`() = runTest {
         val client = client()
         delay(1)
-        socket.listener.onFailure(socket, IOException(), response(socket.request(), 503).header("Retry-After", "60").build())
-        delay(59_000)
-        assertEquals(1, server.sockets.size)
+        repeat(2) {
+            socket.listener.onFailure(socket, IOException(), response(socket.request(), 503).header("Retry-After", "60").build())
+            delay(1_000)
+        }
+        delay(57_000)
+        assertEquals(2, server.sockets.size)
         repeat(2) {
             client.reconnectNow()
             delay(1)
         }
-        assertEquals(listOf(true, true, false), server.sockets.map { it.isClosed })
+        assertEquals(listOf(true, true, true, false), server.sockets.map { it.isClosed })
     }
 
     @Test
@@ -209,6 +213,20 @@ class ClientTest {
         backgroundScope.launch { client.send(ROOM, "text") }
         delay(1)
         assertEquals(2, server.sockets.size)
+    }
+
+    @Test
+    fun `a request in flight follows a move to the other address at once`() = runTest {
+        val client = connected()
+        val page = async { client.history(ROOM) }
+        delay(1)
+        socket.receive("""{"reconnect":{"delay_ms":60000}}""")
+        delay(1)
+        assertEquals(2, server.sockets.map { it.request().url.host }.toSet().size)
+        socket.ready()
+        delay(1_000)
+        socket.receive("""{"messages":{"id":${socket.sent("messages").single()["id"]},"room":"$ROOM"}}""")
+        assertEquals(emptyList(), page.await().messages)
     }
 
     @Test

@@ -6,6 +6,7 @@ import kotlinx.serialization.json.JsonPrimitive
 import kotlin.random.Random
 import kotlin.test.Test
 import kotlin.test.assertEquals
+import kotlin.test.assertFailsWith
 import kotlin.test.assertFalse
 import kotlin.test.assertNotNull
 import kotlin.test.assertNull
@@ -29,8 +30,8 @@ class DeliveryTest {
     }
 
     /** Collects and fetches until nothing is left. */
-    private fun drain(size: Int = PAGE_SIZE): List<Message> {
-        val messages = ArrayList<Message>()
+    private fun drain(size: Int = PAGE_SIZE): List<RoomEvent> {
+        val messages = ArrayList<RoomEvent>()
         do {
             messages += generateSequence { delivery.poll() }
             delivery.nextFetch()?.let { answer(it, size) }
@@ -49,7 +50,7 @@ class DeliveryTest {
             delivery = Delivery(null)
             val rooms = List(6) { room("room $it").apply { repeat(3) { _ -> post() } } }
             val inFlight = ArrayList<Fetch>()
-            val received = ArrayList<Message>()
+            val received = ArrayList<RoomEvent>()
             connect()
             repeat(400) {
                 val log = rooms.random(random)
@@ -214,6 +215,66 @@ class DeliveryTest {
         assertNull(delivery.nextFetch())
         delivery.event(log.post())
         assertEquals(listOf(2L, 3L), drainSeqs())
+    }
+
+    @Test
+    fun `changes arrive in order with the messages, live or from history`() {
+        val log = room("a")
+        connect()
+        delivery.event(log.post())
+        delivery.event(log.add(fields("edit" to fields("target" to 2, "text" to "new"))))
+        log.add(fields("edit_custom" to fields("target" to 2, "custom" to fields("price" to 35))))
+        log.add(fields("encrypted_edit" to fields("target" to 2, "encrypted" to fields())))
+        log.add(fields("pin" to fields("target" to 2, "on" to true)))
+        log.add(fields("react" to fields("target" to 2, "emoji" to "yes", "on" to false)))
+        log.add(fields("delete" to fields("target" to 2, "reason" to "spam")))
+        delivery.event(log.add(fields("history_dropped" to fields("through" to 2))))
+        delivery.select(changes = true)
+        assertEquals(2L, delivery.poll()?.seq)
+        assertEquals(mapOf("a" to 2L), delivery.positions()?.rooms)
+        val expected = listOf(
+            RoomEvent.Edited("a", 3, 30, "other", 2, text = "new"),
+            RoomEvent.Edited("a", 4, 40, "other", 2, custom = fields("price" to 35)),
+            RoomEvent.Edited("a", 5, 50, "other", 2, encrypted = true),
+            RoomEvent.Reacted("a", 7, 70, "other", 2, "yes", false),
+            RoomEvent.Deleted("a", 8, 80, "other", 2, "spam"),
+            RoomEvent.HistoryDropped("a", 9, 90, "other", 2),
+        )
+        assertEquals(expected, drain())
+        assertFailsWith<IllegalStateException> { delivery.select(changes = false) }
+    }
+
+    @Test
+    fun `changes take no space from a collector of messages`() {
+        val log = room("a")
+        val like = fields("react" to fields("target" to 2, "emoji" to "yes", "on" to true))
+        connect()
+        delivery.event(log.post())
+        delivery.event(log.add(like))
+        delivery.select(changes = false)
+        repeat(QUEUE_MAX) { delivery.event(log.add(like)) }
+        delivery.event(log.post())
+        assertEquals(log.messagesAfter(0), generateSequence { delivery.poll() }.map { it.seq }.toList())
+    }
+
+    @Test
+    fun `only the latest left rooms are remembered, and a return to a forgotten one repeats nothing`() {
+        val rooms = List(LEFT_ROOMS_MAX + 500) { room("room $it") }
+        connect()
+        for (log in rooms.drop(1)) {
+            delivery.event(log.post())
+            delivery.markedRead(ReadMarker(log.id, 2, 1))
+            delivery.event(log.setRole(null))
+        }
+        assertEquals(rooms.size - 1, drain().size)
+        assertEquals(listOf(rooms[0]) + rooms.takeLast(LEFT_ROOMS_MAX), rooms.filter { delivery.cursor(it.id) != null })
+        assertEquals(LEFT_ROOMS_MAX, delivery.lostReadMarkers(rooms.map { RoomHead(it.id, it.head) }).size)
+        val log = rooms[1]
+        log.post()
+        log.setRole("member")
+        val latest = log.post()
+        delivery.joined(RoomHead(log.id, log.head), 0)
+        assertEquals(listOf(latest.seq), drainSeqs())
     }
 
     @Test

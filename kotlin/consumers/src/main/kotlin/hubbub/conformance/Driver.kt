@@ -7,6 +7,7 @@ import hubbub.HubbubClient
 import hubbub.HubbubException
 import hubbub.Message
 import hubbub.Notice
+import hubbub.RoomEvent
 import kotlinx.coroutines.CoroutineScope
 import kotlinx.coroutines.CoroutineStart
 import kotlinx.coroutines.Dispatchers
@@ -57,6 +58,7 @@ private class Participant(private val name: String, parent: CoroutineScope, star
     private val scope = CoroutineScope(parent.coroutineContext + Job(parent.coroutineContext.job))
     private val credentials = credentialsOf(start)
     private val client = HubbubClient(scope, start.getValue("urls").jsonArray.map { it.jsonPrimitive.content }, credentials)
+    private val hasChanges = start.optional("changes").toBoolean()
     private val received = HashMap<Pair<String, Long>, Message>()
     private val typists = HashMap<String, List<String>>()
     private var user: String? = null
@@ -88,15 +90,30 @@ private class Participant(private val name: String, parent: CoroutineScope, star
         if (credentials !is Credentials.Anonymous) user = client.awaitUser()
         scope.launch {
             try {
-                client.messages.collect {
-                    received[it.room to it.seq] = it
-                    emit("message", "room" to it.room, *describe(it))
-                }
+                if (hasChanges) client.events.collect { report(it) } else client.messages.collect { report(it) }
             } catch (error: HubbubException) {
                 emit("closed", "code" to error.code)
             }
         }
         return if (user == null) objectOf() else objectOf("user" to user)
+    }
+
+    private fun report(message: Message) {
+        received[message.room to message.seq] = message
+        emit("message", "room" to message.room, *describe(message))
+    }
+
+    private fun report(event: RoomEvent) {
+        val header = arrayOf<Pair<String, Any?>>("room" to event.room, "seq" to event.seq, "user" to event.user, "at" to event.at)
+        when (event) {
+            is RoomEvent.Posted -> report(event.message)
+            is RoomEvent.Edited -> {
+                if (event.text != null) emit("edit", *header, "target" to event.target, "text" to event.text)
+                if (event.custom != null) emit("edit_custom", *header, "target" to event.target, "custom" to event.custom)
+            }
+            is RoomEvent.Deleted -> emit("delete", *header, "target" to event.target)
+            is RoomEvent.Reacted -> emit("react", *header, "target" to event.target, "emoji" to event.emoji, "on" to event.on)
+        }
     }
 
     private fun report(notice: Notice) {
