@@ -1,7 +1,7 @@
-// The packed npm packages outside the checkout: the guide's programs, the backend package on its own, and the size of the browser core.
+// The packed npm packages outside the checkout: the guide's programs, the smaller packages on their own, and the size of the browser core.
 
 import { spawn } from 'node:child_process';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -68,6 +68,30 @@ test('@hubbub/server installs nothing else, has types, and runs its README', asy
     await server.upsertUser({});`;
   await writeFile(join(cwd, 'typed.ts'), typed);
   await run(join(REPOSITORY, 'web/node_modules/.bin/tsc'), ['--noEmit', '--strict', '--module', 'nodenext', 'typed.ts'], { cwd });
+});
+
+test('@hubbub/chat installs under 3 MB, has types, and sends a message', async () => {
+  const cwd = await scratch(tmpdir());
+  await npmInstall(cwd, [join(packages, 'hubbub-chat-0.4.0.tgz')]);
+  const paths = await readdir(join(cwd, 'node_modules'), { recursive: true });
+  const sizes = await Promise.all(paths.map(async (path) => (await stat(join(cwd, 'node_modules', path))).size));
+  expect(paths.filter((path) => /livekit|matrix|yjs/.test(path))).toEqual([]);
+  expect(sizes.reduce((sum, size) => sum + size)).toBeLessThan(3_000_000);
+
+  const user = await backend.user();
+  const room = await backend.room(user);
+  const { access } = await backend.server.issueToken(user.id);
+  const program = `import { Client } from '@hubbub/chat';
+    import '@hubbub/chat/bots';
+    import '@hubbub/chat/viewer';
+    const client = new Client({ base: '${backend.node.url}', getToken: () => '${access}' });
+    client.start();
+    await client.stored(await client.post('${room}', 'Hello'));
+    client.stop();`;
+  await writeFile(join(cwd, 'program.ts'), program);
+  await run(join(REPOSITORY, 'web/node_modules/.bin/tsc'), ['--strict', '--module', 'nodenext', 'program.ts'], { cwd });
+  await run(process.execPath, ['program.js'], { cwd });
+  expect(await backend.texts(room)).toEqual(['Hello']);
 });
 
 test('a client that the backend has disconnected starts again, and gets what it missed', async () => {

@@ -21,7 +21,7 @@ export class LiveChatSite {
     readonly url: string,
   ) {}
 
-  /** Unpacks both packages and links the one dependency that their entry points load, which is faster than `npm install`. */
+  /** Unpacks the packages and links the one dependency that their entry points load, which is faster than `npm install`. */
   static async install(): Promise<LiveChatSite> {
     const site = new LiveChatSite(mkdtempSync(join(tmpdir(), 'hubbub-live-chat-')), `http://127.0.0.1:${await freePort()}`);
     const filter = (path: string) => !/(node_modules|-lock\.json)$/.test(path);

@@ -26,7 +26,7 @@ async function workspaceVersion(name: string): Promise<string> {
   return `${name}@${version}`;
 }
 
-/** Returns a directory where `@hubbub/sdk`, `@hubbub/server`, `react` and `react-dom` are installed. It also holds the two archives. */
+/** Returns a directory where the `@hubbub` packages, `react` and `react-dom` are installed. It also holds the archives. */
 export function installNpm(): Promise<string> {
   return cached('npm', INPUTS, async (directory) => {
     await run(process.execPath, [join(REPOSITORY, 'web/sdk/pack.mjs'), directory]);
