@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { ServerClient, uuidv7, type RoomAccess } from '@hubbub/sdk';
 import { RoomViewer, type RoomViewerOptions } from '@hubbub/sdk/viewer';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Backend, range } from '../src/backend';
 import { eventually } from '../src/browser';
 import { Group } from '../src/group';
@@ -230,7 +230,11 @@ test('on three nodes viewers are counted together, move when their node shuts do
   const server = new ServerClient({ base: urls, apiKey: cluster.command(0, ['apikey', 'create']).trim(), retries: 10 });
   const { room, post } = await openRoom(OPEN, server);
   const start = await post('start');
-  const writer = await view({ url: urls.toReversed(), room, getToken: (await account('Ada', server)).getToken });
+  const { getToken } = await account('Ada', server);
+  // Makes each viewer start at its first address.
+  const random = vi.spyOn(Math, 'random').mockReturnValue(0.999);
+  onTestFinished(() => random.mockRestore());
+  const writer = await view({ url: urls.toReversed(), room, getToken });
   const viewers = [writer, ...(await Promise.all(range(0, 2).map((n) => view({ url: [...urls.slice(n), ...urls.slice(0, n)], room }))))];
   for (const viewer of viewers) await eventually(() => viewer.viewers).toBe(4);
 

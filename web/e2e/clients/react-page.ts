@@ -72,7 +72,7 @@ export class ReactSite {
     return `http://127.0.0.1:${(this.server.address() as AddressInfo).port}`;
   }
 
-  /** Opens the quick start's `Chat`. `nodes` are HTTP base URLs, tried in order; `getToken` serves this page's `/chat-token`. */
+  /** Opens the quick start's `Chat`. `nodes` are HTTP base URLs; `getToken` serves this page's `/chat-token`. */
   async openChat(browser: Browser, options: { nodes: string[]; room: string; getToken: TokenSource }): Promise<ReactPage> {
     const [tab, session] = [await Tab.open(browser, this.url), randomUUID()];
     this.tokenSources.set(`session=${session}`, options.getToken);

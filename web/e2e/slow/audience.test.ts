@@ -6,7 +6,7 @@ import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { messageOf, ServerClient } from '@hubbub/sdk';
 import { RoomViewer } from '@hubbub/sdk/viewer';
-import { expect, onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { range } from '../src/backend';
 import { eventually, openBrowser } from '../src/browser';
 import { LiveChatSite, MODERATOR_PASSWORD, type Widget } from '../src/live-chat';
@@ -69,7 +69,7 @@ test('every viewer gets every message through a node failure, and the example st
   const harness = startHarness(site);
   const run = await harness.reach('ready');
 
-  // The browsers and the SDK's viewer start on the node that will be killed.
+  // The SDK's viewer starts on the node that will be killed. The browsers choose at random.
   const survivors = run.nodes.toSpliced(run.owner, 1);
   const nodes = [run.nodes[run.owner]!, ...survivors];
   await site.start(nodes, run.api_key, run.name);
@@ -79,7 +79,9 @@ test('every viewer gets every message through a node failure, and the example st
   const viewer = new RoomViewer({ url: nodes, room: run.room });
   const received: number[] = [];
   viewer.on('event', ({ seq }) => received.push(seq));
+  const random = vi.spyOn(Math, 'random').mockReturnValue(0.999);
   viewer.start();
+  random.mockRestore();
   onTestFinished(() => viewer.stop());
   await eventually(() => viewer.state).toBe('live');
   harness.child.stdin.write('\n');

@@ -80,12 +80,11 @@ export class KeyDevices {
     return (await retrying(() => this.server.upsertUser({ external_id: uuidv7() }))).id;
   }
 
-  /** A new login of the user, or of a new one. Devices prefer the nodes in turn. */
+  /** A new login of the user, or of a new one. */
   async open(of?: string, storeName?: string): Promise<KeyDevice> {
     const user = of ?? (await this.user());
     const { access, login } = await retrying(() => this.server.issueToken(user, { device: uuidv7() }));
-    const first = this.all.length % this.urls.length;
-    const client = new Client({ base: [...this.urls.slice(first), ...this.urls.slice(0, first)], getToken: () => access });
+    const client = new Client({ base: this.urls, getToken: () => access });
     client.outbox.hold(true);
     client.connection.start();
     await new Promise((resolve) => client.on('ready', resolve));

@@ -84,7 +84,7 @@ test('an idle page loads only the scripts that the budget counts', async () => {
   await button(tab, 'Call').waitFor();
   await tab.page.waitForLoadState('networkidle');
   const urls = await tab.page.evaluate(() => performance.getEntriesByType('resource').map(({ name }) => name));
-  const scripts = urls.flatMap((url) => /assets\/(.*)-[\w-]{8}\.js$/.exec(url)?.[1] ?? []).filter((name) => name !== 'beat');
+  const scripts = urls.flatMap((url) => /assets\/(.*)-[\w-]{8}\.js$/.exec(url)?.[1] ?? []);
   expect(scripts.toSorted()).toEqual(['index', 'signed-in', 'words-en']);
 });
 

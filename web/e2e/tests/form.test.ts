@@ -327,7 +327,7 @@ test('60: nobody else is asked, nothing is complained of, and the page can be in
   await tab.close();
 });
 
-test('no string becomes markup or a script\'s address, not even by a mistake of ours; the heart of the connection beats all the same', async () => {
+test('no string becomes markup or a script\'s address, not even by a mistake of ours; the connection needs no worker', async () => {
   const tab = await Tab.open(browser, node.url, { serviceWorkers: 'allow' });
   const workers: string[] = [];
   tab.page.on('worker', (worker) => workers.push(worker.url()));
@@ -342,8 +342,9 @@ test('no string becomes markup or a script\'s address, not even by a mistake of 
     return 'done';
   }, act);
   for (const act of ['markup', 'worker']) expect(await refused(act)).toBe('TypeError');
-  await eventually(() => workers.length).toBe(1);
-  expect(workers[0]).toMatch(new RegExp(`^${node.url}/assets/beat-`));
+  await tab.say('sent under Trusted Types');
+  await tab.message('sent under Trusted Types').locator('[data-ticks="sent"], [data-ticks="delivered"], [data-ticks="read"]').waitFor();
+  expect(workers).toEqual([]);
   await tab.close();
 });
 

@@ -144,10 +144,10 @@ test('1: warm, with the network off, the page opens with its rooms and messages'
   const { rooms, messages, asked } = await page.evaluate(() => ({
     rooms: performance.getEntriesByName('rooms')[0]!.startTime,
     messages: performance.getEntriesByName('messages')[0]!.startTime,
-    asked: Math.min(...performance.getEntriesByType('resource').filter(({ name }) => /\/v1\/|\/beat-/.test(name)).map(({ startTime }) => startTime)),
+    asked: Math.min(...performance.getEntriesByType('resource').filter(({ name }) => name.includes('/v1/')).map(({ startTime }) => startTime)),
   }));
   console.log(`warm and offline: usable after ${Math.round(messages)} ms`);
-  // Nothing stands before what this browser has: not the node, not the worker.
+  // Nothing stands before what this browser has, not even the node.
   expect(asked).toBeGreaterThan(rooms);
   expect(await page.locator(`[data-room="${room}"]`).count()).toBe(1);
   await page.close();

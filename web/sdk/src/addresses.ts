@@ -7,27 +7,35 @@ export interface Address {
   socket: string;
 }
 
+export const addressOf = (base: string): Address => ({ base, socket: `${base.replace(/^http/, 'ws')}/v1/ws` });
+
 export class Addresses {
-  private at = 0;
+  /** The first that was passed: for a page, whose cookie is sent nowhere else. */
+  readonly own: Address;
+  /** The one in use, then the others in the order in which they will be tried. */
   private readonly all: Address[];
 
   constructor(known: readonly Address[]) {
     this.all = [...known];
+    this.own = known[0]!;
     if (known.length === 0) throw new Error('a client needs the address of a node: pass `base` and `socket`');
   }
 
-  get now(): Address { return this.all[this.at]!; }
+  get now(): Address { return this.all[0]!; }
   get count(): number { return this.all.length; }
-  /** The first that was passed: for a page, whose cookie is sent nowhere else. */
-  get own(): Address { return this.all[0]!; }
 
   /** More of them, as origins: a node said so. */
   learn(origins: readonly string[]): void {
-    for (const base of origins) if (!this.all.some((known) => known.base === base)) this.all.push({ base, socket: `${base.replace(/^http/, 'ws')}/v1/ws` });
+    for (const base of origins) if (!this.all.some((known) => known.base === base)) this.all.splice(1 + Math.random() * this.count, 0, addressOf(base));
+  }
+
+  /** Puts the addresses in a random order, so that clients spread over the nodes. */
+  shuffle(random: () => number = Math.random): void {
+    for (const address of this.all.splice(0)) this.all.splice(random() * (this.count + 1), 0, address);
   }
 
   /** The one that was asked goes away, or does not answer. */
   next(): void {
-    this.at = (this.at + 1) % this.all.length;
+    this.all.push(this.all.shift()!);
   }
 }

@@ -5,7 +5,7 @@ import type { Addresses } from './addresses';
 import { RequestError } from './codes';
 import { RecentSignIn } from './reauthentication';
 import { ask, type Asking } from './rest';
-import { callForToken, defaultTokenStore, notAToken, readAccessToken, type RefreshTokenStore } from './tokens';
+import { callForToken, defaultTokenStore, redeemToken, REFRESH_MARGIN_MS, type RefreshTokenStore } from './tokens';
 import type { DeviceId, OidcFlow, OidcGrant, Tokens } from './types';
 
 export interface AuthOptions {
@@ -29,12 +29,18 @@ export class Auth {
   readonly recentSignIn = new RecentSignIn();
   /** Can answer a request instead of `ask`. `ReadBatcher` sets it. */
   intercept?: (path: string, asking?: Asking) => Promise<unknown> | undefined;
-  private expiresAt = 0;
+  /** When the access token expires, in Unix milliseconds by the local clock. */
+  expiresAt = 0;
   private refreshing: Promise<Tokens> | null = null;
   private readonly options: AuthOptions;
 
   constructor(options: AuthOptions) {
     this.options = { ...options, keep: options.keep ?? defaultTokenStore(options.addresses.own.base) };
+  }
+
+  /** This installation's device ID. A backend that issues access tokens should pass it to `issueToken`. */
+  get device(): DeviceId {
+    return this.options.device;
   }
 
   /** The base URL of the node in use. */
@@ -115,21 +121,9 @@ export class Auth {
     return this.take('/v1/auth/refresh', refresh ? { refresh, device } : { device });
   }
 
-  private async exchange(getToken: () => string | Promise<string>, isRetry = false): Promise<Tokens> {
+  private async exchange(getToken: () => string | Promise<string>): Promise<Tokens> {
     const { device, label } = this.options;
-    const token = await callForToken(getToken);
-    let tokens: Tokens;
-    try {
-      tokens =
-        readAccessToken(token) ??
-        (await ask<Tokens>(this.base, '/v1/auth/exchange', null, { method: 'POST', body: { token, device, label } }));
-    } catch (error) {
-      if (!(error instanceof RequestError) || error.temporary) throw error;
-      if (token.split('.').length !== 3) throw notAToken();
-      // The JWT may have expired on its way here.
-      if (isRetry || (error.code !== 'token_expired' && error.code !== 'unauthenticated')) throw error;
-      return this.exchange(getToken, true);
-    }
+    const tokens = await redeemToken(await callForToken(getToken), this.base, { device, label }, getToken);
     // The outbox must not send one user's messages as another.
     if (this.tokens && this.tokens.user !== tokens.user)
       throw new RequestError('login_revoked', 'getToken returned a token for another user; create a new client');
@@ -138,7 +132,7 @@ export class Auth {
 
   /** A token that lasts for a while yet. */
   async access(stale = false): Promise<string> {
-    if (!stale && this.tokens && Date.now() < this.expiresAt - 30_000) return this.tokens.access;
+    if (!stale && this.tokens && Date.now() < this.expiresAt - REFRESH_MARGIN_MS) return this.tokens.access;
     return (await this.refresh()).access;
   }
 

@@ -1,12 +1,13 @@
 // The whole client of one signed-in person: connection, rooms, outbox, markers, typing. Draws nothing and stores nothing by itself.
 
-import { Addresses } from './addresses';
+import { addressOf, Addresses } from './addresses';
 import { Auth, type AuthOptions } from './auth';
 import { chatMessageOf, readHistory, type ChatMessage, type HistoryOptions, type HistoryPage } from './chat-message';
 import { RequestError } from './codes';
-import { Confirmations } from './confirmations';
+import { confirmations } from './confirmations';
 import { Connection } from './connection';
 import type { Positions } from './delivery';
+import { storedDevice } from './device';
 import { Emitter } from './emitter';
 import { LEVEL } from './generated/types';
 import { NIL, uuidv7 } from './ids';
@@ -18,14 +19,15 @@ import { presenceRequests, type PresenceRequests } from './presence';
 import { readMarkers, type ReadMarkers } from './read-markers';
 import { reads } from './rest';
 import { fitHello, gapsOf } from './resume';
+import { helloTokens } from './resume-token';
 import { retry, sharePending } from './retry';
 import { Rooms } from './rooms';
 import { SharedLink, SHOWN_MAX, type Channel } from './shared';
-import type { Ticker } from './ticker';
+import type { SocketOptions } from './socket/core';
 import type { Act, Done, Event, Hello, HistoryQuery, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
-export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
-  /** `http://…`; of several nodes a list: any of them will do. */
+export interface ClientOptions extends Omit<AuthOptions, 'addresses'>, SocketOptions {
+  /** `http://…`; of several nodes a list, which the connection tries in a random order. */
   base: string | readonly string[];
   /** `ws://…/v1/ws`; of several nodes a list, in the same order. */
   socket: string | readonly string[];
@@ -33,16 +35,15 @@ export interface ClientOptions extends Omit<AuthOptions, 'addresses'> {
   outbox?: OutboxStore;
   /** A saved `client.positions`. Listeners then also get what was posted while no client was running. */
   positions?: Positions;
-  ticker?: Ticker;
-  /** Opens a socket where there is no global `WebSocket`. */
-  open?: (url: string, protocol: string) => WebSocket;
   /** Several pages with one socket: `client.shared` is told which of them leads. */
   share?: { channel: Channel; onSilent?: () => void };
   /** Lets `rooms.loadMessages` skip long runs of edits and reactions. Spans may then leave those events out: see `Span`. */
   compactHistory?: boolean;
+  /** How many events the logs of all rooms that are neither shown, retained nor recently loaded may hold together. Defaults to 5,000. */
+  maxCachedEvents?: number;
 }
 
-/** Only `base` is required. Without a `device`, all of a user's `getToken` clients count as one device. */
+/** Only `base` is required. In a browser, `device` defaults to an ID that is kept in `localStorage`. Elsewhere, pass a saved one. */
 export type ClientInit = Pick<ClientOptions, 'base'> & Partial<ClientOptions>;
 
 /** Encrypts a post or an edit, and sends it. */
@@ -75,27 +76,26 @@ export class Client extends Emitter<ClientEvents> {
   private notResumed: Resume[] = [];
   private typedAt = new Map<RoomId, number>();
   private readyAt = 0;
-  private readonly confirmations = new Confirmations();
+  private readonly confirmations = confirmations();
   private readonly ownsStore: boolean;
   private encryptor: Encryptor | null = null;
   private shown?: RoomId[];
+  private releaseShown?: () => void;
 
   constructor(options: ClientInit) {
     super();
     const bases = [options.base].flat().map((base) => base.replace(/\/+$/, ''));
-    const sockets = options.socket ?? bases.map((base) => `${base.replace(/^http/, 'ws')}/v1/ws`);
-    const { device = options.getToken ? NIL : uuidv7(), label = '' } = options;
+    const sockets = options.socket ?? bases.map((base) => addressOf(base).socket);
+    // A new ID at each start would fill the user's device list, and sign out their other devices.
+    const { device = storedDevice() ?? (options.getToken ? NIL : uuidv7()), label = '' } = options;
     const addresses = new Addresses([sockets].flat().map((socket, n) => ({ socket, base: bases[n] ?? bases[0] ?? '' })));
     this.auth = new Auth({ ...options, addresses, device, label });
     this.rest = reads(this.auth.ask, () => (this.rooms.encrypted.size > 0 || (this.ready && this.ready.level >= 4) ? LEVEL : undefined));
-    const direct = new Connection({
-      addresses,
-      ticker: options.ticker,
-      open: options.open,
-      hello: async (stale) => this.hello(await this.auth.access(stale), device),
-    });
-    const { share, ticker } = options;
-    this.shared = share ? new SharedLink({ direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share, ...(ticker ? { ticker } : {}) }) : null;
+    const tokens = helloTokens(this.auth, (request) => direct.request('rpc', request));
+    const direct: Connection = new Connection({ ...options, addresses, hello: async (stale) => this.hello(await tokens.next(stale), device) });
+    direct.on('said', () => tokens.renew(direct.state === 'open' ? this.ready!.level : 0));
+    const { share } = options;
+    this.shared = share ? new SharedLink({ ...options, direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share }) : null;
     this.connection = this.shared ?? direct;
     // After `behind`, the room's log and ordered delivery need the same pages.
     const history = sharePending((query: { room: RoomId } & HistoryQuery) => this.connection.history(query));
@@ -103,6 +103,7 @@ export class Client extends Emitter<ClientEvents> {
       history: (query) => retry(() => history(query)),
       backlog: (query) => history(query).then((page) => this.confirmPage(page)),
       positions: options.positions,
+      maxCachedEvents: options.maxCachedEvents,
       compactHistory: options.compactHistory ? this.rest.compactPage : undefined,
       stateHash: async (room, from, to) => {
         const answer = await this.connection.request('state_hash', { room, from, to });
@@ -129,7 +130,7 @@ export class Client extends Emitter<ClientEvents> {
       this.outbox.setOnline(false);
       this.rooms.pause();
       // The token may be revoked by the next start.
-      if (state === 'idle' || state === 'stopped') this.auth.invalidate();
+      if (state === 'idle' || state === 'stopped') { this.auth.invalidate(); tokens.forget(); }
       this.hurry();
     });
     this.outbox.on('change', (entries) => { this.confirmations.update(entries); this.hurry(); });
@@ -300,6 +301,8 @@ export class Client extends Emitter<ClientEvents> {
   show(rooms: readonly RoomId[]): void {
     for (const room of this.shown ?? []) if (!rooms.includes(room)) this.rooms.hear({ viewers: { room, count: 0 } });
     this.shown = rooms.slice(0, SHOWN_MAX);
+    this.releaseShown?.();
+    this.releaseShown = this.rooms.retain(...this.shown);
     if (this.ready && this.ready.level >= 4) this.connection.tell('show', { rooms: this.shown });
   }
 

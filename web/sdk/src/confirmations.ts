@@ -19,33 +19,35 @@ function newOutcome(): Outcome {
   return outcome;
 }
 
-export class Confirmations {
-  /** For the entries in the outbox, by cmid. */
-  private current = new Map<string, Outcome>();
-  private readonly byEntry = new WeakMap<Entry, Outcome>();
-
-  stored(entry: Entry): Promise<{ seq: number }> {
-    return (this.byEntry.get(entry) ?? this.current.get(entry.cmid))?.promise ?? Promise.reject(gone());
-  }
-
+export interface Confirmations {
+  stored(entry: Entry): Promise<{ seq: number }>;
   /** Must be called before the entry leaves the outbox. */
-  confirm(cmid: string, seq: number): void {
-    this.current.get(cmid)?.resolve({ seq });
-  }
-
+  confirm(cmid: string, seq: number): void;
   /** Must be called with every change of the outbox. */
-  update(entries: readonly Entry[]): void {
-    const previous = this.current;
-    this.current = new Map();
-    for (const entry of entries) {
-      const { cmid, seq, error } = entry;
-      const outcome = previous.get(cmid) ?? newOutcome();
-      previous.delete(cmid);
-      this.current.set(cmid, outcome);
-      this.byEntry.set(entry, outcome);
-      if (seq !== undefined) outcome.resolve({ seq });
-      else if (error) outcome.reject(new RequestError(error.code, error.message, error.retryAfterMs, error.reason));
-    }
-    for (const { reject } of previous.values()) reject(gone());
-  }
+  update(entries: readonly Entry[]): void;
+}
+
+export function confirmations(): Confirmations {
+  /** For the entries in the outbox, by cmid. */
+  let current = new Map<string, Outcome>();
+  const byEntry = new WeakMap<Entry, Outcome>();
+
+  return {
+    stored: (entry) => (byEntry.get(entry) ?? current.get(entry.cmid))?.promise ?? Promise.reject(gone()),
+    confirm: (cmid, seq) => current.get(cmid)?.resolve({ seq }),
+    update(entries) {
+      const previous = current;
+      current = new Map();
+      for (const entry of entries) {
+        const { cmid, seq, error } = entry;
+        const outcome = previous.get(cmid) ?? newOutcome();
+        previous.delete(cmid);
+        current.set(cmid, outcome);
+        byEntry.set(entry, outcome);
+        if (seq !== undefined) outcome.resolve({ seq });
+        else if (error) outcome.reject(new RequestError(error.code, error.message, error.retryAfterMs, error.reason));
+      }
+      for (const { reject } of previous.values()) reject(gone());
+    },
+  };
 }

@@ -7,26 +7,6 @@ export const SYSTEM_USER: UserId = 'ffffffff-ffff-ffff-ffff-ffffffffffff';
 /** The bot account of the AI assistant. */
 export const ASSISTANT_USER: UserId = 'aaaaaaaa-aaaa-8aaa-aaaa-aaaaaaaaaaaa';
 
-const KINDS = [
-  'created',
-  'message',
-  'edit',
-  'delete',
-  'react',
-  'pin',
-  'member',
-  'settings',
-  'encryption_enabled',
-  'devices_changed',
-  'encrypted_edit',
-  'edit_custom',
-  'access_changed',
-  'history_dropped',
-];
-
-export const isKnownKind = ({ body }: Event): boolean =>
-  typeof body === 'string' ? body === 'erased' : KINDS.some((kind) => kind in body);
-
 export const messageOf = ({ body }: Event): Message | null => (typeof body !== 'string' && 'message' in body ? body.message : null);
 
 /** A kind without fields arrives as a string. As `{ kind: {} }` it is safe for code that tests kinds with `in`. */

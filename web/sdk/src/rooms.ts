@@ -1,13 +1,13 @@
 // The rooms of one person as this client knows them: heads, logs, markers. Turns what the node says into new values; asks for what is missing.
 // Subscribe first (`hello` did), then fill the gap, then merge by seq.
 
-import { RequestError } from './codes';
-import { Delivery, type Positions } from './delivery';
+import { orderedDelivery, type Delivery, type Positions } from './delivery';
 import { Emitter } from './emitter';
-import { isKnownKind, messageOf, SYSTEM_USER } from './events';
+import { messageOf, SYSTEM_USER } from './events';
 import { eraseRemoved, skipExpired } from './expiry';
 import { roleGiven } from './join-search';
 import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, missing, noteHead, spanAt, trim, type RoomLog } from './log';
+import { logBudget, type LogBudget } from './log-budget';
 import { sharePending } from './retry';
 import { indexAt, lastOf, withoutMarks } from './span';
 import { advance, raiseRead } from './unread';
@@ -35,6 +35,8 @@ export interface RoomsOptions {
   backlog?: RoomsOptions['history'];
   /** Where `event` continues. */
   positions?: Positions;
+  /** See `ClientOptions`. */
+  maxCachedEvents?: number;
 }
 
 export interface RoomsEvents {
@@ -59,8 +61,6 @@ const PAGE = 60;
 const PAGE_MESSAGES_MIN = 15;
 const CATCH_UP_PAGES_MAX = 5;
 const CONCURRENT_CATCH_UPS = 8;
-/** A node hashes no more at once. */
-const HASHED_EVENTS_MAX = 500;
 const EARLY_EVENTS_MAX = 200;
 const READ_COUNTS_MAX = 200;
 const NO_AUDIENCE: Omit<Room, 'state' | 'log'> = { receipts: new Map(), readCounts: new Map(), viewers: 0 };
@@ -79,12 +79,14 @@ export class Rooms extends Emitter<RoomsEvents> {
   private readonly catchUps = Array<Promise<void>>(CONCURRENT_CATCH_UPS).fill(Promise.resolve());
   private readonly options: RoomsOptions;
   private readonly delivery: Delivery;
+  private readonly budget: LogBudget;
+  private readonly evicted = new Set<RoomId>();
 
   constructor(options: RoomsOptions) {
     super();
     this.options = options;
     this.installation = options.positions?.installation ?? '';
-    this.delivery = new Delivery({
+    this.delivery = orderedDelivery({
       history: async (query) => this.noteEncryption(await (options.backlog ?? options.history)(query)),
       logOf: (room) => this.all.get(room)?.log ?? EMPTY_LOG,
       hasListener: () => this.hasListener('event'),
@@ -92,6 +94,12 @@ export class Rooms extends Emitter<RoomsEvents> {
       onError: (error) => this.emit('error', error),
       saved: options.positions,
     });
+    // The newest event stays, because `hello` resumes after it.
+    const evictable = (room: RoomId) => Math.max(0, this.all.get(room)?.log.spans.reduce((sum, span) => sum + span.events.length, -1) ?? 0);
+    this.budget = logBudget(evictable, (room) => {
+      this.evicted.add(room);
+      this.change(room, (was) => ({ ...was, log: trim(was.log, 1, was.log.head) }));
+    }, options.maxCachedEvents);
   }
 
   /** Adds a listener, and returns a function that removes it. */
@@ -102,7 +110,12 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   /** How far `event` has got. Inside a listener, this includes the current event. */
   get positions(): Positions {
-    return { installation: this.installation, rooms: this.delivery.positions };
+    return { installation: this.installation, rooms: this.delivery.positions() };
+  }
+
+  /** Exempts the logs of these rooms from `maxCachedEvents`, until the returned function is called. */
+  retain(...rooms: RoomId[]): () => void {
+    return this.budget.retain(rooms);
   }
 
   /** The connection has ended: `event` pauses until the next `greet`. */
@@ -152,15 +165,18 @@ export class Rooms extends Emitter<RoomsEvents> {
     else if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'expired') this.change(said.signal.room, (room) => ({ ...room, state: skipExpired(room.state, said.signal.data) }));
     else if ('draft' in said) this.change(said.draft.room, (room) => ({ ...room, state: { ...room.state, draft: said.draft.text } }));
     this.delivery.onFrame();
+    this.budget.enforce();
   }
 
   /** Loads a page once, however many ask. Resolves when it is merged. */
   async load(room: RoomId, query: HistoryQuery, keep = 0): Promise<void> {
+    this.budget.onRead(room);
     await this.page({ room, limit: PAGE, ...query }, keep);
   }
 
   /** Like `load`. With `compactHistory` it also reaches the messages beyond a long run of edits or reactions. */
   async loadMessages(room: RoomId, query: HistoryQuery, keep = 0): Promise<void> {
+    this.budget.onRead(room);
     const page = await this.page({ room, limit: PAGE, ...query }, keep);
     const more = (query.after === undefined && page.from > 1) || (query.before === undefined && page.to < page.head);
     if (!more || page.events.filter(messageOf).length >= PAGE_MESSAGES_MIN) return;
@@ -173,9 +189,12 @@ export class Rooms extends Emitter<RoomsEvents> {
   async freshen(room: RoomId): Promise<void> {
     const log = this.all.get(room)?.log;
     if (!log) return;
+    this.budget.onRead(room);
     const hole = missing(log);
     if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room, hole.to);
     else if (!liveSpan(log)) await this.loadMessages(room, {});
+    if (this.evicted.has(room)) await this.loadMessages(room, {});
+    this.evicted.delete(room);
     await this.reachMessages(room, liveSpan(log) ? 1 : PAGE_MESSAGES_MIN);
     await this.revalidate(room, log);
   }
@@ -215,6 +234,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.change(room, (was) => ({ ...was, log: this.bounded(eraseRemoved(merge(was.log, page), [...page.events, ...page.marks]), keep || page.from) }));
     this.emit('page', page);
     this.delivery.advance(room);
+    this.budget.enforce();
   }
 
   private noteEncryption(page: Page): Page {
@@ -288,7 +308,7 @@ export class Rooms extends Emitter<RoomsEvents> {
     const [before, last] = log?.spans.slice(-2) ?? [];
     if (!log || !before || !last) return;
     const end = lastOf(before) + 1;
-    if (last.from - end <= PAGE) void this.load(room, { after: end - 1 }).catch(() => undefined);
+    if (last.from - end <= PAGE) void this.page({ room, limit: PAGE, after: end - 1 }, 0).catch(() => undefined);
   }
 
   /** Thousands of rooms can fall behind at once. They take turns, so that their requests do not overflow the connection's queue. */
@@ -305,31 +325,22 @@ export class Rooms extends Emitter<RoomsEvents> {
       if (!log || (page > 0 && log.head <= contiguousSeq(log))) return;
       const known = contiguousSeq(log);
       if (known === 0 || log.head - known > PAGE * CATCH_UP_PAGES_MAX) break;
-      await this.load(room, { after: known, limit: 200 });
+      await this.page({ room, limit: 200, after: known }, 0);
     }
-    await this.load(room, {});
+    await this.page({ room, limit: PAGE }, 0);
   }
 
   /** After a long absence: the node's hash of the newest events against ours. A mismatch drops what was cached and reads anew. */
   private async check(room: RoomId): Promise<void> {
     this.away.delete(room);
     const span = liveSpan(this.all.get(room)?.log ?? EMPTY_LOG);
-    if (!span || span.events.length < 2) return;
-    const newest = span.events.slice(-HASHED_EVENTS_MAX);
-    const [from, to] = [newest[0]!.seq, newest[newest.length - 1]!.seq];
-    // The hash needs every event of the range, and Web Crypto, which plain-HTTP origins and React Native lack. MessagePack needs `TextDecoder`.
-    if (to - from >= newest.length || !newest.every(isKnownKind) || !globalThis.crypto?.subtle || !globalThis.TextDecoder) return;
-    try {
-      const { asKept, foldOf, hashOf } = await import('./fold');
-      const [theirs, ours] = await Promise.all([this.options.stateHash(room, from, to), hashOf(foldOf(room, asKept(newest)))]);
-      if (theirs === ours) return;
-    } catch (error) {
-      if (error instanceof RequestError) return;
-      throw error;
-    }
-    this.emit('mismatch', { room, from, to });
+    // The check needs Web Crypto, which plain-HTTP origins and React Native lack. MessagePack needs `TextDecoder`.
+    if (!span?.events[1] || !globalThis.crypto?.subtle || !globalThis.TextDecoder) return;
+    const range = await (await import('./fold-check')).findMismatch(room, span.events, this.options.stateHash);
+    if (!range) return;
+    this.emit('mismatch', range);
     this.change(room, (was) => ({ ...was, log: { ...EMPTY_LOG, head: was.log.head, ordinal: was.log.ordinal } }));
-    await this.load(room, {}).catch(() => undefined);
+    await this.page({ room, limit: PAGE }, 0).catch(() => undefined);
   }
 
   private take(state: RoomState, reset?: Partial<Room>): void {
@@ -379,12 +390,15 @@ export class Rooms extends Emitter<RoomsEvents> {
     const since = this.encrypted.get(id) ?? room.state.encrypted_since;
     if (since) this.encrypted.set(id, since);
     this.all.set(id, since === room.state.encrypted_since ? room : { ...room, state: { ...room.state, encrypted_since: since } });
+    this.budget.update(id);
     this.emit('change', id);
   }
 
   private remove(room: RoomId): void {
     this.delivery.remove(room);
     this.all.delete(room);
+    this.budget.update(room);
+    this.evicted.delete(room);
     this.away.delete(room);
     this.staleAfter.delete(room);
     this.emit('removed', room);

@@ -3,9 +3,12 @@
 // has; what was under way elsewhere fails as `offline` and is sent again, verbatim, by whoever holds the outbox.
 
 import { RequestError } from './codes';
-import { answerOf, type ConnectionEvents, type ConnectionState } from './connection';
+import type { ConnectionEvents, ConnectionState } from './connection';
 import { Emitter } from './emitter';
 import type { Link } from './link';
+import { PROBE_MS } from './socket/heartbeat';
+import { answerOf } from './socket/requests';
+import { onWake } from './socket/wake';
 import { timerTicker, type Ticker } from './ticker';
 import type { Act, Done, HistoryQuery, Order, Page, Ready, Remarks, Requests, RoomId, ServerEvent, UserId } from './types';
 
@@ -26,6 +29,7 @@ export interface SharedOptions {
   /** The leader did not answer a probe: its page hangs. */
   onSilent?: () => void;
   ticker?: Ticker;
+  probeOnWake?: boolean;
 }
 
 type Call = { request: keyof Requests; body: object } | { history: { room: RoomId } & HistoryQuery } | { ordered: Omit<Order, 'id'>; act: Act };
@@ -38,7 +42,6 @@ type Word = { from: string; to: string | null } & ({ lead: true } | { news: News
 export const SHOWN_MAX = 32;
 const ASKED_MAX = 256;
 const PAGES_MAX = 64;
-const PROBE_MS = 4_000;
 
 export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   state: ConnectionState = 'idle';
@@ -55,6 +58,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   /** The leader's: rooms whose live events the server has paused. */
   private behind = new Set<RoomId>();
   private heardAt = 0;
+  private stopWaking?: () => void;
   private readonly options: SharedOptions;
 
   constructor(options: SharedOptions) {
@@ -94,6 +98,8 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   }
 
   start(): void {
+    // The leader's own connection listens for itself.
+    if (!this.wanted && this.options.probeOnWake !== false) this.stopWaking = onWake(() => this.leading || this.probe());
     this.wanted = true;
     if (this.leading) this.options.direct.start();
     else this.join();
@@ -101,6 +107,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
 
   stop(): void {
     this.wanted = false;
+    this.stopWaking?.();
     if (this.leading) return this.options.direct.stop();
     this.question({ leave: true });
     this.fail();
@@ -141,7 +148,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   private ask<Answer>(call: Call): Promise<Answer> {
     if (this.leading) return this.perform(this.options.page, call) as Promise<Answer>;
     return new Promise((resolve, reject) => {
-      if (this.state !== 'open' || this.asked.size >= ASKED_MAX) return reject(new RequestError('offline', 'not connected'));
+      if ((this.state !== 'open' && this.state !== 'moving') || this.asked.size >= ASKED_MAX) return reject(new RequestError('offline', 'not connected'));
       const ask = this.next++;
       this.asked.set(ask, { resolve: resolve as (value: never) => void, reject });
       this.question({ ask, call });
@@ -278,7 +285,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
 
   private turn(state: ConnectionState): void {
     if (this.state === state) return;
-    if (this.state === 'open') this.fail();
+    if (state !== 'open' && state !== 'moving') this.fail();
     this.state = state;
     this.emit('state', state);
   }

@@ -1,4 +1,4 @@
-// What beats the heart of a connection. A page passes one that a Worker drives, since browsers throttle a page's timers.
+// The timer of a connection's heartbeats.
 
 export interface Ticker {
   /** Calls back about every `ms` until the returned function is called. */

@@ -1,7 +1,8 @@
-// Token handling that needs no request: calling the application's callback, recognising our own access tokens, and holding a refresh token.
+// Turns what the application's token callback returns into an access token, and holds a refresh token.
 
 import { RequestError } from './codes';
 import { fromBase64Url } from './encoding';
+import { ask } from './rest';
 import { withTimeout } from './timeout';
 import type { Tokens } from './types';
 
@@ -10,10 +11,14 @@ export interface RefreshTokenStore {
   save(token: string | null): void;
 }
 
-const CALLBACK_TIMEOUT_MS = 10_000;
+export const CALLBACK_TIMEOUT_MS = 10_000;
+/** An access token is replaced this long before it expires. */
+export const REFRESH_MARGIN_MS = 30_000;
+/** How often in a row a refused token is replaced before the connection stops. */
+export const TOKEN_RENEWALS_MAX = 2;
 
 /** Temporary, because the cause is usually an error page of the application's backend. It must not quote the value. */
-export const notAToken = (): RequestError => new RequestError('unavailable', 'the token callback did not return a token');
+const notAToken = (): RequestError => new RequestError('unavailable', 'the token callback did not return a token');
 
 /** Removes surrounding white space, and throws unless the rest has the syntax of a bearer token (RFC 6750, 2.1). */
 export function checkToken(value: unknown): string {
@@ -25,6 +30,25 @@ export function checkToken(value: unknown): string {
 export const callForToken = async (callback: () => unknown): Promise<string> =>
   checkToken(await withTimeout(callback(), CALLBACK_TIMEOUT_MS, 'the token callback'));
 
+export const isJwt = (token: string): boolean => token.split('.').length === 3;
+
+/** Exchanges `token`, unless it is an access token. If the server refuses a JWT, which may have just expired, `getToken` is asked once more. */
+export async function redeemToken(
+  token: string,
+  base: string,
+  origin: { device: string; label: string },
+  getToken?: () => unknown,
+): Promise<Tokens> {
+  try {
+    return readAccessToken(token) ?? (await ask<Tokens>(base, '/v1/auth/exchange', null, { method: 'POST', body: { token, ...origin } }));
+  } catch (error) {
+    if (!(error instanceof RequestError) || error.temporary) throw error;
+    if (!isJwt(token)) throw notAToken();
+    if (!getToken || (error.code !== 'token_expired' && error.code !== 'unauthenticated')) throw error;
+    return redeemToken(await callForToken(getToken), base, origin);
+  }
+}
+
 /** Returns a store in memory, unless this is a page on the server's own origin, which uses the cookie. */
 export function defaultTokenStore(base: string): RefreshTokenStore | undefined {
   const page = (globalThis as { location?: { href: string; origin: string } }).location;
@@ -34,7 +58,7 @@ export function defaultTokenStore(base: string): RefreshTokenStore | undefined {
 }
 
 /** Reads an access token that Hubbub issued, without verifying it. Returns null for any other token. */
-export function readAccessToken(access: string): Tokens | null {
+function readAccessToken(access: string): Tokens | null {
   try {
     const parts = access.split('.', 2);
     const [header, claims] = parts.map((part) => JSON.parse(fromBase64Url(part)) as Record<string, string | number>);

@@ -26,7 +26,7 @@ afterEach(() => client.connection.stop());
 
 async function dial(rooms = [state()]) {
   const sent: string[] = [];
-  const socket = { send: (text: string) => sent.push(text) } as unknown as WebSocket;
+  const socket = { close: () => undefined, send: (text: string) => sent.push(text) } as unknown as WebSocket;
   client = new Client({ base: '', socket: '', device: uuidv7(), label: '', open: () => socket });
   vi.spyOn(client.auth, 'access').mockResolvedValue('t'.repeat(400));
   client.rooms.restore(

@@ -93,6 +93,8 @@ let cluster: Cluster, a: Node, b: Node, client: Client, states: ConnectionState[
 
 beforeEach(async () => {
   vi.useFakeTimers();
+  // Leaves the addresses in their order, and makes every back-off as long as it can be.
+  vi.spyOn(Math, 'random').mockReturnValue(0.999);
   cluster = new Cluster();
   [a, b] = cluster.nodes as [Node, Node];
   cluster.post(OTHER, 'first', 'first');
@@ -115,6 +117,7 @@ beforeEach(async () => {
 afterEach(() => {
   client.connection.stop();
   vi.unstubAllGlobals();
+  vi.restoreAllMocks();
   vi.useRealTimers();
 });
 
@@ -243,7 +246,7 @@ test('a token is refreshed at the node that answers', async () => {
   a.die();
   asked.length = 0;
   await passes(2_000);
-  expect(asked.map((url) => new URL(url).host)).toEqual(['a', 'b']);
+  expect(asked.map((url) => new URL(url).host)).toEqual(['b']);
   expect([client.connection.state, b.sockets.size]).toEqual(['open', 1]);
 });
 
@@ -253,7 +256,7 @@ test('all nodes are gone and one comes back: the client is there again, and noth
   await passes(60_000);
   expect(states).not.toContain('open');
   b.is = 'up';
-  await passes(16_000);
+  await passes(31_000);
   expect(cluster.texts.slice(2)).toEqual(['one', 'two', 'three']);
   expect(client.outbox.entries).toEqual([]);
 });

@@ -32,7 +32,10 @@ export async function listen(server: FakeServer, options: Partial<ClientInit> = 
 
 export const range = (from: number, to: number): number[] => Array.from({ length: to - from + 1 }, (_, index) => from + index);
 
-beforeEach(() => void vi.useFakeTimers());
+beforeEach(() => {
+  vi.useFakeTimers();
+  vi.stubGlobal('fetch', () => Promise.reject(new TypeError('no network')));
+});
 afterEach(() => {
   for (const client of clients.splice(0)) client.stop();
   vi.unstubAllGlobals();

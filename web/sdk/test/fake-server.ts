@@ -68,6 +68,7 @@ export class FakeServer {
   /** The server's clock differs from the client's by this much. */
   clockOffset = 7_200_000;
   pageSize = 200;
+  level = 4;
   readonly rooms = new Map<string, { events: Event[]; role: Role | null }>();
   readonly requests: Record<string, Request>[] = [];
   sockets: FakeSocket[] = [];
@@ -149,10 +150,12 @@ export class FakeServer {
     const { id, room } = request;
     if (name === 'hello') return this.onHello(socket, request);
     if (!id) return;
-    const code = this.refuse(name, request) ?? (room && !this.rooms.get(room)?.role ? 'not_found' : undefined);
+    const code = this.refuse(name, request) ?? (room && name !== 'rpc' && !this.rooms.get(room)?.role ? 'not_found' : undefined);
     if (code) socket.push({ error: { id, code, message: code } });
     else if (name === 'post') this.onPost(socket, request);
     else if (name === 'subscribe') this.onSubscribe(socket, request);
+    else if (name === 'rpc')
+      socket.push({ rpc: { id, data: JSON.stringify({ token: `resume-${this.all('rpc').length}`, expires_in_s: 540 }) } });
     else if (name === 'state_hash') socket.push({ error: { id, code: 'busy', message: 'busy' } });
     else if (name !== 'history') socket.push(name === 'ping' ? { pong: { id } } : { ok: { id } });
     else {
@@ -181,7 +184,7 @@ export class FakeServer {
     socket.subscribed = true;
     const rooms = [...this.rooms].flatMap(([room, { role }]) => (role ? this.stateOf(room) : []));
     const [{ installation }, limits, now] = [this, { requests_in_flight_max: 16, watch_max: 200 }, Date.now() + this.clockOffset];
-    socket.push({ ready: { level: 4, user: this.user, installation, now, heartbeat_ms: 30_000, limits, rooms } });
+    socket.push({ ready: { level: this.level, user: this.user, installation, now, heartbeat_ms: 30_000, limits, rooms } });
     for (const { room, seq } of resume) {
       const missed = this.rooms.get(room)?.role ? this.eventsOf(room).slice(seq) : [];
       if (missed.length > INLINE_EVENTS_MAX) socket.push({ gap: { room, from: seq + 1, to: seq + missed.length } });

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from 'node:fs';
 import { decode } from '@msgpack/msgpack';
 import { expect, test } from 'vitest';
-import { isKnownKind } from '../src/events';
+import { isKnownKind } from '../src/fold-check';
 import { encodeFold, foldOf, hashOf } from '../src/fold';
 import type { Event } from '../src/types';
 import { journal, ROOM } from './world';

@@ -91,8 +91,12 @@ async function live(options: Partial<RoomViewerOptions> = {}) {
   return started;
 }
 
-beforeEach(() => void vi.useFakeTimers());
-afterEach(() => void vi.useRealTimers());
+beforeEach(() => {
+  vi.useFakeTimers();
+  // Leaves the addresses in their order, and makes every back-off as long as it can be.
+  vi.spyOn(Math, 'random').mockReturnValue(0.999);
+});
+afterEach(() => void vi.useRealTimers().restoreAllMocks());
 
 test('the sequencer releases every event once and in order, in whatever order they come', () => {
   fc.assert(
@@ -241,10 +245,11 @@ test('a token source that fails or hangs is asked again, and one whose tokens ar
   const getViewerToken = vi.fn<() => Promise<string>>().mockResolvedValue('refused');
   getViewerToken.mockRejectedValueOnce(new Error('502')).mockReturnValueOnce(new Promise(() => undefined));
   const { viewer, sockets, socket } = await start({ getViewerToken });
-  await elapse(7_000);
+  await elapse(12_000);
   while (viewer.state === 'connecting') {
     await socket().respond('subscribe', 'error', { code: 'token_expired' });
-    await elapse(1);
+    const tried = sockets.length;
+    while (viewer.state === 'connecting' && sockets.length === tried) await elapse(100);
   }
   expect([viewer.state, sockets.length, getViewerToken.mock.calls.length]).toEqual(['expired', 3, 5]);
 });

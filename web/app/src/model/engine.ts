@@ -1,7 +1,7 @@
 // Where the SDK meets the store: one client a page, its events become state, the screens' wishes become requests.
 // The only file that knows both sides.
 
-import { Client, ReadBatcher, RequestError, trackUnread, uuidv7, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { Client, ReadBatcher, RequestError, trackUnread, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
 import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
 import { roomsToCache } from './cache';
@@ -15,7 +15,6 @@ import { RoomMembers } from './roomMembers';
 import { SignOut } from './signOut';
 import { getApp, setApp, START, toast, type Why } from './state';
 import { Tabs } from './tabs';
-import { workerTicker } from './ticker';
 import { Watch } from './watch';
 import { sentence } from '../words/errors';
 
@@ -23,6 +22,8 @@ const TYPING_MS = 6_000;
 /** A page that has something to show connects no later than this. */
 const CONNECT_MS = 2_000;
 const KEEP_EVERY_MS = 1_500;
+/** More than the offline cache holds, which follows the logs in memory. */
+const CACHED_EVENTS_MAX = 100_000;
 
 type MemberChange = { member: { user: UserId; role: MemberEntry['role'] | null } };
 
@@ -52,12 +53,11 @@ export class Engine {
       base: serverUrl(''),
       socket: serverUrl('/v1/ws').replace(/^http/, 'ws'),
       compactHistory: true,
-      device: deviceId(),
+      maxCachedEvents: CACHED_EVENTS_MAX,
       label: deviceLabel(),
       lock: this.tabs.alone,
       keep: refreshTokenStore(),
       outbox: this.cache,
-      ticker: workerTicker(),
       ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
     });
     for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
@@ -182,13 +182,10 @@ export class Engine {
       if (word === 'signed-out') void this.signedOut();
       if (word === 'signed-in' && getApp().phase === 'out') location.reload();
     });
-    const probe = () => { if (document.visibilityState === 'visible') connection.probe(); };
-    addEventListener('online', () => { this.here(); connection.probe(); });
+    addEventListener('online', () => this.here());
     // The browser knows before the line does. Should the line live all the same, what is heard on it says so.
-    addEventListener('offline', () => { setApp((was) => ({ awaySince: was.awaySince || Date.now() })); connection.probe(); });
-    addEventListener('focus', probe);
-    addEventListener('pageshow', probe);
-    document.addEventListener('visibilitychange', () => { probe(); if (document.visibilityState === 'hidden') this.leave(); });
+    addEventListener('offline', () => setApp((was) => ({ awaySince: was.awaySince || Date.now() })));
+    document.addEventListener('visibilitychange', () => { if (document.visibilityState === 'hidden') this.leave(); });
     addEventListener('pagehide', () => this.leave());
   }
 
@@ -319,14 +316,6 @@ export class Engine {
 }
 
 const keptDrafts = (): Record<string, string> => JSON.parse(localStorage.getItem('hubbub.drafts') ?? '{}') as Record<string, string>;
-
-function deviceId(): string {
-  const known = localStorage.getItem('hubbub.device');
-  if (known) return known;
-  const made = uuidv7();
-  localStorage.setItem('hubbub.device', made);
-  return made;
-}
 
 /** In no language: other devices show it too. */
 function deviceLabel(): string {

@@ -51,7 +51,7 @@ function summarize(room: Room): RoomSummary {
 export class RoomStore {
   readonly subscribers = new Subscribers<RoomId | typeof ANY_ROOM>();
   private readonly client: Client;
-  private readonly summaries = new Map<RoomId, { source: Room; summary: RoomSummary }>();
+  private readonly summaries = new Map<RoomId, { source?: Room; summary: RoomSummary }>();
   private list = NO_ROOMS;
   private listIsStale = true;
 
@@ -87,6 +87,9 @@ export class RoomStore {
   };
 
   private changed(room: RoomId): void {
+    // The old value would keep an evicted log in memory.
+    const cached = this.summaries.get(room);
+    if (cached) cached.source = undefined;
     this.listIsStale = true;
     this.subscribers.notify(room);
     this.subscribers.notify(ANY_ROOM);

@@ -58,6 +58,7 @@ export class Timeline {
     this.listener = listener;
     const subscriptions = [
       storeOf(this.client, RoomStore).subscribers.add(this.room, () => this.update()),
+      this.client.rooms.retain(this.room),
       this.client.outbox.on('change', this.notify),
       this.client.on('ready', () => this.restart()),
     ];

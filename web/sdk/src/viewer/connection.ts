@@ -1,16 +1,17 @@
-// A viewer's socket: signs in if it can, subscribes to one room, sends heartbeats, and reconnects to any node.
+// A viewer's connection: signs in if it can and subscribes to one room, on the connection core.
 
-import { Addresses } from '../addresses';
-import { backoff } from '../backoff';
-import { isRevoked, isStaleToken, mayReconnect, RequestError } from '../codes';
+import { addressOf, Addresses } from '../addresses';
+import { isRevoked, isStaleToken, RequestError } from '../codes';
+import { storedDevice } from '../device';
 import { Emitter } from '../emitter';
-import { decodeFrame } from '../events';
 import { checkFrame, tooLarge } from '../frame-check';
-import { LEVEL } from '../generated/types';
 import { NIL } from '../ids';
-import { timerTicker, type Ticker } from '../ticker';
-import { checkToken } from '../tokens';
+import { helloTokens, type HelloTokens } from '../resume-token';
+import { connectionCore, HANDSHAKE_MS, type ConnectionState, type Core, type SocketOptions } from '../socket/core';
+import { answerOf, errorOf, ID_MAX, SUBSCRIBE_ID, type PendingRequest } from '../socket/requests';
+import { TOKEN_RENEWALS_MAX } from '../tokens';
 import type { Ready, RoomId, ServerEvent, UserId } from '../types';
+import { optionalToken, ViewerCredentials } from './credentials';
 
 /**
  * The last four are final until `start` is called again. `closed`: the room does not exist or is not open to this caller.
@@ -18,8 +19,8 @@ import type { Ready, RoomId, ServerEvent, UserId } from '../types';
  */
 export type ViewerState = 'idle' | 'connecting' | 'live' | 'reconnecting' | 'closed' | 'banned' | 'expired' | 'refused';
 
-export interface ViewerConnectionOptions {
-  /** The server's URL, or that of its socket. With several, the viewer starts at the first and fails over to the next. */
+export interface ViewerConnectionOptions extends SocketOptions {
+  /** The server's URL, or that of its socket. With several, the viewer picks one at random and fails over to the others. */
   url: string | readonly string[];
   /** Pass either `room` or `name`. */
   room?: RoomId;
@@ -29,68 +30,67 @@ export interface ViewerConnectionOptions {
   token?: string;
   /** Returns a viewer token. It is called again when the server refuses the last one. */
   getViewerToken?: () => string | Promise<string>;
-  /** Returns a user's access token, which signs the viewer in. Throw a permanent `RequestError` to stop; any other error is retried. */
+  /** Signs the viewer in, as for `Client`. Throw a permanent `RequestError` to stop; any other error is retried. */
   getToken?: () => string | Promise<string>;
-  /** The device that the access token was issued for, if any. */
+  /** The device that a JWT signs in on. In a browser it defaults to an ID that is kept in `localStorage`. */
   device?: string;
-  /** Opens a socket where there is no global `WebSocket`. */
-  open?: (url: string, protocol: string) => WebSocket;
-  ticker?: Ticker;
 }
 
-const PROTOCOL = 'hubbub.v1.json';
+interface ViewerConnectionEvents {
+  state: ViewerState;
+  frame: ServerEvent;
+  error: Error;
+  /** The connection now belongs to another user, or to none. */
+  userChanged: undefined;
+}
+
 const OPEN_ROOMS_LEVEL = 4;
-/** Only one `subscribe` is in flight at a time, so it has a fixed request id. */
-const SUBSCRIBE_ID = 1;
-const SUBSCRIBE_TIMEOUT_MS = 12_000;
-/** With several nodes, the timeout grows by this much after each round. */
-const FAILOVER_TIMEOUT_MS = 4_000;
 /** A whole audience reconnects at once when a node fails, so the first retry is spread over a second. */
 const FIRST_BACKOFF_STEP = 2;
-const TOKEN_RENEWALS_MAX = 2;
 const CLOSE_TOO_LARGE = 1009;
 
-interface PendingRequest {
-  bytes: number;
-  resolve: (frame: ServerEvent) => void;
-  reject: (error: Error) => void;
-}
-
-const optionalToken = (value: string | undefined): string | undefined => (value === undefined ? value : checkToken(value));
-
-export class ViewerConnection extends Emitter<{ state: ViewerState; frame: ServerEvent; error: Error }> {
+export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
   state: ViewerState = 'idle';
   user: UserId | null = null;
   private readonly options: ViewerConnectionOptions;
   private readonly after: () => number | undefined;
   private readonly addresses: Addresses;
-  private readonly inFlight = new Map<number, PendingRequest>();
-  private socket: WebSocket | null = null;
-  /** Rises when a socket is dropped, which voids its callbacks. */
-  private generation = 0;
-  private nextId = SUBSCRIBE_ID + 1;
-  private failures = { attempts: 0, tokens: 0, refusals: 0 };
-  private accessToken?: string;
+  private readonly credentials: ViewerCredentials;
+  private readonly tokens: HelloTokens;
+  private readonly core: Core;
+  /** Whether the current socket has a subscription. During a move the state stays `live` without one. */
+  private isOpen = false;
+  /** The server's protocol level; 0 on an anonymous connection. */
+  private level = 0;
+  private failures = { tokens: 0, refusals: 0 };
+  private isAccessTokenStale = false;
   private viewerToken?: string;
   private subscribing = false;
-  /** Set while the viewer waits out the delay that a draining node asked for. */
-  private moving = false;
-  /** The timeout of a subscription, or the delay before the next attempt. */
-  private timer?: ReturnType<typeof setTimeout>;
-  private heartbeat?: { intervalMs: number; stop: () => void };
-  private sentAt = 0;
-  private receivedAt = 0;
+  private resubscribeTimer?: ReturnType<typeof setTimeout>;
 
   /** `after` returns the seq to resume from. */
   constructor(options: ViewerConnectionOptions, after: () => number | undefined) {
     super();
     const urls = [options.url ?? []].flat();
     if (urls.length === 0 || !options.room === !options.name) throw new TypeError('RoomViewer needs `url`, and either `room` or `name`');
-    const bases = urls.map((url) => url.replace(/\/+$/, '').replace(/\/v1\/ws$/, ''));
-    this.addresses = new Addresses(bases.map((base) => ({ base, socket: `${base.replace(/^http/, 'ws')}/v1/ws` })));
     this.options = options;
     this.after = after;
     this.viewerToken = options.token;
+    this.addresses = new Addresses(urls.map((url) => addressOf(httpBaseOf(url))));
+    this.credentials = new ViewerCredentials(this.addresses, () => options.device ?? storedDevice() ?? NIL, options.getToken);
+    this.tokens = helloTokens(this.credentials, (request) => this.request('rpc', request));
+    this.core = connectionCore(
+      { ...options, addresses: this.addresses },
+      {
+        handshake: () => this.handshake(),
+        onFrame: (frame) => this.onFrame(frame),
+        onRefused: (code) => this.onClose(code),
+        onSignedOut: () => this.stop('expired'),
+        onState: (state) => this.onSocketState(state),
+        onError: (error) => this.emit('error', error),
+      },
+      FIRST_BACKOFF_STEP,
+    );
   }
 
   get running(): boolean {
@@ -99,126 +99,106 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
 
   start(): void {
     if (this.running) return;
-    this.failures = { attempts: 0, tokens: 0, refusals: 0 };
+    this.failures = { tokens: 0, refusals: 0 };
     this.setState('connecting');
     // A listener may have stopped the viewer.
-    if (this.running) void this.connect();
+    if (this.running) this.core.start();
   }
 
   stop(state: ViewerState = 'idle'): void {
-    this.disconnect();
+    this.core.stop('idle');
+    // By the next start, the token may be revoked or the user may be another.
+    this.credentials.forget();
+    this.tokens.forget();
     this.setState(state);
   }
 
-  /** Skips the delay that a draining node asked for. */
-  hurry(): void {
-    if (this.moving) void this.connect();
+  probe(): void {
+    this.core.probe();
   }
 
   /** Rejects with `offline` unless the viewer is live, and if the connection is lost before the response. */
-  request(name: string, body: object): Promise<ServerEvent> {
-    return new Promise((resolve, reject) => {
-      if (this.state !== 'live') return reject(new RequestError('offline', 'not connected'));
-      const id = this.nextId++;
-      const frame = { [name]: { id, ...body } };
-      const bytes = checkFrame(frame);
-      this.inFlight.set(id, { bytes, resolve, reject });
-      this.send(frame);
-    });
+  async request(name: string, body: object): Promise<ServerEvent> {
+    const frame = (id: number): object => ({ [name]: { id, ...body } });
+    checkFrame(frame(ID_MAX));
+    return this.core.request(frame);
   }
 
   /** On a live connection, this restarts the room's stream. */
   subscribe(): void {
-    if (this.subscribing || !this.socket) return;
+    if (this.subscribing) return;
+    if (this.isOpen) this.resubscribeTimer = setTimeout(() => this.core.reconnect(), HANDSHAKE_MS);
     this.subscribing = true;
-    this.timer ??= setTimeout(() => this.reconnect(), SUBSCRIBE_TIMEOUT_MS);
-    const { room, name } = this.options;
-    this.send({ subscribe: { id: SUBSCRIBE_ID, ...(room ? { room } : { name }), token: this.viewerToken, after: this.after() } });
+    this.core.send(this.subscription());
   }
 
-  private async connect(): Promise<void> {
-    this.disconnect();
-    const { generation, options, addresses } = this;
-    const isCurrent = () => generation === this.generation;
-    const timeoutMs = addresses.count > 1 ? Math.min(SUBSCRIBE_TIMEOUT_MS, FAILOVER_TIMEOUT_MS * (1 + this.round)) : SUBSCRIBE_TIMEOUT_MS;
-    this.timer = setTimeout(() => {
-      if (!this.socket) this.emit('error', new RequestError('offline', 'the token callback timed out'));
-      if (isCurrent()) this.reconnect();
-    }, timeoutMs);
-    let socket: WebSocket & { retryAfterMs?: number };
-    try {
-      this.accessToken ??= optionalToken(await options.getToken?.());
-      this.viewerToken ??= optionalToken((await options.getViewerToken?.()) ?? undefined) ?? options.token;
-      if (!isCurrent()) return;
-      const url = `${addresses.now.socket}?level=${LEVEL}`;
-      socket = options.open?.(url, PROTOCOL) ?? new WebSocket(url, PROTOCOL);
-    } catch (error) {
-      if (isCurrent()) this.emit('error', error instanceof Error ? error : new Error(String(error)));
-      if (!isCurrent()) return;
-      return error instanceof RequestError && !error.temporary ? this.stop('expired') : this.reconnect();
-    }
-    const token = this.accessToken;
-    this.socket = socket;
-    socket.onopen = () => {
-      if (!isCurrent()) return;
-      if (token === undefined) this.subscribe();
-      else this.send({ hello: { token, device: options.device ?? NIL } });
-    };
-    socket.onmessage = ({ data }) => {
-      if (isCurrent()) this.onFrame(decodeFrame(String(data)));
-    };
-    socket.onclose = ({ code }) => {
-      if (!isCurrent()) return;
-      if (socket.retryAfterMs && addresses.count === 1) this.reconnect(Math.max(socket.retryAfterMs, this.backoffMs()));
-      else this.onClose(code);
-    };
+  private subscription(): object {
+    const { room, name } = this.options;
+    return { subscribe: { id: SUBSCRIBE_ID, ...(room ? { room } : { name }), token: this.viewerToken, after: this.after() } };
+  }
+
+  private async handshake(): Promise<object> {
+    const { options } = this;
+    const token = await this.tokens.next(this.isAccessTokenStale);
+    this.isAccessTokenStale = false;
+    this.viewerToken ??= (await optionalToken(options.getViewerToken)) || options.token;
+    return token ? { hello: { token, device: options.device ?? NIL } } : this.subscription();
+  }
+
+  private onSocketState(state: ConnectionState): void {
+    this.isOpen = state === 'open';
+    if (this.isOpen) return;
+    clearTimeout(this.resubscribeTimer);
+    this.subscribing = false;
+    this.level = 0;
+    if (state === 'waiting' && this.state === 'live') this.setState('reconnecting');
   }
 
   private onFrame(frame: ServerEvent): void {
-    this.receivedAt = Date.now();
-    if ('ready' in frame) return this.onReady(frame.ready);
-    if ('reconnect' in frame) return this.onDrain(frame.reconnect.delay_ms);
-    if ('unsubscribed' in frame) return this.stop(frame.unsubscribed.reason === 'banned' ? 'banned' : 'closed');
-    if ('subscribed' in frame) return this.onSubscribed(frame, frame.subscribed.heartbeat_ms);
-    const id = (Object.values(frame)[0] as { id?: number } | null)?.id ?? 0;
-    const request = this.inFlight.get(id);
-    this.inFlight.delete(id);
-    if ('error' in frame) {
-      const error = new RequestError(frame.error.code, frame.error.message, frame.error.retry_after_ms ?? undefined, frame.error.reason);
+    if ('ready' in frame) this.onReady(frame.ready);
+    else if ('unsubscribed' in frame) this.stop(frame.unsubscribed.reason === 'banned' ? 'banned' : 'closed');
+    else if ('subscribed' in frame) this.onSubscribed(frame, frame.subscribed.heartbeat_ms);
+    else if ('error' in frame) {
       // A refused `hello` is handled by the close code that follows it.
-      if (this.subscribing && (id === SUBSCRIBE_ID || this.state !== 'live')) this.onSubscribeError(error);
-      request?.reject(error);
-    } else if (request) request.resolve(frame);
-    else if (this.state === 'live') this.emit('frame', frame);
-    // Browsers throttle the timers of a hidden page, but not its socket.
-    this.checkHeartbeat();
+      const isOfSubscription = frame.error.id === SUBSCRIBE_ID || (!this.isOpen && (this.subscribing || !this.credentials.tokens));
+      if (isOfSubscription) this.onSubscribeError(errorOf(frame));
+    } else if (this.isOpen && !answerOf(frame)) this.emit('frame', frame);
+    if (this.isOpen) this.tokens.renew(this.level);
   }
 
   private onReady(ready: Ready): void {
     if (ready.level < OPEN_ROOMS_LEVEL) return this.onRefused();
-    this.user = ready.user;
+    this.level = ready.level;
+    this.setUser(ready.user);
     // Turns off typing and online counts for the rooms that the user is a member of.
-    this.send({ show: { rooms: [] } });
+    this.core.send({ show: { rooms: [] } });
     this.subscribe();
   }
 
+  /** One user's queued requests must not be sent as another. */
+  private setUser(user: UserId | null): void {
+    if (this.user && this.user !== user) {
+      this.core.requests.rejectAll();
+      this.emit('userChanged', undefined);
+    }
+    this.user = user;
+  }
+
   private onSubscribed(frame: ServerEvent, heartbeatMs: number): void {
-    const { generation } = this;
-    clearTimeout(this.timer);
-    this.timer = undefined;
+    clearTimeout(this.resubscribeTimer);
     this.subscribing = false;
-    this.failures = { attempts: 0, tokens: 0, refusals: 0 };
-    const intervalMs = Math.max(1_000, Math.min(heartbeatMs, 60_000));
-    this.heartbeat ??= { intervalMs, stop: (this.options.ticker ?? timerTicker).every(intervalMs / 4, () => this.checkHeartbeat()) };
+    this.failures = { tokens: 0, refusals: 0 };
+    if (this.level === 0) this.setUser(null);
+    this.core.establish(heartbeatMs);
     // Listeners of the frame may send requests, and listeners of the state expect the messages to be there.
     const changed = this.state !== 'live';
     this.state = 'live';
     this.emit('frame', frame);
-    if (changed && generation === this.generation) this.emit('state', 'live');
+    if (changed && this.isOpen) this.emit('state', 'live');
   }
 
   private onSubscribeError({ code, temporary, retryAfterMs }: RequestError): void {
-    if (temporary) this.reconnect(Math.max(retryAfterMs ?? 0, this.backoffMs()));
+    if (temporary) this.core.reconnect(retryAfterMs);
     else if (code === 'not_found') this.stop('closed');
     else if (code === 'forbidden') this.stop('banned');
     else if (code !== 'unauthenticated' && code !== 'token_expired') this.onRefused();
@@ -229,72 +209,27 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
   }
 
   private onClose(code: number): void {
-    if (code === CLOSE_TOO_LARGE && this.inFlight.size > 0) {
+    const inFlight = [...this.core.requests.inFlight.values()];
+    if (code === CLOSE_TOO_LARGE && inFlight.length > 0) {
       // The operator has configured a lower limit than the protocol's.
-      [...this.inFlight.values()].reduce((largest, each) => (each.bytes > largest.bytes ? each : largest)).reject(tooLarge());
-      return this.reconnect();
+      const bytesOf = ({ frame }: PendingRequest): number => checkFrame(frame(ID_MAX));
+      inFlight.reduce((largest, each) => (bytesOf(each) > bytesOf(largest) ? each : largest)).reject(tooLarge());
+      return this.core.reconnect();
     }
-    if (mayReconnect(code)) return this.reconnect();
     if (!isStaleToken(code) && !isRevoked(code)) return this.onRefused();
-    this.accessToken = undefined;
+    this.isAccessTokenStale = true;
     this.renewToken(this.options.getToken !== undefined && !isRevoked(code));
   }
 
   private renewToken(possible: boolean): void {
-    if (possible && ++this.failures.tokens <= TOKEN_RENEWALS_MAX) this.reconnect(0);
+    if (possible && ++this.failures.tokens <= TOKEN_RENEWALS_MAX) this.core.reconnect();
     else this.stop('expired');
   }
 
   /** During an upgrade, another node may already support viewers. */
   private onRefused(): void {
-    if (++this.failures.refusals < this.addresses.count) this.reconnect();
+    if (++this.failures.refusals < this.addresses.count) this.core.reconnect();
     else this.stop('refused');
-  }
-
-  private onDrain(delayMs: number): void {
-    this.reconnect(this.inFlight.size > 0 ? 0 : delayMs);
-    this.moving = this.running;
-  }
-
-  private checkHeartbeat(): void {
-    if (!this.heartbeat) return;
-    const [now, { intervalMs }] = [Date.now(), this.heartbeat];
-    if (now - this.receivedAt > 2 * intervalMs) this.reconnect();
-    else if (now - this.sentAt > 0.6 * intervalMs) this.send({ ping: { id: this.nextId++ } });
-  }
-
-  /** How often every node has been tried since the last subscription. */
-  private get round(): number {
-    return Math.floor(this.failures.attempts / this.addresses.count);
-  }
-
-  private backoffMs(): number {
-    return backoff(FIRST_BACKOFF_STEP + this.round, Math.random());
-  }
-
-  private reconnect(delayMs: number = this.backoffMs()): void {
-    this.disconnect();
-    this.failures.attempts++;
-    this.addresses.next();
-    this.timer = setTimeout(() => void this.connect(), delayMs);
-    if (this.state === 'live') this.setState('reconnecting');
-  }
-
-  private disconnect(): void {
-    this.generation++;
-    clearTimeout(this.timer);
-    this.heartbeat?.stop();
-    this.timer = this.heartbeat = undefined;
-    this.subscribing = this.moving = false;
-    this.socket?.close(1000);
-    this.socket = null;
-    for (const { reject } of this.inFlight.values()) reject(new RequestError('offline', 'the connection was lost'));
-    this.inFlight.clear();
-  }
-
-  private send(frame: object): void {
-    this.sentAt = Date.now();
-    this.socket?.send(JSON.stringify(frame));
   }
 
   private setState(state: ViewerState): void {
@@ -302,4 +237,9 @@ export class ViewerConnection extends Emitter<{ state: ViewerState; frame: Serve
     this.state = state;
     this.emit('state', state);
   }
+}
+
+/** Accepts the server's URL or that of its socket. */
+function httpBaseOf(url: string): string {
+  return url.replace(/(\/v1\/ws)?\/*$/, '').replace(/^ws/, 'http');
 }

@@ -17,13 +17,16 @@ export class Sender {
     this.outbox.on('failed', ({ cmid }) => void this.outbox.discard(cmid));
     connection.on('state', (state) => {
       this.outbox.setOnline(state === 'live');
-      if (!connection.running) this.abandon(state);
+      if (!connection.running)
+        this.abandon(new RequestError('offline', `the viewer stopped (${state}) before the server confirmed the request`));
     });
+    connection.on('userChanged', () =>
+      this.abandon(new RequestError('login_revoked', 'the user changed before the server confirmed the request')),
+    );
   }
 
   /** Resolves with the event's seq. */
   send(room: string, act: Act): Promise<number> {
-    this.connection.hurry();
     return new Promise<number>((resolve, reject) => {
       this.pending.set(act, { resolve, reject });
       this.outbox.add(room, act).catch(reject);
@@ -40,6 +43,8 @@ export class Sender {
   private async transmit(order: Omit<Order, 'id'>, act: Act): Promise<Done> {
     const [name, body] = Object.entries(act)[0]!;
     try {
+      // The outbox may have begun to send an entry just before it was abandoned.
+      if (!this.pending.has(act)) throw new RequestError('offline', 'the request was abandoned');
       const response = await this.connection.request(name, { ...order, ...body });
       if (!('ok' in response)) throw new RequestError('bad_answer', `unexpected response to ${name}`);
       this.confirm({ cmid: order.cmid, seq: response.ok.seq ?? 0 });
@@ -50,8 +55,7 @@ export class Sender {
     }
   }
 
-  private abandon(state: string): void {
-    const error = new RequestError('offline', `the viewer stopped (${state}) before the server confirmed the request`);
+  private abandon(error: RequestError): void {
     for (const { reject } of this.pending.values()) reject(error);
     for (const { cmid } of this.outbox.entries) void this.outbox.discard(cmid);
   }

@@ -26,7 +26,7 @@ export interface RoomViewerEvents {
   event: Event;
   /** The messages among `event`. */
   message: ChatMessage;
-  /** A token callback or a fetch of missed events failed. The viewer retries, unless its state becomes final. */
+  /** A token callback or a fetch of missed events failed, WebSockets are blocked, or the connection was evicted. The viewer retries, unless its state becomes final. */
   error: Error;
   state: ViewerState;
   /** Only with `skipAhead`: the events in this range, both ends included, are not emitted. */
@@ -100,6 +100,11 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
   /** Disconnects. Unconfirmed writes reject with `offline`, although they may have been stored. */
   stop(): void {
     this.connection.stop();
+  }
+
+  /** Finds out now whether the socket is alive, or skips the delay before the next attempt. In a browser this is automatic. */
+  probe(): void {
+    this.connection.probe();
   }
 
   /** Prepends up to 50 messages. Until `trim` is called, the list then holds up to five times `maxMessages`. */

@@ -1,0 +1,280 @@
+// The connection core under `Connection` and `RoomViewer`: one WebSocket at a time, with failover, back-off, heartbeats and requests.
+// It knows no handshake. Its parts are closures, because minifiers shorten their names and the browser bundle has a size limit.
+
+import type { Address, Addresses } from '../addresses';
+import { backoff } from '../backoff';
+import { mayReconnect, RequestError } from '../codes';
+import { decodeFrame } from '../events';
+import { LEVEL } from '../generated/types';
+import { ask } from '../rest';
+import { timerTicker, type Ticker } from '../ticker';
+import type { ServerEvent } from '../types';
+import { startHeartbeat, type Heartbeat } from './heartbeat';
+import { PING_ID, requestQueue, type RequestFrame, type RequestQueue } from './requests';
+import { onWake } from './wake';
+
+/** `moving`: a node asked the client to reconnect; requests wait for the new socket. `waiting`: an attempt failed, and another is due. */
+export type ConnectionState = 'idle' | 'connecting' | 'open' | 'moving' | 'waiting' | 'stopped';
+
+export interface SocketOptions {
+  /** Times the heartbeats. */
+  ticker?: Ticker;
+  /** Opens a socket where there is no global `WebSocket`. */
+  open?: (url: string, protocol: string) => WebSocket;
+  /** Whether a page checks the connection when the network changes or the page returns to the screen. Defaults to true. */
+  probeOnWake?: boolean;
+}
+
+export interface CoreOptions extends SocketOptions {
+  addresses: Addresses;
+  random?: () => number;
+}
+
+/** What differs between a member's connection and a viewer's. */
+export interface Protocol {
+  /** Returns the first frame of a new socket. After a permanent `RequestError`, `onSignedOut` is called. */
+  handshake(): Promise<object>;
+  /** Gets every frame, and must call `establish` when the handshake is complete. */
+  onFrame(frame: ServerEvent): void;
+  /** The server closed with a code that forbids simply reconnecting. This and `onSignedOut` must call `reconnect` or `stop`. */
+  onRefused(code: number): void;
+  onSignedOut(): void;
+  onState(state: ConnectionState): void;
+  onError(error: Error): void;
+}
+
+export interface Core {
+  readonly requests: RequestQueue;
+  start(): void;
+  stop(state: 'idle' | 'stopped'): void;
+  probe(): void;
+  /** Rejects with `offline` unless the state is `open` or `moving`, and if the connection is lost before the response. */
+  request(frame: RequestFrame): Promise<ServerEvent>;
+  send(frame: object): void;
+  establish(heartbeatMs: number, requestsMax?: number): void;
+  /** Drops the socket, and tries the next address after a back-off and `extraDelayMs`. */
+  reconnect(extraDelayMs?: number): void;
+}
+
+const SUBPROTOCOL = 'hubbub.v1.json';
+const REQUESTS_MAX = 16;
+const QUEUE_MAX = 256;
+export const HANDSHAKE_MS = 12_000;
+const EXTRA_HANDSHAKE_MS_MAX = 48_000;
+/** With several addresses, the handshake's timeout starts here and grows by this much after each round. */
+const FAILOVER_MS = 3_000;
+/** How long requests in flight can delay a move. */
+const LEAVE_MS = 4_000;
+const RETRY_AFTER_MS_MAX = 60_000;
+const CLOSE_EVICTED = 4003;
+/** Reconnecting evicts another of the user's clients, so an evicted one waits 4 to 15 s. */
+const EVICTED_STEP = 6;
+
+/** `firstStep` is the back-off step of the first retry. */
+export function connectionCore(options: CoreOptions, protocol: Protocol, firstStep: number = 0): Core {
+  const { addresses, ticker = timerTicker, random = Math.random } = options;
+  const requests = requestQueue(send);
+  /** The end of the delay that each address has asked for. */
+  const notBefore = new Map<Address, number>();
+  /** Addresses that answered over HTTP after a socket had failed to open. */
+  const reachable = new Set<Address>();
+  let state: ConnectionState = 'idle';
+  let socket: (WebSocket & { retryAfterMs?: number }) | undefined;
+  let address: Address;
+  /** Rises when a socket is dropped, which voids its callbacks. */
+  let generation = 0;
+  let failures = 0;
+  let extraHandshakeMs = 0;
+  /** The delay before the next attempt, or the deadline of a handshake or of a move. */
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  let isDelayed = false;
+  /** Set from a `reconnect` frame until the socket is dropped. */
+  let moveDelayMs: number | undefined;
+  let heartbeat: Heartbeat | undefined;
+  let stopWaking: (() => void) | undefined;
+
+  function setState(next: ConnectionState): void {
+    if (state !== next) protocol.onState((state = next));
+  }
+
+  function setTimer(action: () => void, ms: number): void {
+    clearTimeout(timer);
+    timer = setTimeout(action, ms);
+  }
+
+  function send(frame: object): void {
+    heartbeat?.onSend();
+    socket?.send(JSON.stringify(frame));
+  }
+
+  function drop(): void {
+    generation++;
+    clearTimeout(timer);
+    heartbeat?.stop();
+    socket?.close(1000);
+    socket = heartbeat = moveDelayMs = undefined;
+    isDelayed = false;
+    requests.setLimit(0);
+  }
+
+  async function connect(): Promise<void> {
+    drop();
+    const own = generation;
+    const isCurrent = (): boolean => own === generation;
+    let first: object;
+    address = addresses.now;
+    if (state !== 'moving') setState('connecting');
+    try {
+      if (!isCurrent()) return;
+      first = await protocol.handshake();
+      if (!isCurrent()) return;
+      // The level is in the URL, where an older node ignores it.
+      const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${LEVEL}`;
+      socket = options.open?.(url, SUBPROTOCOL) ?? new WebSocket(url, SUBPROTOCOL);
+    } catch (error) {
+      if (isCurrent()) protocol.onError(error instanceof Error ? error : new Error(String(error)));
+      if (!isCurrent()) return;
+      if (error instanceof RequestError && !error.temporary) return protocol.onSignedOut();
+      avoid((error as Partial<RequestError> | null)?.retryAfterMs);
+      return reconnect();
+    }
+
+    let hasOpened = false;
+    const onEnd = (code: number): void => {
+      if (!isCurrent()) return;
+      const retryAfterMs = socket!.retryAfterMs;
+      avoid(retryAfterMs);
+      if (!hasOpened && !retryAfterMs) detectBlocking(address);
+      if (isCurrent()) onClose(code);
+    };
+    const { count } = addresses;
+    const timeoutMs = count > 1 ? Math.min(HANDSHAKE_MS, FAILOVER_MS * (1 + Math.floor(failures / count))) : HANDSHAKE_MS;
+    setTimer(() => {
+      // The initial sync of a user in many rooms can take longer, so the next attempt gets more time.
+      if (hasOpened && timeoutMs === HANDSHAKE_MS) extraHandshakeMs = Math.min(extraHandshakeMs + HANDSHAKE_MS, EXTRA_HANDSHAKE_MS_MAX);
+      onEnd(0);
+    }, timeoutMs + extraHandshakeMs);
+    socket.onopen = () => {
+      hasOpened = true;
+      if (isCurrent()) send(first);
+    };
+    socket.onmessage = ({ data }) => isCurrent() && onFrame(decodeFrame(String(data)));
+    socket.onclose = ({ code }) => onEnd(code);
+    // A socket that the page's CSP forbids may get no `close` event.
+    socket.onerror = () => hasOpened || onEnd(0);
+  }
+
+  /** Other addresses need not wait for the one that asked for a delay. */
+  function avoid(ms: number | null | undefined): void {
+    if (ms) notBefore.set(address, Date.now() + Math.min(ms, RETRY_AFTER_MS_MAX));
+  }
+
+  /** Browsers hide why a socket failed. A failure both before and after an HTTP response is not an outage. */
+  function detectBlocking(failed: Address): void {
+    if (reachable.delete(failed)) {
+      const message = `${failed.base} answers HTTP but no WebSocket opens; check proxies, firewalls and the page's CSP`;
+      protocol.onError(new RequestError('offline', message, undefined, 'websocket_blocked'));
+    } else {
+      ask(failed.base, '/v1/server', null).then(
+        () => state === 'open' || reachable.add(failed),
+        () => undefined,
+      );
+    }
+  }
+
+  function onFrame(frame: ServerEvent): void {
+    if ('error' in frame && state !== 'open') avoid(frame.error.retry_after_ms);
+    if ('reconnect' in frame && moveDelayMs === undefined) {
+      // A node that refuses a new connection in this way has failed the attempt.
+      if (state !== 'open') return reconnect(frame.reconnect.delay_ms);
+      moveDelayMs = frame.reconnect.delay_ms;
+      requests.setLimit(0);
+      setTimer(move, LEAVE_MS);
+    }
+    heartbeat?.onFrame();
+    requests.onFrame(frame);
+    protocol.onFrame(frame);
+    if (moveDelayMs !== undefined && requests.inFlight.size === 0) move();
+  }
+
+  function onClose(code: number): void {
+    if (!mayReconnect(code)) protocol.onRefused(code);
+    else if (moveDelayMs !== undefined) move();
+    else if (code !== CLOSE_EVICTED) reconnect();
+    else {
+      reconnect(backoff(EVICTED_STEP, random()));
+      const message = 'another connection of this user evicted this one; use fewer clients';
+      protocol.onError(new RequestError('too_many_connections', message, undefined, 'evicted'));
+    }
+  }
+
+  /** Follows a `reconnect` frame. Queued requests go to the next socket, unless that would let them overtake an unanswered one. */
+  function move(): void {
+    const delayMs = requests.inFlight.size + requests.queued.length > 0 ? 0 : moveDelayMs!;
+    if (requests.inFlight.size > 0) requests.rejectAll();
+    addresses.next();
+    delay(delayMs, 'moving');
+  }
+
+  /** Each address is tried once without growing delays. From then on, every failure doubles the delay. */
+  function reconnect(extraDelayMs: number = 0): void {
+    const step = firstStep + Math.max(0, ++failures - addresses.count);
+    requests.rejectAll();
+    addresses.next();
+    const askedMs = Math.max(extraDelayMs, (notBefore.get(addresses.now) ?? 0) - Date.now());
+    delay(askedMs + backoff(step, random()), 'waiting');
+  }
+
+  function delay(ms: number, next: ConnectionState): void {
+    drop();
+    isDelayed = true;
+    setTimer(() => void connect(), ms);
+    setState(next);
+  }
+
+  function probe(): void {
+    if (isDelayed) void connect();
+    else heartbeat?.probe();
+  }
+
+  return {
+    requests,
+    probe,
+    send,
+    reconnect,
+    start() {
+      if (state !== 'idle' && state !== 'stopped') return;
+      failures = 0;
+      addresses.shuffle(random);
+      if (options.probeOnWake !== false) stopWaking = onWake(probe);
+      void connect();
+    },
+    stop(next) {
+      drop();
+      requests.rejectAll();
+      stopWaking?.();
+      setState(next);
+    },
+    request: (frame) =>
+      new Promise((resolve, reject) => {
+        // The delay of a move is only for idle clients.
+        if (state === 'moving') probe();
+        if ((state === 'open' || state === 'moving') && requests.queued.length < QUEUE_MAX) requests.add({ frame, resolve, reject });
+        else reject(new RequestError('offline', 'not connected'));
+      }),
+    establish(heartbeatMs, requestsMax = REQUESTS_MAX) {
+      if (heartbeat) return;
+      clearTimeout(timer);
+      failures = extraHandshakeMs = 0;
+      reachable.clear();
+      heartbeat = startHeartbeat(
+        heartbeatMs,
+        ticker,
+        () => send({ ping: { id: PING_ID } }),
+        () => onClose(0),
+      );
+      requests.setLimit(Math.max(1, Math.min(REQUESTS_MAX, requestsMax)));
+      setState('open');
+    },
+  };
+}
