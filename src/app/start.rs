@@ -76,7 +76,8 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
 
     let (store, records) = open_store(config, &health).await?;
     let (memory, peers) = (watch_memory(config, &health), Arc::<Peers>::default());
-    let cluster = join_cluster(config, &health, &store, peers.clone()).await?;
+    // Boxed, so that a caller's future stays within the compiler's nesting limit.
+    let cluster = Box::pin(join_cluster(config, &health, &store, peers.clone())).await?;
     let ephemeral = data::ephemeral(config, store.installation, &health)?;
     let startup = Startup { config, health, store, records, ephemeral, cluster };
     let auth = startup.open_auth().await?;
