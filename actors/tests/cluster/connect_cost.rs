@@ -229,3 +229,34 @@ async fn changes_after_an_owners_response_are_not_missed() {
     assert!(ready.rooms.len() == 3 && ready.rooms.iter().all(|state| state.room != left), "{:?}", ready.rooms);
     assert!(matches!(&following[..], [ServerEvent::Event(event)] if (event.room, event.seq) == (posted, 2)), "{following:?}");
 }
+
+#[tokio::test(start_paused = true)]
+async fn event_that_overtakes_the_response_is_not_lost() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 1).await;
+    let cluster = &fixture.cluster;
+    cluster.node(1).delay_join_responses(2 * LATENCY);
+    let post = async {
+        cluster.node(1).wait_for_join_request(2).await;
+        pass(LATENCY).await;
+        fixture.post_everywhere(1, "faster than the response").await;
+    };
+    let ((ready, following, _), ()) = tokio::join!(fixture.connect(1, Some(1)), post);
+    assert_eq!((ready.rooms[0].head, count_events(&following)), (2, 1));
+    fixture.assert_every_room_is_live(2).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn online_count_that_overtakes_the_response_is_not_lost() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 1).await;
+    let cluster = &fixture.cluster;
+    cluster.node(3).attach(fixture.ada, 2, Vec::new()).await;
+    pass(Duration::from_secs(20)).await;
+    cluster.node(1).delay_join_responses(Duration::from_millis(1_200));
+    let arrival = async {
+        cluster.node(1).wait_for_join_request(2).await;
+        pass(LATENCY).await;
+        cluster.node(2).attach(fixture.bob, 3, Vec::new()).await;
+    };
+    let ((ready, ..), ()) = tokio::join!(fixture.connect(1, None), arrival);
+    assert_eq!(ready.rooms[0].online, 2);
+}

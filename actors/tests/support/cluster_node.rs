@@ -53,6 +53,7 @@ struct Traffic {
     extra_requests: watch::Sender<Vec<(NodeId, ExtraRequest)>>,
     /// A batch counts once.
     message_frames: AtomicUsize,
+    join_response_delay: Mutex<Option<Duration>>,
 }
 
 impl PeerTransport for RecordingTransport {
@@ -75,7 +76,14 @@ impl PeerTransport for RecordingTransport {
                 self.traffic.extra_requests.send_modify(|requests| requests.push((to, request)));
             }
         }
-        PeerTransport::ask(&*self.mesh, to, request, timeout)
+        let is_join = matches!(from_msgpack(&request), Ok(ExtraRequest::Join { .. }));
+        let response = PeerTransport::ask(&*self.mesh, to, request, timeout);
+        let Some(delay) = self.traffic.join_response_delay.lock().filter(|_| is_join) else { return response };
+        Box::pin(async move {
+            let response = response.await;
+            tokio::time::sleep(delay).await; // poll: paused time
+            response
+        })
     }
     fn up(&self) -> Vec<NodeId> {
         self.mesh.connected_nodes()
@@ -154,6 +162,11 @@ impl ClusterNode {
     pub fn has_sent_extra(&self, to: u64) -> bool {
         self.traffic.extra_messages.lock().iter().any(|(node, _)| node.0 == to)
             || self.traffic.extra_requests.borrow().iter().any(|(node, _)| node.0 == to)
+    }
+
+    /// Lets the owners' peer messages overtake their responses to this node's `Join` requests.
+    pub fn delay_join_responses(&self, delay: Duration) {
+        *self.traffic.join_response_delay.lock() = Some(delay);
     }
 
     /// Waits until this node has asked `owner` to prepare a connection's joins.
