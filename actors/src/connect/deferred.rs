@@ -10,7 +10,7 @@ use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use parking_lot::Mutex;
-use schema::peer::SessionRoom;
+use schema::peer::{PeerRequest, SessionRoom};
 use schema::{CloseCode, ConnectionId, RoomId, SlotId, UserId};
 
 use super::unavailable::{SlotStatus, probe};
@@ -21,6 +21,8 @@ use crate::session::Attachment;
 const ROUND_DELAY: Duration = Duration::from_millis(250);
 /// Allows for a session load that waits for an unreachable node. A slower session owner is not asked again in the same round.
 const SESSION_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// An owner that answers from memory within this time is not busy.
+const PROMPT_RESPONSE: Duration = Duration::from_millis(250);
 const CONCURRENT_CONNECTIONS: usize = 64;
 const CONCURRENT_ROOMS: usize = 8;
 
@@ -55,15 +57,27 @@ async fn served_slots(ctx: &Connector) -> HashSet<SlotId> {
     let probes = samples.into_iter().map(|(slot, room)| async move {
         let grant = ctx.router.ring.placement(slot).grant;
         let status = probe(ctx, room).await;
+        let is_unserved = match status {
+            SlotStatus::NotServed => true,
+            // The probe waits for the owner's store. Unless the owner is busy, that store is silent.
+            SlotStatus::Unknown => is_owner_prompt(ctx, room).await,
+            SlotStatus::Served | SlotStatus::Unlinked => false,
+        };
         // Recorded at once, because other probes may take seconds.
         let mut unserved = ctx.peers.unserved_slots.lock();
-        match status {
-            SlotStatus::NotServed => unserved.insert(slot, grant),
-            SlotStatus::Served | SlotStatus::Unlinked | SlotStatus::Unknown => unserved.remove(&slot),
-        };
+        if is_unserved {
+            unserved.insert(slot, grant);
+        } else {
+            unserved.remove(&slot);
+        }
         (status == SlotStatus::Served).then_some(slot)
     });
     join_all(probes).await.into_iter().flatten().collect()
+}
+
+async fn is_owner_prompt(ctx: &Connector, room: RoomId) -> bool {
+    let Some(owner) = ctx.reader.owner(room) else { return false };
+    ctx.peers.rpc_with_timeout(owner, &PeerRequest::Receipts { room }, PROMPT_RESPONSE).await.is_some()
 }
 
 struct Round<'a> {

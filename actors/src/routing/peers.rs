@@ -49,7 +49,7 @@ pub struct Peers {
     pub(crate) forwarded_markers: Mutex<ForwardedMarkers>,
     pub(crate) outages: Mutex<PeerOutages>,
     pub(crate) unreachable_owners: Mutex<UnreachableOwners>,
-    /// The slots that their owners reported as unserved in the last probe for a deferred room, with their grants at that time.
+    /// The slots that the last probe for a deferred room found unserved, with their grants at that time.
     pub(crate) unserved_slots: Mutex<HashMap<SlotId, u64>>,
     pub(crate) notifications: Mutex<NotificationTracker>,
     pub(crate) received_changes: Mutex<ReceivedChanges>,
