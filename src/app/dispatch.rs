@@ -150,7 +150,9 @@ impl Dispatcher {
                 ClientEvent::Rpc(e) => self.handle_rpc(connection, user, e),
                 ClientEvent::Messages(e) => self.handle_messages(connection, user, e),
                 // The worker has applied it. Only the counts that answer it are dropped.
-                ClientEvent::Show(_) if self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64).is_err() => {}
+                ClientEvent::Show(e) if self.rpc_rate.admit(user, None, self.started.elapsed().as_millis() as u64).is_err() => {
+                    self.node.unmute_counts(&e.rooms);
+                }
                 other => self.node.handle_client_event(user, connection, other),
             },
             WorkerEvent::Left { room, lot: worker, count } => self.node.unsubscribe(room, worker, count),

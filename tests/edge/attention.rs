@@ -60,3 +60,20 @@ fn room_that_is_shown_before_it_is_joined_counts_as_shown() {
         edge.send_command(WorkerCommand::Part { connection, room: room(1) });
     }
 }
+
+#[test]
+fn online_count_is_marked_as_ignored_only_if_no_connection_gets_it() {
+    let edge = TestEdge::new();
+    let (mut client, _) = edge.member(user(1), &[room(1)]);
+    let times_ignored = |client: &mut Client| {
+        let event = EncodedEvent::new(ServerEvent::Online(Online { room: room(1), count: 3 }));
+        edge.send_command(WorkerCommand::Ephemeral { room: room(1), event: event.clone(), except: None });
+        broadcast(&edge, &[], [client]);
+        event.times_ignored()
+    };
+    assert_eq!(times_ignored(&mut client), 0);
+    show(&mut client, &[]);
+    assert_eq!(times_ignored(&mut client), 1);
+    show(&mut client, &[room(1)]);
+    assert_eq!(times_ignored(&mut client), 0);
+}

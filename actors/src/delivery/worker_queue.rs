@@ -32,20 +32,42 @@ struct Encodings {
     json: OnceLock<Bytes>,
     msgpack: OnceLock<Bytes>,
     split: OnceLock<Box<[EncodedEvent]>>,
+    times_ignored: AtomicU32,
 }
 
 impl EncodedEvent {
     pub fn new(event: ServerEvent) -> Self {
-        Self(Arc::new(Encodings { event, json: OnceLock::new(), msgpack: OnceLock::new(), split: OnceLock::new() }))
+        Self(Arc::new(Encodings {
+            event,
+            json: OnceLock::new(),
+            msgpack: OnceLock::new(),
+            split: OnceLock::new(),
+            times_ignored: AtomicU32::new(0),
+        }))
     }
     /// The response to request `id`. It is encoded at once, because a [`ServerEvent`] cannot hold the error's reason.
     #[doc(hidden)]
     pub fn error(id: u32, error: RequestError) -> Self {
         let [json, msgpack] = [Format::Json, Format::MessagePack].map(|format| OnceLock::from(error.encode(id, format)));
-        Self(Arc::new(Encodings { event: ServerEvent::Error(error.into_refusal(id)), json, msgpack, split: OnceLock::new() }))
+        Self(Arc::new(Encodings {
+            event: ServerEvent::Error(error.into_refusal(id)),
+            json,
+            msgpack,
+            split: OnceLock::new(),
+            times_ignored: AtomicU32::new(0),
+        }))
     }
     pub fn event(&self) -> &ServerEvent {
         &self.0.event
+    }
+    /// Called once by each I/O worker that has no recipient for an online count.
+    #[doc(hidden)]
+    pub fn mark_ignored(&self) {
+        self.0.times_ignored.fetch_add(1, Ordering::Relaxed);
+    }
+    #[doc(hidden)]
+    pub fn times_ignored(&self) -> u32 {
+        self.0.times_ignored.load(Ordering::Relaxed)
     }
     pub fn is_encoded(&self, format: Format) -> bool {
         match format {

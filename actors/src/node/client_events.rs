@@ -23,6 +23,12 @@ impl Node {
         self.services.router.wait_for_owner(slot).await.then_some(()).ok_or(ErrorCode::Unavailable)
     }
 
+    /// Keeps the online counts of newly shown rooms coming, for a `show` that is not passed to `handle_client_event`.
+    #[doc(hidden)]
+    pub fn unmute_counts(&self, rooms: &[RoomId]) {
+        rooms.iter().for_each(|room| self.services.subscribers.unmute_counts(*room));
+    }
+
     /// Handles a client event other than a room request or a page request. An event with an ID gets its response through its I/O worker.
     pub fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent) {
         let mut is_beyond_head = false;

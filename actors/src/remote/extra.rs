@@ -15,6 +15,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Ext
         ExtraMessage::Batch { messages: batch } => {
             batch.into_iter().for_each(|message| messages::handle_message(ctx, from, table, message))
         }
+        ExtraMessage::MuteCounts { rooms } => rooms.into_iter().for_each(|room| ctx.subscribers.handle_mute(room, from)),
+        ExtraMessage::UnmuteCounts { room } => ctx.subscribers.handle_unmute(room, from),
     }
 }
 

@@ -60,6 +60,7 @@ fn tick(ctx: &Arc<Inbound>) {
     ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
     if peers.is_clustered() {
         subscribers.retry_subscriptions();
+        subscribers.mute_ignored_counts(|node| ctx.ring.understands_extra(node));
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);

@@ -40,6 +40,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         }
         // Typing notices from a former owner are dropped, because no stop notice would follow.
         PeerMessage::Told { room, event: ServerEvent::Typing(_), .. } if ctx.reader.owner(room) != Some(from) => {}
+        PeerMessage::Told { room, event: ServerEvent::Online(online), .. } => subscribers.handle_remote_count(room, online.count),
         PeerMessage::Told { room, event, except } => subscribers.broadcast_ephemeral_locally(room, event, except),
         PeerMessage::Awake { room, state } => ctx.reader.store_handover(room, state),
         PeerMessage::Typing { room, user, on } => ctx.delivery.typing(room, user, on),

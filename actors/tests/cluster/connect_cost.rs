@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
-use schema::client::{Resume, RoomCommand};
+use schema::client::{Resume, RoomCommand, Show};
 use schema::peer::PeerMessage;
 use schema::server::Ready;
-use schema::{RoomId, ServerEvent, UserId};
+use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId};
 use store::op::Op;
 use store::sim::Fault;
 
@@ -186,8 +186,11 @@ async fn slot_that_hangs_does_not_hold_back_its_owners_other_rooms() {
     assert_eq!((ready.rooms.len(), following.len()), (40, affected), "only the slot's rooms are behind");
     assert!(fixture.followed_singly().iter().all(|room| reader.slot(*room) == hung));
     pass(Duration::from_secs(10)).await;
-    let waited = fixture.cluster.node(1).node.wait_for_owner(fixture.rooms[0]).await;
-    assert_eq!(waited, Ok(()), "a probe that only timed out does not make reads fail");
+    let (entry, room) = (fixture.cluster.node(1), fixture.rooms[0]);
+    assert_eq!(entry.node.wait_for_owner(room).await, Err(ErrorCode::Unavailable), "reads that need the silent store take no permit");
+    entry.time_out_rpcs();
+    pass(Duration::from_secs(10)).await;
+    assert_eq!(entry.node.wait_for_owner(room).await, Ok(()), "a busy owner's rooms may still be read");
 }
 
 #[tokio::test(start_paused = true)]
@@ -259,4 +262,30 @@ async fn online_count_that_overtakes_the_response_is_not_lost() {
     };
     let ((ready, ..), ()) = tokio::join!(fixture.connect(1, None), arrival);
     assert_eq!(ready.rooms[0].online, 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn counts_stop_where_nobody_displays_them_until_a_show_or_a_join() {
+    let fixture = Fixture::new(TestCluster::without_offline_delay(3).await, 20).await;
+    let (cluster, bob, shown) = (&fixture.cluster, fixture.bob, fixture.rooms[0]);
+    let settle = || pass(Duration::from_secs(20));
+    cluster.node(1).set_ignores_counts(true);
+    fixture.connect(1, None).await;
+    settle().await;
+    cluster.node(2).attach(bob, 9, Vec::new()).await;
+    settle().await;
+    assert_eq!(fixture.rooms_with_online_count(2), 0);
+
+    cluster.node(1).set_ignores_counts(false);
+    cluster.node(1).node.handle_client_event(fixture.ada, connection_id(1), ClientEvent::Show(Show { rooms: vec![shown] }));
+    pass(LATENCY).await;
+    assert_eq!(fixture.rooms_with_online_count(2), 1, "the shown room gets the current count");
+
+    let (ready, _, messages) = fixture.connect(2, None).await;
+    assert!(ready.rooms.iter().all(|state| state.online == 2), "{:?}", ready.rooms);
+    assert!(messages <= OWNERS * MESSAGES_PER_OWNER, "{messages} messages");
+    let before = fixture.rooms_with_online_count(1);
+    cluster.node(2).node.detach(bob, connection_id(9));
+    settle().await;
+    assert_eq!(fixture.rooms_with_online_count(1) - before, 20, "a connection without `show` gets every count");
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::pin::Pin;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use actors::peer::{PeerTransport, Peers};
@@ -53,6 +53,7 @@ struct Traffic {
     extra_requests: watch::Sender<Vec<(NodeId, ExtraRequest)>>,
     /// A batch counts once.
     message_frames: AtomicUsize,
+    do_rpcs_time_out: AtomicBool,
     join_response_delay: Mutex<Option<Duration>>,
 }
 
@@ -75,6 +76,12 @@ impl PeerTransport for RecordingTransport {
                 let request = from_msgpack(&request).expect("a valid peer request");
                 self.traffic.extra_requests.send_modify(|requests| requests.push((to, request)));
             }
+        }
+        if self.traffic.do_rpcs_time_out.load(Ordering::Relaxed) {
+            return Box::pin(async move {
+                tokio::time::sleep(timeout).await; // poll: paused time
+                None
+            });
         }
         let is_join = matches!(from_msgpack(&request), Ok(ExtraRequest::Join { .. }));
         let response = PeerTransport::ask(&*self.mesh, to, request, timeout);
@@ -162,6 +169,11 @@ impl ClusterNode {
     pub fn has_sent_extra(&self, to: u64) -> bool {
         self.traffic.extra_messages.lock().iter().any(|(node, _)| node.0 == to)
             || self.traffic.extra_requests.borrow().iter().any(|(node, _)| node.0 == to)
+    }
+
+    /// Makes the other nodes look too busy to answer this node's RPCs. The links stay up.
+    pub fn time_out_rpcs(&self) {
+        self.traffic.do_rpcs_time_out.store(true, Ordering::Relaxed);
     }
 
     /// Lets the owners' peer messages overtake their responses to this node's `Join` requests.

@@ -1,6 +1,7 @@
 //! The node under test, with a fake I/O worker and helpers that send requests.
 
 use std::collections::VecDeque;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use actors::peer::Peers;
@@ -33,6 +34,7 @@ struct FakeWorker {
     /// The commands taken at each wake-up.
     batches: Mutex<VecDeque<Vec<WorkerCommand>>>,
     arrived: Notify,
+    ignores_counts: AtomicBool,
 }
 
 impl FakeWorker {
@@ -40,6 +42,13 @@ impl FakeWorker {
         // Locked first, so that concurrent wake-ups record their batches in order.
         let (mut batches, mut batch) = (self.batches.lock(), Vec::new());
         self.queue.get().expect("the queue is set before the first command").take(&mut batch);
+        for command in &batch {
+            if let WorkerCommand::Ephemeral { event, .. } = command
+                && self.ignores_counts.load(Ordering::Relaxed)
+            {
+                event.mark_ignored();
+            }
+        }
         batches.push_back(batch);
         self.arrived.notify_waiters();
     }
@@ -77,6 +86,11 @@ impl TestNode {
         let (journal, records) = (Arc::new(store.clone()), Arc::new(store.clone()));
         let node = Node::start_in_cluster(cluster, config, journal, records, vec![queue]).await.unwrap();
         Self { node, store, worker, received: Mutex::default() }
+    }
+
+    /// Makes the I/O worker behave as if every connection had sent `show` without rooms.
+    pub fn set_ignores_counts(&self, ignores: bool) {
+        self.worker.ignores_counts.store(ignores, Ordering::Relaxed);
     }
 
     /// Reports a backlog of the I/O worker.

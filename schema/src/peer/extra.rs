@@ -13,6 +13,10 @@ use crate::id::{RoomId, SlotId, UserId};
 pub enum ExtraMessage {
     /// Counts or `Unfollow`s of many rooms. They are handled in order, as if each had been sent alone.
     Batch { messages: Vec<PeerMessage> },
+    /// To the owner of `rooms`: no connection of the sender displays their online counts. It lasts until the sender subscribes again.
+    MuteCounts { rooms: Vec<RoomId> },
+    /// To a room's owner: ends `MuteCounts`. The owner replies with the current count, as `Told`.
+    UnmuteCounts { room: RoomId },
 }
 
 /// The response is the [`ExtraResponse`] variant of the same name, or `Unavailable`.
@@ -46,6 +50,9 @@ pub struct RoomJoin {
     /// The sender has no view of the room. The owner treats this like `Follow`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub subscribe: bool,
+    /// Ends `MuteCounts`. The response has the current count.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unmute: bool,
     /// The client's resume position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<u64>,
@@ -56,6 +63,9 @@ pub struct RoomJoin {
 pub struct JoinedRoom {
     /// The room's broadcast head.
     pub head: u64,
+    /// The online count that was last broadcast.
+    #[serde(default, skip_serializing_if = "crate::server::is_zero")]
+    pub online: u32,
     /// The unprojected events, as for `TailExcerpt`. They include the messages from `after` to `head`, unless there are too many to replay.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub tail: Vec<Event>,

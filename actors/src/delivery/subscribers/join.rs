@@ -195,6 +195,7 @@ impl PendingJoin<'_> {
         self.with(|entry| {
             let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
             self.add(entry, connection, WorkerCommand::Join { connection, user, room });
+            self.subscribers.unmute(room, entry);
             // Queued under the lock, so that they precede the next broadcast.
             for frame in replay.map(|replay| replay.frames(user, &view)).unwrap_or_default() {
                 self.subscribers.send(connection, frame);

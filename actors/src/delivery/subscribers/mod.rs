@@ -9,6 +9,7 @@ mod audience;
 mod deferred;
 pub mod idle;
 mod join;
+mod muting;
 mod prefetch;
 mod pressure;
 mod reaction_buffer;
@@ -63,6 +64,8 @@ pub struct Subscribers {
     shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
+    /// The remote rooms that have received an online count in the current second.
+    counted_rooms: Mutex<Vec<RoomId>>,
     pub(crate) pressure: Pressure,
     pub(crate) deferred: Mutex<DeferredJoins>,
 }
@@ -108,7 +111,7 @@ impl Outgoing {
 #[derive(Default)]
 struct Entry {
     view: Option<Box<View>>,
-    /// Counts broadcasts, and online counts that found no view. A view that was loaded while this changed must be reloaded.
+    /// Counts broadcasts, and online counts from the owner. A view that was loaded while this changed must be reloaded.
     broadcasts: u64,
     /// Counts member removals. A membership check that was made while this changed must be repeated.
     removals: u64,
@@ -159,6 +162,7 @@ impl Subscribers {
             shards: (0..SHARDS).map(|_| Mutex::default()).collect(),
             buffered: Arc::default(),
             idle: IdleRooms::default(),
+            counted_rooms: Mutex::default(),
             pressure: Pressure::default(),
             deferred: Mutex::default(),
         }
@@ -306,15 +310,17 @@ impl Subscribers {
     pub(crate) fn broadcast_count(&self, room: RoomId, event: ServerEvent, batches: &mut MessageBatches) {
         let mut shard = self.shard(room).lock();
         let Some(entry) = shard.get_mut(&room) else { return };
-        for node in entry.remote.iter().flat_map(|remote| &remote.subscriptions.followers) {
-            batches.add(*node, PeerMessage::Told { room, event: event.clone(), except: None });
+        if let Some(remote) = &entry.remote {
+            let is_online = matches!(event, ServerEvent::Online(_));
+            for node in remote.subscriptions.followers.iter().filter(|node| !is_online || !remote.subscriptions.has_muted(**node)) {
+                batches.add(*node, PeerMessage::Told { room, event: event.clone(), except: None });
+            }
         }
         self.push_ephemeral(entry, room, event, None);
     }
     pub fn broadcast_ephemeral_locally(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
-            entry.broadcasts += u64::from(entry.view.is_none() && matches!(event, ServerEvent::Online(_)));
             self.push_ephemeral(entry, room, event, except);
         }
     }

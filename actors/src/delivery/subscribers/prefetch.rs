@@ -86,16 +86,21 @@ impl Subscribers {
             let (mut requested, mut awaited) = (Vec::with_capacity(batch.len()), Vec::with_capacity(batch.len()));
             for pending in batch {
                 let view = pending.await_view(reader, owner);
-                requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), after: positions.get(&pending.room).copied() });
-                awaited.push(view);
+                let muted_at = pending.with(|entry| entry.is_muted().then_some(entry.broadcasts));
+                let after = positions.get(&pending.room).copied();
+                requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), unmute: muted_at.is_some(), after });
+                awaited.push((view, muted_at));
             }
             let rooms = match self.peers.rpc_extra(owner, &ExtraRequest::Join { rooms: requested }).await {
                 Some(ExtraResponse::Join { rooms }) if !rooms.is_empty() => rooms,
                 _ => break,
             };
             done += rooms.len();
-            for ((pending, awaited), joined) in batch.iter().zip(awaited).zip(rooms) {
-                let Some(JoinedRoom { head, tail, view }) = joined else { continue };
+            for ((pending, (awaited, muted_at)), joined) in batch.iter().zip(awaited).zip(rooms) {
+                let Some(JoinedRoom { head, online, tail, view }) = joined else { continue };
+                if let Some(broadcasts) = muted_at {
+                    pending.with(|entry| entry.accept_count(online, broadcasts));
+                }
                 if let (Some(awaited), Some(view)) = (awaited, view) {
                     pending.accept_view(reader, owner, awaited, View::from(*view));
                 }
@@ -183,16 +188,19 @@ impl PendingJoin<'_> {
         if !reader.is_ownership_confirmed(reader.slot(self.room)) {
             return None;
         }
-        let (head, view) = self.with(|entry| {
+        let (head, online, view) = self.with(|entry| {
             let view = entry.view.as_deref()?;
+            if let Some(remote) = entry.remote.as_deref_mut().filter(|_| request.unmute) {
+                remote.subscriptions.unmute(subscriber);
+            }
             if !request.subscribe {
-                return Some((view.head, None));
+                return Some((view.head, view.online, None));
             }
             entry.remote.get_or_insert_default().subscriptions.add_follower(subscriber);
-            Some((view.head, Some(Box::new(view.clone().into()))))
+            Some((view.head, view.online, Some(Box::new(view.clone().into()))))
         })?;
         let tail = reader.local_excerpt(self.room, &replayed_range(request.after, head))?;
-        Some(JoinedRoom { head, tail: tail.into_iter().map(Arc::unwrap_or_clone).collect(), view })
+        Some(JoinedRoom { head, online, tail: tail.into_iter().map(Arc::unwrap_or_clone).collect(), view })
     }
 }
 

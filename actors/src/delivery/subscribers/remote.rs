@@ -12,6 +12,7 @@ use schema::{ConnectionId, Event, RoomId, ServerEvent, limits};
 use tokio::sync::Notify;
 
 use super::join::PendingJoin;
+use super::muting::Muting;
 use super::remote_state::{EventsAction, RemoteSubscriptions, StallTimer, ViewAction};
 use super::{Entry, Outgoing, Subscribers};
 use crate::history::{Confirmation, Reader, View};
@@ -41,6 +42,7 @@ pub(super) struct RemoteEntry {
     /// Notified when the owner responds or the room becomes local.
     responded: Arc<Notify>,
     stall: StallTimer,
+    pub muting: Muting,
     /// The pending request has just been sent with other rooms' (`prefetch.rs`), so it is too early to repeat it alone.
     pub skips_next_retry: bool,
 }
@@ -269,7 +271,9 @@ impl Subscribers {
         // Another owner may have received receipts meanwhile.
         entry.receipts = None;
         let request_id = self.next_request_id();
-        let subscriptions = &mut entry.remote.get_or_insert_default().subscriptions;
+        let remote = entry.remote.get_or_insert_default();
+        remote.muting = Muting::default();
+        let subscriptions = &mut remote.subscriptions;
         let before = subscriptions.owner();
         let owner = subscriptions.reset(reader.owner(room), request_id);
         // An entry that served only remote subscribers is not needed, because they move to the new owner.

@@ -28,6 +28,8 @@ impl StallTimer {
 pub struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.
     pub followers: Vec<NodeId>,
+    /// The nodes that want no online counts. A former follower stays here until it subscribes again.
+    muted: Vec<NodeId>,
     /// The remote owner that this node subscribes to.
     owner: Option<NodeId>,
     /// The ID of the unconfirmed request. A response to an older one does not count: the owner may have dropped the subscription since.
@@ -72,6 +74,18 @@ impl RemoteSubscriptions {
         if !self.followers.contains(&node) {
             self.followers.push(node);
         }
+        self.unmute(node);
+    }
+    pub(super) fn mute(&mut self, node: NodeId) {
+        if !self.has_muted(node) {
+            self.muted.push(node);
+        }
+    }
+    pub(super) fn unmute(&mut self, node: NodeId) {
+        self.muted.retain(|other| *other != node);
+    }
+    pub(super) fn has_muted(&self, node: NodeId) -> bool {
+        self.muted.contains(&node)
     }
 
     /// Starts a subscription for a room that has no local view. Returns the ID of the pending request, which is `request_id` if there was

@@ -104,6 +104,11 @@ impl IoWorker {
             ServerEvent::Authors(_) => Recipients::Flagged(Subscriber::VIEWER),
             _ => Recipients::Members { except },
         };
+        if matches!(event.event(), ServerEvent::Online(_))
+            && !self.rooms.at(number).members.iter().any(|subscriber| recipients.include(*subscriber, &mut self.slab))
+        {
+            event.mark_ignored();
+        }
         let ephemeral = Ephemeral { batch: FrameBatch::one(event, Kind::Chunk(Class::Ephemeral)), recipients };
         self.must_wait(room, number);
         match self.ticks.hold_ephemeral(room, ephemeral) {

@@ -1,0 +1,143 @@
+//! Keeps a room's online counts from nodes where no connection displays them.
+//!
+//! A node mutes a room at its owner once all its I/O workers have ignored a count. A join or a `show` unmutes it, and the owner then
+//! reports the current count. Every new subscription is unmuted.
+//!
+//! Invariant: if the owner has muted a room, the subscriber knows it or is about to unmute it. The opposite error only costs traffic.
+
+use std::collections::BTreeMap;
+
+use cluster::NodeId;
+use schema::peer::{ExtraMessage, PeerMessage};
+use schema::server::Online;
+use schema::{RoomId, ServerEvent};
+
+use super::{Entry, Subscribers};
+use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
+
+/// Maximum rooms in one message.
+const ROOMS_MAX: usize = 4_096;
+
+/// The subscriber's state of a room.
+#[derive(Default)]
+pub(super) struct Muting {
+    pub is_muted: bool,
+    /// The latest count and the number of workers that it was sent to, unless a connection has joined or shown the room since.
+    last_count: Option<(EncodedEvent, u32)>,
+}
+
+/// The subscriber's side.
+impl Subscribers {
+    /// Delivers an online count from the room's owner.
+    pub(crate) fn handle_remote_count(&self, room: RoomId, count: u32) {
+        let mut shard = self.shard(room).lock();
+        let Some(entry) = shard.get_mut(&room) else { return };
+        entry.broadcasts += 1;
+        entry.on_ephemeral();
+        if let Some(view) = entry.view.as_deref_mut() {
+            view.online = count;
+        }
+        let event = EncodedEvent::new(ServerEvent::Online(Online { room, count }));
+        for (worker, _) in &entry.workers {
+            self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except: None });
+        }
+        if let Some(remote) = entry.remote.as_deref_mut()
+            && remote.muting.last_count.replace((event, entry.workers.len() as u32)).is_none()
+        {
+            self.counted_rooms.lock().push(room);
+        }
+    }
+
+    /// Mutes the rooms whose latest count no connection wanted. Must be called once a second.
+    pub(crate) fn mute_ignored_counts(&self, understands_muting: impl Fn(NodeId) -> bool) {
+        let counted = std::mem::take(&mut *self.counted_rooms.lock());
+        let mut muted: BTreeMap<NodeId, Vec<RoomId>> = BTreeMap::new();
+        for room in counted {
+            let mut shard = self.shard(room).lock();
+            if let Some(owner) = shard.get_mut(&room).and_then(|entry| entry.mute_if_ignored(&understands_muting)) {
+                muted.entry(owner).or_default().push(room);
+            }
+        }
+        for (owner, rooms) in muted {
+            for batch in rooms.chunks(ROOMS_MAX) {
+                self.peers.send_extra(owner, &ExtraMessage::MuteCounts { rooms: batch.to_vec() });
+            }
+            // A request to unmute may have overtaken the batch.
+            for room in rooms {
+                let is_wanted = self.shard(room).lock().get(&room).is_some_and(|entry| entry.pending_joins > 0 || !entry.is_muted());
+                if is_wanted {
+                    self.peers.send_extra(owner, &ExtraMessage::UnmuteCounts { room });
+                }
+            }
+        }
+    }
+
+    /// Must be called when a connection begins to show the room.
+    pub(crate) fn unmute_counts(&self, room: RoomId) {
+        let mut shard = self.shard(room).lock();
+        if let Some(entry) = shard.get_mut(&room) {
+            self.unmute(room, entry);
+        }
+    }
+
+    pub(super) fn unmute(&self, room: RoomId, entry: &mut Entry) {
+        if let Some(remote) = entry.remote.as_deref_mut()
+            && std::mem::take(&mut remote.muting).is_muted
+            && let Some(owner) = remote.subscriptions.owner()
+        {
+            self.peers.send_extra(owner, &ExtraMessage::UnmuteCounts { room });
+        }
+    }
+}
+
+impl Entry {
+    pub(super) fn is_muted(&self) -> bool {
+        self.remote.as_ref().is_some_and(|remote| remote.muting.is_muted)
+    }
+
+    /// Returns the owner that must be told.
+    fn mute_if_ignored(&mut self, understands_muting: &impl Fn(NodeId) -> bool) -> Option<NodeId> {
+        let remote = self.remote.as_deref_mut()?;
+        let (count, workers) = remote.muting.last_count.take()?;
+        let owner = remote.subscriptions.owner()?;
+        if count.times_ignored() < workers || self.pending_joins > 0 || !understands_muting(owner) {
+            return None;
+        }
+        // Reported as unknown, because it is no longer updated.
+        self.view.as_deref_mut()?.online = 0;
+        remote.muting.is_muted = true;
+        Some(owner)
+    }
+
+    /// Takes the count from a `Join` response, for which the owner has unmuted the room. `broadcasts` is from the time of the request.
+    pub(super) fn accept_count(&mut self, count: u32, broadcasts: u64) {
+        if let Some(remote) = self.remote.as_deref_mut().filter(|remote| remote.muting.is_muted)
+            && let Some(view) = self.view.as_deref_mut()
+        {
+            view.online = count;
+            // A newer count may have overtaken the response. The join then unmutes the room again, which fetches it.
+            remote.muting.is_muted = self.broadcasts != broadcasts;
+        }
+    }
+}
+
+/// The room owner's side.
+impl Subscribers {
+    pub(crate) fn handle_mute(&self, room: RoomId, subscriber: NodeId) {
+        let mut shard = self.shard(room).lock();
+        if let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_deref_mut()) {
+            remote.subscriptions.mute(subscriber);
+        }
+    }
+
+    pub(crate) fn handle_unmute(&self, room: RoomId, subscriber: NodeId) {
+        let mut shard = self.shard(room).lock();
+        let Some(entry) = shard.get_mut(&room) else { return };
+        let Some(remote) = entry.remote.as_deref_mut() else { return };
+        remote.subscriptions.unmute(subscriber);
+        if let Some(view) = entry.view.as_deref().filter(|_| remote.subscriptions.followers.contains(&subscriber)) {
+            let event = ServerEvent::Online(Online { room, count: view.online });
+            self.peers.send(subscriber, &PeerMessage::Told { room, event, except: None });
+        }
+    }
+}
