@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { Client } from '@hubbub/sdk';
 import { build } from 'rolldown';
-import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest';
 import { Backend } from '../src/backend';
 import { eventually } from '../src/browser';
 import { REPOSITORY, run } from './packages/cache';
@@ -108,6 +108,30 @@ test('a client that the backend has disconnected starts again, and gets what it 
   await backend.server.post({ room, user: user.id, text: 'missed' });
   client.start();
   await eventually(() => texts).toEqual(['missed']);
+});
+
+test('a client whose access token has expired reconnects with its resume token', async () => {
+  const user = await backend.user();
+  const login = new Client({ base: backend.node.url });
+  await login.auth.logIn(backend.admin.name, backend.admin.password);
+  const getToken = vi.fn(() => login.auth.access());
+  const sockets: WebSocket[] = [];
+  const open = (url: string, protocol: string) => sockets[sockets.push(new WebSocket(url, protocol)) - 1]!;
+  const client = new Client({ base: backend.node.url, getToken, open });
+  onTestFinished(() => client.stop());
+  const room = await backend.room(user, backend.admin);
+  client.start();
+  await eventually(() => client.connection.state).toBe('open');
+
+  const renewed = new Promise((resolve) => client.on('said', (frame) => 'rpc' in frame && resolve(frame)));
+  client.auth.expiresAt = Date.now() + 110_000;
+  client.connection.probe();
+  await renewed;
+  client.auth.expiresAt = 0;
+  sockets.at(-1)!.close();
+  await eventually(() => sockets.length).toBeGreaterThan(1);
+  await client.stored(await client.post(room, 'after the reconnect'));
+  expect(getToken).toHaveBeenCalledOnce();
 });
 
 test('history and pins over REST include edits of custom data', async () => {

@@ -1,7 +1,7 @@
 // Typed REST methods for accounts, invitations, room ownership and administration.
 
 import { uuidv7 } from './ids';
-import { ask as request, type Ask } from './rest';
+import type { Ask } from './rest';
 import type {
   AcceptedInvite,
   AdminUser,
@@ -11,49 +11,18 @@ import type {
   Channels,
   CreatedWorkspaceInvite,
   CreateWorkspaceInvite,
-  InvitePreview,
   Invites,
   MadeInvite,
   MakeInvite,
   PasswordResetCode,
-  PasswordResetDone,
   Profile,
   RoomId,
-  ServerInfo,
   ServerSettings,
-  SignInProviders,
   UpdateServerSettings,
   UpdateUser,
   UserId,
   WorkspaceInvites,
 } from './types';
-
-/** Routes that need no account: `new PublicApi('https://chat.example.org')`. */
-export class PublicApi {
-  private readonly base: string;
-
-  constructor(base: string) {
-    this.base = base;
-  }
-
-  serverInfo(): Promise<ServerInfo> {
-    return request(this.base, '/v1/server', null);
-  }
-
-  signInProviders(): Promise<SignInProviders> {
-    return request(this.base, '/v1/auth/providers', null);
-  }
-
-  /** Rejects with `not_found` if the link is wrong, expired, revoked or used up. */
-  previewInvite(code: string): Promise<InvitePreview> {
-    return request(this.base, '/v1/invites/preview', null, { method: 'POST', body: { code } });
-  }
-
-  /** Signs the user out on all devices. */
-  resetPassword(code: string, password: string): Promise<PasswordResetDone> {
-    return request(this.base, '/v1/auth/password/reset', null, { method: 'POST', body: { code, password } });
-  }
-}
 
 /** Routes for a signed-in user: `new ManagementApi(client.auth.ask)`. To retry a method that takes a `key`, pass the same UUIDv7 again. */
 export class ManagementApi {

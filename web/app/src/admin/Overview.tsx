@@ -3,7 +3,8 @@
 import { ClusterApi, ModerationApi, type ClusterStatus } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { publicApi, useApi } from '../model/api';
+import { useApi } from '../model/api';
+import { publicApi } from '../model/publicApi';
 import { agoOf } from '../model/times';
 import { useLoad, type Loaded } from '../model/useLoad';
 import { numberOf } from '../words';

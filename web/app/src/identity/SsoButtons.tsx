@@ -2,7 +2,7 @@
 
 import type { SingleSignOn } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
-import { publicApi } from '../model/api';
+import { publicApi } from '../model/publicApi';
 import { useLoad } from '../model/useLoad';
 import SsoButton from './SsoButton';
 

@@ -1,7 +1,8 @@
 // Loads how the signed-in user can sign in.
 
 import { SecurityApi, type AccountSecurity, type SingleSignOn } from '@hubbub/sdk';
-import { publicApi, useApi } from '../model/api';
+import { useApi } from '../model/api';
+import { publicApi } from '../model/publicApi';
 import { useLoad, type Loaded } from '../model/useLoad';
 
 export interface SecurityStatus extends AccountSecurity {

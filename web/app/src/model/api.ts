@@ -1,11 +1,9 @@
 // The SDK's account and administration methods, bound to this page's server.
 
-import { ManagementApi, PublicApi, type Ask } from '@hubbub/sdk';
+import { ManagementApi, type Ask } from '@hubbub/sdk';
 import { useMemo } from 'react';
-import { serverUrl } from './base';
 import { useEngine } from './use';
 
-export const publicApi = (): PublicApi => new PublicApi(serverUrl(''));
 export const useManagement = (): ManagementApi => new ManagementApi(useEngine().client.auth.ask);
 
 /** Binds one of the SDK's feature classes to the signed-in user: `useApi(ModerationApi)`. */

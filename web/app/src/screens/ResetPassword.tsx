@@ -3,7 +3,7 @@
 import { useState, type FormEvent, type ReactNode } from 'react';
 import { Link, useLocation } from 'wouter';
 import { ErrorText, submitted } from '../components/Form';
-import { publicApi } from '../model/api';
+import { publicApi } from '../model/publicApi';
 import { getApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { useBusy } from '../rooms/useBusy';

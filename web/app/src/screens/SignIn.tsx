@@ -3,7 +3,7 @@
 import { useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { Field, Notice } from '../components/Form';
-import { publicApi } from '../model/api';
+import { publicApi } from '../model/publicApi';
 import { markFirstRun } from '../model/firstRun';
 import { getApp, useApp } from '../model/state';
 import { useLoad } from '../model/useLoad';
