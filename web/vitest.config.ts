@@ -8,6 +8,6 @@ export default defineConfig({
     include: ['sdk/test/**/*.test.ts', 'app/test/**/*.test.ts', 'e2e/grafana/schema.test.ts'],
     environment: 'node',
     // Plugins apply only to inlined packages, and the Markdown tests must run the parser that is shipped.
-    server: { deps: { inline: [/\/(?:micromark|mdast-util-from-markdown)\//] } },
+    server: { deps: { inline: [/\/micromark\//] } },
   },
 });

@@ -12,13 +12,11 @@ const room = await hubbub.ensureRoom({ external_id: roomName, settings: { name: 
 await hubbub.setAccess(room.id, { viewers: 'anyone', post: true, react: true });
 
 /**
- * Returns an access token. The visitor does not become a member of the room.
- * @type {(visitor: { id: string, name: string }) => Promise<string>}
+ * Returns an access token. Only a moderator becomes a member of the room.
+ * @type {(visitor: { id: string, name: string, moderator: boolean }) => Promise<string>}
  */
 export async function chatToken(visitor) {
   const user = await hubbub.upsertUser({ external_id: `live-chat/${visitor.id}`, display: visitor.name });
+  if (visitor.moderator) await hubbub.changeMembers(room.id, { add: [{ user: user.id, role: 'moderator' }] });
   return (await hubbub.issueToken(user.id)).access;
 }
-
-/** @type {(seq: number) => Promise<unknown>} */
-export const deleteMessage = (seq) => hubbub.deleteMessage(room.id, seq);

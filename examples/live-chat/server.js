@@ -5,7 +5,7 @@ import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
-import { chatToken, deleteMessage, nodes, roomName } from './chat.js';
+import { chatToken, nodes, roomName } from './chat.js';
 
 /** @typedef {{ id: string, name: string, moderator: boolean }} Visitor */
 /** @typedef {[status: number, headers?: Record<string, string>, body?: string]} Reply */
@@ -29,35 +29,18 @@ function logIn(form) {
   return [303, { 'set-cookie': `live_session=${session}; HttpOnly; SameSite=Strict; Path=/`, location: '/' }];
 }
 
-/** @type {(path: string) => Promise<Reply>} */
-async function script(path) {
-  const file = path.startsWith('/sdk/') ? path.replace('/sdk', 'node_modules/@hubbub/sdk/dist') : `public${path}`;
-  const source = await readFile(join(import.meta.dirname, file), 'utf8').catch(() => null);
-  if (source === null) return [404];
-  // A bundler would resolve the package name. Doing it here saves the embedding page an import map.
-  const resolved = source.replace("from '@hubbub/sdk/viewer'", "from './sdk/viewer/index.js'");
-  return [200, { 'content-type': 'text/javascript', 'access-control-allow-origin': '*' }, resolved];
-}
-
 /** @type {(request: import('node:http').IncomingMessage) => Promise<Reply>} */
 async function route(request) {
   const { pathname } = new URL(request.url ?? '/', origin);
   const visitor = sessions.get(/live_session=([\w-]+)/.exec(request.headers.cookie ?? '')?.[1] ?? '');
   if (request.method === 'POST' && pathname === '/login') return logIn(new URLSearchParams(await text(request)));
-  if (pathname === '/chat-token') {
-    const session = visitor && { token: await chatToken(visitor), moderator: visitor.moderator };
-    return [session ? 200 : 204, { 'cache-control': 'no-store' }, JSON.stringify(session)];
-  }
-  if (request.method === 'DELETE' && /^\/messages\/\d+$/.test(pathname)) {
-    if (!visitor?.moderator) return [403];
-    await deleteMessage(Number(pathname.split('/')[2]));
-    return [204];
-  }
-  if (/^[\w/-]+\.js$/.test(pathname)) return script(pathname);
+  if (pathname === '/chat-token') return visitor ? [200, { 'cache-control': 'no-store' }, await chatToken(visitor)] : [204];
   if (pathname !== '/') return [404];
   const page = (await readFile(join(import.meta.dirname, 'public/index.html'), 'utf8'))
+    .replace('{{node}}', nodes[0])
     .replace('{{url}}', nodes.join(' '))
     .replace('{{name}}', roomName)
+    .replace('{{moderator}}', visitor?.moderator ? 'moderator' : '')
     .replace('{{visitor}}', visitor ? 'known' : 'unknown');
   return [200, { 'content-type': 'text/html', 'cache-control': 'no-store' }, page];
 }

@@ -1,7 +1,7 @@
 // A bot that streams its answer, as a language model would.
 
 import { setTimeout } from 'node:timers/promises';
-import { openStream } from '@hubbub/sdk/bots';
+import { openStream } from '@hubbub/chat/bots';
 
 const WORD_DELAY_MS = 120;
 
@@ -10,7 +10,7 @@ const WORD_DELAY_MS = 120;
  * @param {import('./shops.js').Shop} shop
  */
 async function* answer({ name, agent }) {
-  for (const word of `Thanks for writing to ${name}! ${agent} has your message and will be with you shortly.`.split(/(?= )/)) {
+  for (const word of `Thanks for writing to **${name}**! ${agent} has your message and will be with you shortly.`.split(/(?= )/)) {
     yield word;
     await setTimeout(WORD_DELAY_MS);
   }

@@ -2,7 +2,6 @@
 
 import { readFile } from 'node:fs/promises';
 import { createServer } from 'node:http';
-import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { WebhookVerificationError } from '@hubbub/server';
 import { accountOf, agentPassword, logIn } from './accounts.js';
@@ -11,6 +10,7 @@ import { chatSession, subscribe } from './support.js';
 const ASSETS = new Map([
   ['/', { file: 'page/index.html', type: 'text/html' }],
   ['/style.css', { file: 'page/style.css', type: 'text/css' }],
+  ['/ui.css', { file: import.meta.resolve('@hubbub/chat/ui.css'), type: 'text/css' }],
   ['/main.js', { file: 'dist/main.js', type: 'text/javascript' }],
 ]);
 
@@ -35,7 +35,7 @@ async function route(request) {
     return [204];
   }
   const asset = ASSETS.get(pathname);
-  return asset ? [200, { 'content-type': asset.type }, await readFile(join(import.meta.dirname, asset.file), 'utf8')] : [404];
+  return asset ? [200, { 'content-type': asset.type }, await readFile(new URL(asset.file, import.meta.url), 'utf8')] : [404];
 }
 
 createServer(async (request, response) => {

@@ -5,7 +5,8 @@ import { AGENT_ID } from './accounts.js';
 import { greet } from './bot.js';
 import { SHOPS } from './shops.js';
 
-const { CHAT_URL: base = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '' } = process.env;
+const { CHAT_URL = 'http://127.0.0.1:8080', CHAT_API_KEY: apiKey = '' } = process.env;
+const base = CHAT_URL.split(' ');
 const hubbub = new ServerClient({ base, apiKey });
 
 const bots = await Promise.all((await hubbub.bots.list()).map((id) => hubbub.user(id)));

@@ -2,9 +2,9 @@
 
 import tailwindcss from '@tailwindcss/vite';
 import react from '@vitejs/plugin-react';
-import { fileURLToPath } from 'node:url';
 import { defineConfig } from 'vite';
 import { apiViewer } from './build/api-viewer.ts';
+import { element } from './build/element.ts';
 import { emoji } from './build/emoji.ts';
 import { hosting } from './build/hosting.ts';
 import { withoutCommonMark } from './build/markdown.ts';
@@ -15,13 +15,7 @@ const node = process.env.HUBBUB_NODE ?? 'http://127.0.0.1:8080';
 
 export default defineConfig({
   base: './',
-  plugins: [react(), tailwindcss(), emoji(), withoutCommonMark(), serviceWorker(), apiViewer(), hosting()],
-  resolve: {
-    alias: {
-      // The browser build of this one writes innerHTML, which Trusted Types refuse.
-      'decode-named-character-reference': fileURLToPath(new URL('./src/markdown/entities.ts', import.meta.url)),
-    },
-  },
+  plugins: [react(), tailwindcss(), emoji(), withoutCommonMark(), serviceWorker(), apiViewer(), hosting(), element()],
   build: {
     target: 'es2023', assetsInlineLimit: 0, sourcemap: false, reportCompressedSize: false,
     // The service worker caches the lazy chunks, so a table of their dependencies would only enlarge the first load.

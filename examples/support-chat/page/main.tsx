@@ -1,21 +1,23 @@
 // The page's entry point. It gets tokens from the shop and talks to Hubbub directly.
 
-import { Client, RequestError } from '@hubbub/sdk';
-import { HubbubProvider } from '@hubbub/sdk/react';
+import { Client, RequestError } from '@hubbub/chat';
+import { HubbubProvider } from '@hubbub/chat/react';
+import { Conversation, Inbox } from '@hubbub/chat/ui';
 import { StrictMode, type ReactElement } from 'react';
 import { createRoot } from 'react-dom/client';
-import { Chat } from './Chat.js';
-import { Inbox } from './Inbox.js';
 import { Login } from './Login.js';
 
 interface Session {
-  base: string;
+  base: string[];
   shop: string;
   /** A customer's conversation. An agent has the inbox instead. */
   room?: string;
   agent: string;
   token: string;
 }
+
+const TICKETS = { kind: 'group' } as const;
+const CUSTOMER_LABELS = { noMessages: 'How can we help?' };
 
 /** Null if the user is not logged in to the shop. */
 async function fetchSession(): Promise<Session | null> {
@@ -38,7 +40,11 @@ async function loadPage(): Promise<ReactElement> {
   const client = new Client({ base: session.base, getToken });
   return (
     <HubbubProvider client={client}>
-      {session.room ? <Chat room={session.room} title={`${session.shop} support`} peer={session.agent} /> : <Inbox shop={session.shop} />}
+      {session.room ? (
+        <Conversation room={session.room} title={`${session.shop} support`} peer={session.agent} labels={CUSTOMER_LABELS} />
+      ) : (
+        <Inbox title={`${session.shop} inbox`} filter={TICKETS} peerOf={({ custom }) => String(custom?.customer)} />
+      )}
     </HubbubProvider>
   );
 }

@@ -4,7 +4,7 @@ import { readFileSync } from 'node:fs';
 import type { Nodes } from 'mdast';
 import { expect, test } from 'vitest';
 import { expand, isOnlyEmoji } from '../src/markdown/emoji';
-import { parse, plain } from '../src/markdown/parse';
+import { parse, plain } from '@hubbub/sdk/markdown';
 
 const ID = '0190a000-0000-7000-8000-00000000aaaa';
 const vectors = JSON.parse(readFileSync(new URL('../../../features/src/platform/text/vectors.json', import.meta.url), 'utf8')) as { literal: string[]; formatted: [string, string][]; imported: [string, string][] };

@@ -93,7 +93,7 @@ test('every viewer gets every message through a node failure, and the example st
 
   // Both pages must respond to input while the harness is still publishing.
   const { paused, target } = await pauseOnSameMessage(reader, moderator);
-  await moderator.row(target).getByRole('button', { name: 'Delete' }).click();
+  await moderator.act(moderator.row(target), 'Delete', 'Delete for everyone');
   await eventually(() => reader.seqs()).toEqual(paused.filter((seq) => seq !== target));
   await reader.button('Resume').click();
   await eventually(() => newest(reader)).toBeGreaterThan(paused.at(-1)!);

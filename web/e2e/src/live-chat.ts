@@ -1,4 +1,4 @@
-// The live chat example, run outside the checkout with the packed SDK, and its widget in a browser.
+// The live chat example, run outside the checkout with the packed SDK, and the <hubbub-chat> element in a browser.
 
 import { execFile, spawn } from 'node:child_process';
 import { once } from 'node:events';
@@ -71,7 +71,7 @@ export class Widget {
   constructor(readonly tab: Tab) {}
 
   get rows(): Locator {
-    return this.tab.list.getByRole('listitem');
+    return this.tab.list.getByRole('article');
   }
 
   get status(): Locator {
@@ -87,11 +87,16 @@ export class Widget {
   }
 
   texts(): Promise<string[]> {
-    return this.tab.list.locator('.text').allTextContents();
+    return this.tab.list.locator('.hubbub-text').allTextContents();
   }
 
   seqs(): Promise<number[]> {
-    return this.tab.list.evaluate((log) => Array.from(log.querySelectorAll('li'), (row) => Number(row.dataset.seq)));
+    return this.tab.list.evaluate((log) => Array.from(log.querySelectorAll('article'), (row) => Number(row.dataset.seq)));
+  }
+
+  /** Opens a message's actions, and presses these buttons in turn. */
+  async act(row: Locator, ...buttons: string[]): Promise<void> {
+    for (const name of ['Message actions', ...buttons]) await row.getByRole('button', { name, exact: true }).click();
   }
 
   async post(text: string): Promise<void> {

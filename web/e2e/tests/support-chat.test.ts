@@ -8,8 +8,11 @@ import { promisify } from 'node:util';
 import { LIMITS } from '@hubbub/sdk';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
-import { Backend } from '../src/backend';
+import { build } from 'rolldown';
+import { Cluster } from '../clients/conformance/cluster';
+import { Backend, LOOPBACK_WEBHOOKS } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { LiveChatSite } from '../src/live-chat';
 import { picture, serious } from '../src/look';
 import { freePort } from '../src/node';
 
@@ -22,9 +25,13 @@ let options: { cwd: string; env: NodeJS.ProcessEnv };
 
 const run = (program: string, ...args: string[]) => promisify(execFile)(program, args, options);
 
-function start(script: string) {
-  const child = spawn(process.execPath, [script], { ...options, stdio: ['ignore', 'pipe', 'inherit'] });
-  onTestFinished(() => void child.kill());
+function start(script: string, env: NodeJS.ProcessEnv = {}) {
+  const child = spawn(process.execPath, [script], { ...options, env: { ...options.env, ...env }, stdio: ['ignore', 'pipe', 'inherit'] });
+  const exited = once(child, 'exit');
+  onTestFinished(async () => {
+    child.kill();
+    await exited;
+  });
   return once(child.stdout, 'data').then(String);
 }
 
@@ -54,6 +61,9 @@ test('the guide gets from your own login to a first message in 25 lines, in plai
   const guide = readFileSync(join(repository, 'docs/integrate/quick-start.md'), 'utf8');
   const program = /```js\n(.*?)```/s.exec(guide)![1]!;
   expect(program.trim().split('\n').length).toBeLessThanOrEqual(25);
+  // The example installs `@hubbub/chat`, whose dependencies are all that this program loads.
+  mkdirSync(join(options.cwd, 'node_modules/@hubbub/sdk'));
+  await run('tar', '-xzf', '../../web/hubbub-sdk-0.4.0.tgz', '-C', 'node_modules/@hubbub/sdk', '--strip-components=1');
   writeFileSync(join(options.cwd, 'first.js'), program.replace('http://127.0.0.1:8080', backend.node.url));
   expect(await start('first.js')).toContain('Hello');
 });
@@ -83,9 +93,9 @@ test("the package's types resolve under Node's rules, and the example passes the
 });
 
 /** Opens the example in a browser context of its own, and logs in to a shop. */
-async function logIn(browser: Browser, shopName: string, name: string, password: string): Promise<Tab> {
-  const tab = await Tab.open(browser, shop);
-  await tab.page.goto(shop);
+async function logIn(browser: Browser, shopName: string, name: string, password: string, url: string = shop): Promise<Tab> {
+  const tab = await Tab.open(browser, url);
+  await tab.page.goto(url);
   await tab.page.getByLabel('Shop').selectOption({ label: shopName });
   await tab.page.getByLabel('Name').fill(name);
   await tab.page.getByLabel('Password').fill(password);
@@ -95,9 +105,11 @@ async function logIn(browser: Browser, shopName: string, name: string, password:
 }
 
 async function write({ page }: Tab, text: string): Promise<void> {
-  await page.getByLabel('Message').fill(text);
+  await page.getByRole('textbox').fill(text);
   await page.getByRole('button', { name: 'Send' }).click();
 }
+
+const texts = (tab: Tab): Promise<string[]> => tab.list.locator('.hubbub-text').allInnerTexts();
 
 test('customers of two shops chat with a streaming bot and with their own agent', { timeout: 240_000 }, async () => {
   await start('server.js');
@@ -109,7 +121,7 @@ test('customers of two shops chat with a streaming bot and with their own agent'
   const streaming = page.locator('article[aria-busy]').filter({ hasText: 'Thanks' }).waitFor();
   await write(customer, 'Where is my <b>parcel</b>?');
   await streaming;
-  const shown = () => page.getByRole('log').locator('p').allInnerTexts();
+  const shown = () => texts(customer);
   const greeting = 'Thanks for writing to Acorn Books! Sam has your message and will be with you shortly.';
   const conversation = ['Where is my <b>parcel</b>?', greeting, 'It arrives today.'];
   await eventually(shown).toEqual(conversation.slice(0, 2));
@@ -122,7 +134,8 @@ test('customers of two shops chat with a streaming bot and with their own agent'
   expect(await namesake.page.getByRole('log').innerText()).not.toContain('parcel');
 
   const agent = await logIn(browser, 'Acorn Books', 'Sam', AGENT_PASSWORD);
-  await eventually(() => agent.page.getByRole('listitem').allInnerTexts()).toEqual([expect.stringMatching(/^Ada\s+2 unread\s+Thanks/)]);
+  await agent.page.getByRole('button', { name: /^Ada .* Thanks .* 2 unread$/ }).waitFor();
+  expect(await agent.page.getByRole('listitem').count()).toBe(1);
   await picture(agent, 'support-chat-inbox');
   expect(await serious(agent)).toEqual([]);
   await agent.page.getByRole('button', { name: 'Ada' }).click();
@@ -132,15 +145,18 @@ test('customers of two shops chat with a streaming bot and with their own agent'
   await eventually(shown).toEqual(conversation);
   await eventually(() => page.getByRole('status').innerText()).toBe('Sam is online');
   await eventually(() => page.locator('article bdi').allInnerTexts()).toEqual(['You', 'Support bot', 'Sam']);
-  await eventually(() => page.title()).toBe('Acorn Books support');
+  expect(await page.getByRole('heading').innerText()).toBe('Acorn Books support');
+  expect(await customer.list.locator('strong').innerText()).toBe('Acorn Books');
 
-  await typeUntilVisible(page.getByLabel('Message'), agent.page.getByText('Ada is typing'));
+  await typeUntilVisible(page.getByRole('textbox'), agent.page.getByText('Ada is typing'));
   await write(customer, 'Great, thank you!');
-  await agent.page.getByText('Great, thank you!').waitFor();
-  await typeUntilVisible(agent.page.getByLabel('Message'), page.getByText('Sam is typing'));
+  await agent.list.getByText('Great, thank you!').waitFor();
+  await typeUntilVisible(agent.page.getByRole('textbox'), page.getByText('Sam is typing'));
   await picture(customer, 'support-chat');
+  await agent.page.setViewportSize({ width: 375, height: 700 });
   await agent.page.getByRole('button', { name: 'Back to inbox' }).click();
-  await eventually(() => agent.page.getByRole('listitem').allInnerTexts()).toEqual([expect.stringMatching(/^Ada\s+Great, thank you!$/)]);
+  const read = agent.page.getByRole('button', { name: /^Ada .* Great, thank you!$/ });
+  await eventually(() => read.evaluate((row) => row.matches(':focus'))).toBe(true);
 
   await write(customer, 'too long '.repeat(LIMITS.TEXT_BYTES_MAX / 8));
   await page.getByRole('alert').filter({ hasText: 'Not sent' }).waitFor();
@@ -148,4 +164,83 @@ test('customers of two shops chat with a streaming bot and with their own agent'
   expect(await serious(customer)).toEqual([]);
   await page.getByRole('button', { name: 'Discard' }).click();
   await eventually(shown).toEqual([...conversation, 'Great, thank you!']);
+});
+
+test('the guide has a working inbox in 15 lines', async () => {
+  const guide = readFileSync(join(repository, 'docs/integrate/components.md'), 'utf8');
+  const program = /```jsx\n(.*?)```/s.exec(guide)![1]!;
+  expect(program.trim().split('\n').length).toBeLessThanOrEqual(15);
+  writeFileSync(join(options.cwd, 'guide.jsx'), program.replace('http://127.0.0.1:8080', backend.node.url));
+  const { output } = await build({
+    cwd: options.cwd,
+    input: 'guide.jsx',
+    moduleTypes: { '.css': 'empty' },
+    write: false,
+    output: { codeSplitting: false },
+  });
+  const user = await backend.user();
+  const room = await backend.room(user);
+  await backend.server.postBatch([{ room, user: user.id, text: 'Any news?' }]);
+
+  // The page comes from the example's server, because Chromium lets only a page from a local address reach the node.
+  await start('server.js');
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const tab = await Tab.open(browser, shop);
+  const { access } = await backend.server.issueToken(user.id);
+  await tab.page.route('**/main.js', (route) => route.fulfill({ contentType: 'text/javascript', body: output[0].code }));
+  await tab.page.route('**/chat-token', (route) => route.fulfill({ body: access }));
+  await tab.page.goto(shop);
+  await tab.page.getByRole('button', { name: 'Any news?' }).click();
+  await write(tab, 'Not yet');
+  await eventually(() => backend.texts(room)).toEqual(['Any news?', 'Not yet']);
+  // React's development build reports its warnings here.
+  expect(tab.complaints).toEqual([]);
+});
+
+/** A client chooses among its nodes at random. This reloads the page, and sends its first socket to `node`. */
+async function connectTo(node: string, { page }: Tab): Promise<void> {
+  await page.addInitScript((host: string | null) => {
+    window.WebSocket = class extends WebSocket {
+      constructor(url: string | URL, protocols?: string | string[]) {
+        super(Object.assign(new URL(url), host && { host }), protocols);
+        host = null;
+      }
+    };
+  }, new URL(node).host);
+  await Promise.all([page.waitForEvent('websocket', (socket) => socket.url().includes(new URL(node).host)), page.reload()]);
+}
+
+test('both examples keep working while their node is dead', { timeout: 420_000 }, async () => {
+  const site = await LiveChatSite.install();
+  onTestFinished(() => site.remove());
+  const url = `http://127.0.0.1:${await freePort()}`;
+  const cluster = await Cluster.start({
+    ...LOOPBACK_WEBHOOKS,
+    HUBBUB_EDGE_ORIGINS: `${url},${site.url}`,
+    HUBBUB_NODE_WEB_DIR: join(repository, 'web/app/dist'),
+  });
+  onTestFinished(() => cluster.stop());
+  await start('server.js', { PORT: new URL(url).port, CHAT_URL: cluster.urls.join(' '), CHAT_API_KEY: cluster.apiKey });
+  await site.start(cluster.urls, cluster.apiKey, 'launch');
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const customer = await logIn(browser, 'Acorn Books', 'Ada', 'shop password', url);
+  const agent = await logIn(browser, 'Acorn Books', 'Sam', AGENT_PASSWORD, url);
+  const reader = await site.visit(browser);
+  const writer = await site.visit(browser, 'Ada');
+  for (const tab of [customer, agent, reader.tab, writer.tab]) await connectTo(cluster.urls[0]!, tab);
+  const post = (text: string) => Promise.all([write(customer, text), writer.post(text)]);
+  await post('before');
+  await agent.page.getByRole('button', { name: 'shortly' }).click();
+  const greeting = expect.stringContaining('Thanks for writing');
+  await eventually(() => texts(agent)).toEqual(['before', greeting]);
+  await eventually(() => reader.texts()).toEqual(['before']);
+
+  await post('in flight');
+  await cluster.kill(0);
+  await post('during');
+  for (const tab of [customer, agent]) await eventually(() => texts(tab), 90_000).toEqual(['before', greeting, 'in flight', 'during']);
+  for (const widget of [reader, writer]) await eventually(() => widget.texts(), 90_000).toEqual(['before', 'in flight', 'during']);
+  await eventually(() => customer.list.locator('[data-status="pending"]').count()).toBe(0);
 });

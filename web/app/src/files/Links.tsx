@@ -5,7 +5,7 @@ import type { Nodes } from 'mdast';
 import type { ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { Pending } from '../components/List';
-import { parse } from '../markdown/parse';
+import { parse } from '@hubbub/sdk/markdown';
 import { useApi } from '../model/api';
 import { contentOf } from '../model/message';
 import { timeOf } from '../model/rows';

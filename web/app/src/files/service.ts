@@ -1,11 +1,10 @@
 // Creates the file services once per page, passes them the server's signals, and resets them at sign-out.
 
-import { FilesApi, SYSTEM_USER, type Client } from '@hubbub/sdk';
+import { FileCache, FilesApi, SYSTEM_USER, type Client } from '@hubbub/sdk';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
 import { DecryptedFiles } from './encrypted';
-import { FileCache } from './fileCache';
 import { PictureCache } from './pictureCache';
 import { UploadQueue } from './uploadQueue';
 

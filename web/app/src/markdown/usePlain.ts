@@ -7,7 +7,7 @@ import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { say } from '../words';
 import { expand, mayHaveShortcode, useShortcodes } from './emoji';
-import { plain } from './parse';
+import { plain } from '@hubbub/sdk/markdown';
 
 export function usePlain({ text, imported }: { text: string; imported: boolean }): string {
   const engine = useEngine();

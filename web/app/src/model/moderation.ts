@@ -1,6 +1,6 @@
 // The moderation state that every room needs. It is part of the first load, so it does not import `ModerationApi`.
 
-import { SYSTEM_USER, type BlockedUsers, type RoomId, type UserId } from '@hubbub/sdk';
+import { watchResource, type BlockedUsers, type RoomId, type UserId } from '@hubbub/sdk';
 import { useEffect, useEffectEvent } from 'react';
 import { create } from 'zustand';
 import { setApp, useApp } from './state';
@@ -13,22 +13,7 @@ export function useLive(path: string, kind: string, onValue: (value: never) => v
   const receive = useEffectEvent(onValue);
   useEffect(() => {
     if (!connected) return undefined;
-    let latest = 0;
-    const load = (): void => {
-      const request = ++latest;
-      client.auth.ask<never>(path).then(
-        (value) => request === latest && receive(value),
-        () => undefined,
-      );
-    };
-    load();
-    const stop = client.on('said', (said) => {
-      if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === kind) load();
-    });
-    return () => {
-      latest++;
-      stop();
-    };
+    return watchResource<never>(client, path, kind, (value) => receive(value));
   }, [client, connected, path, kind, version]);
 }
 

@@ -1,12 +1,12 @@
 // Which controls a role is shown. The server enforces the same rules.
 
-import { ASSISTANT_USER, SYSTEM_USER, type MemberEntry, type Role, type RoomState, type UserId } from '@hubbub/sdk';
+import { canManage, SYSTEM_USER, type MemberEntry, type Role, type RoomState, type UserId } from '@hubbub/sdk';
 import { RANK } from './members';
+
+export { canManage, canModerate, hasPeer, withEffectiveRole } from '@hubbub/sdk';
 
 const outranks = (role: Role, other: Role): boolean => RANK[role] < RANK[other];
 
-export const canManage = (room: RoomState | undefined): boolean =>
-  room !== undefined && room.kind !== 'direct' && outranks(room.role, 'member');
 export const canBrowse = (workspace: RoomState | undefined): boolean => workspace !== undefined && workspace.role !== 'guest';
 export const canCreateChannel = (workspace: RoomState | undefined): boolean => canBrowse(workspace) && !workspace?.settings.archived;
 
@@ -20,13 +20,6 @@ export const canRemove = (room: RoomState, target: Role): boolean => canManage(r
 export const canTransfer = (room: RoomState): boolean => room.kind !== 'direct' && room.role === 'owner';
 export const canDelete = (room: RoomState, workspace: RoomState | undefined): boolean =>
   room.kind !== 'direct' && (room.role === 'owner' || canManage(workspace));
-
-/** Whether this is a direct room with another person. Both are stored as owners, but neither moderates the other. */
-export const hasPeer = ({ kind, peer }: RoomState, me: UserId): boolean =>
-  kind === 'direct' && peer != null && peer !== me && peer !== ASSISTANT_USER;
-
-/** Whether the user can delete other users' messages and file versions. */
-export const canModerate = (room: RoomState, me: UserId): boolean => outranks(room.role, 'member') && !hasPeer(room, me);
 
 /** Only moderators can give a reason for a deletion. Release 0.2.0 stored one from any author, and from a direct room's peer. */
 export function isModeratorReason(room: RoomState, members: readonly MemberEntry[] | undefined, author: UserId, deleter: UserId): boolean {
@@ -47,9 +40,3 @@ export const rolesBelow = (role: Role): GrantableRole[] =>
 /** The roles that the user can give to another member, who now has the role `target`. */
 export const assignableRoles = (room: RoomState, target: Role): GrantableRole[] =>
   canTransfer(room) || canRemove(room, target) ? rolesBelow(room.role).filter((each) => each !== target) : [];
-
-/** Applies the workspace role to a channel: its managers act as owners of public channels, and its guests stay guests. */
-export function withEffectiveRole(room: RoomState, workspace: RoomState | undefined): RoomState {
-  if (workspace?.role === 'guest') return { ...room, role: 'guest' };
-  return room.settings.public && canManage(workspace) ? { ...room, role: 'owner' } : room;
-}

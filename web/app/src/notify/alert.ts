@@ -1,7 +1,7 @@
 // Announces a message from the open page, with a sound and, where Web Push is unavailable, a notification.
 
 import { mentioned, messageOf, type CurrentMessage, type Event } from '@hubbub/sdk';
-import { plain } from '../markdown/parse';
+import { plain } from '@hubbub/sdk/markdown';
 import { isEncrypted } from '../model/encryption';
 import type { Engine } from '../model/engine';
 import { personName } from '../model/names';

@@ -1,7 +1,7 @@
 // Which links of a message get a preview. Pure.
 
 import type { Nodes } from 'mdast';
-import { parse } from '../markdown/parse';
+import { parse } from '@hubbub/sdk/markdown';
 
 const LINKS_MAX = 3;
 

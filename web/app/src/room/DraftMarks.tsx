@@ -2,7 +2,7 @@
 
 import type { Nodes } from 'mdast';
 import { memo, useLayoutEffect, useRef, type ReactNode, type RefObject } from 'react';
-import { parseUncached } from '../markdown/parse';
+import { parseUncached } from '@hubbub/sdk/markdown';
 
 /** Longer drafts are not parsed at every keystroke. */
 const LENGTH_MAX = 2_000;

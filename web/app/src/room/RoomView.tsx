@@ -5,7 +5,7 @@ import { useCallback, useEffect, useMemo, useRef, useState } from 'react';
 import { useLocation } from 'wouter';
 import { DialogBoundary, PaneBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
-import { decodeBasic } from '../markdown/entities';
+import { decodeBasic } from '@hubbub/sdk/markdown';
 import { appUrl } from '../model/base';
 import { copyText } from '../model/clipboard';
 import { fromWire } from '../model/compose';

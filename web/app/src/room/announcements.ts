@@ -1,7 +1,7 @@
 // Decides what a screen reader is told about new messages.
 
 import { marksOf, messageOf, type Event } from '@hubbub/sdk';
-import { plain } from '../markdown/parse';
+import { plain } from '@hubbub/sdk/markdown';
 import { contentOf } from '../model/message';
 import { personName } from '../model/names';
 import type { State } from '../model/state';

@@ -1,6 +1,6 @@
 // Adds Markdown formatting to a selection in a draft, or removes it. Pure.
 
-import { UNSPACED } from '../markdown/inline';
+import { UNSPACED } from '@hubbub/sdk/markdown';
 
 /** Replace `from..to` with `insert`, then select `selection`. */
 export interface Edit {

@@ -7,7 +7,8 @@ import type { Section } from './page';
 
 interface Manifest {
   name: string;
-  exports: Record<string, { types: string }>;
+  /** A style sheet is a plain path. */
+  exports: Record<string, { types: string } | string>;
 }
 
 /** The protocol reference covers these. */
@@ -46,10 +47,11 @@ export function typescriptSections(packages: string[]): Section[] {
   const resolver = new Resolver();
   const sections = packages.flatMap((directory) => {
     const { name, exports } = JSON.parse(readFileSync(join(directory, 'package.json'), 'utf8')) as Manifest;
-    return Object.entries(exports).map(([path, { types }]) => ({
-      title: `\`${name}${path.slice(1)}\``,
-      declarations: resolver.exportsOf(join(directory, types)).filter((each) => !isWireType(each)),
-    }));
+    return Object.entries(exports).flatMap(([path, entry]) => {
+      if (typeof entry === 'string') return [];
+      const declarations = resolver.exportsOf(join(directory, entry.types)).filter((each) => !isWireType(each));
+      return { title: `\`${name}${path.slice(1)}\``, declarations };
+    });
   });
 
   const reached = new Set(sections.flatMap(({ declarations }) => declarations));

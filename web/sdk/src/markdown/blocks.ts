@@ -1,9 +1,9 @@
 // The micromark extension for block syntax: quotes, list items, headings, dividers and code blocks.
 // Each line is a block of its own, so a quote or list never absorbs the line after it. `structure.ts` joins the lines.
 
-import type { CodeRange } from '@hubbub/sdk';
 import type { Heading, RootContent } from 'mdast';
 import type { Construct, Effects, Extension, State, TokenizeContext } from 'micromark-util-types';
+import type { CodeRange } from '../mentions';
 import { codeBlock } from './code';
 import { consumeTo, skipTo, type Source } from './source';
 

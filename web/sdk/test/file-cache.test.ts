@@ -1,8 +1,8 @@
 // The cache of file details.
 
-import type { FilesApi } from '@hubbub/sdk';
+import type { FilesApi } from '../src';
 import { expect, onTestFinished, test, vi } from 'vitest';
-import { FileCache } from '../src/files/fileCache';
+import { FileCache } from '../src/file-cache';
 
 test('a response from before a change does not cancel the refetch', async () => {
   vi.useFakeTimers();

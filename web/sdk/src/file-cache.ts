@@ -1,7 +1,8 @@
 // The details and links of the files on screen. Links are renewed before they expire.
 
-import type { FileId, FileInfo, FilesApi } from '@hubbub/sdk';
-import { codeOf } from '../words/errors';
+import type { RequestError } from './codes';
+import type { FilesApi } from './files';
+import type { FileId, FileInfo } from './types';
 
 const ENTRIES_MAX = 1000;
 const RETRY_MS = 10_000;
@@ -18,6 +19,7 @@ interface Entry {
   timer?: ReturnType<typeof setTimeout>;
 }
 
+/** Keeps the details of displayed files, and renews their links before they expire. */
 export class FileCache {
   private readonly entries = new Map<FileId, Entry>();
   private readonly api: FilesApi;
@@ -30,7 +32,7 @@ export class FileCache {
     return this.entries.get(id)?.info;
   }
 
-  put(info: FileInfo, renew?: Entry['renew']): void {
+  put(info: FileInfo, renew?: (id: FileId) => Promise<FileInfo>): void {
     if (renew) this.entry(info.attachment.id).renew = renew;
     const lifetime = Math.min(Math.max((info.links_expire_at - Date.now()) / 2, RETRY_MS), RENEW_MS_MAX);
     this.settle(info.attachment.id, info, lifetime);
@@ -67,8 +69,8 @@ export class FileCache {
   }
 
   private schedule(id: FileId, entry: Entry): void {
-    const fail = (error: unknown): void =>
-      codeOf(error) === 'not_found' ? this.settle(id, null, RENEW_MS_MAX) : this.settle(id, entry.info, RETRY_MS);
+    const fail = (error: Partial<RequestError>): void =>
+      error.code === 'not_found' ? this.settle(id, null, RENEW_MS_MAX) : this.settle(id, entry.info, RETRY_MS);
     clearTimeout(entry.timer);
     const timer = setTimeout(
       () => {

@@ -1,11 +1,11 @@
 // Parses message text in the chat dialect of docs/use/formatting.md. Pure. Only http, https and mailto URLs become links.
 
 import type { Nodes, Root } from 'mdast';
-import { fromMarkdown } from 'mdast-util-from-markdown';
 import { blocks } from './blocks';
 import { inline } from './inline';
 import { Source } from './source';
 import { structure } from './structure';
+import { treeOf } from './tree';
 
 /** CommonMark constructs that drop characters from ordinary chat text. The extensions replace those that chat needs. */
 const DISABLED = ['attention', 'autolink', 'blockQuote', 'characterEscape', 'characterReference', 'codeIndented', 'codeText', 'hardBreakEscape', 'htmlText', 'labelEnd', 'labelStartImage', 'labelStartLink', 'list'];
@@ -17,7 +17,9 @@ const cache = new Map<string, Root>();
 export function parseUncached(text: string, imported: boolean): Root {
   // micromark's offsets do not count a byte order mark.
   const source = new Source(text.startsWith('\ufeff') ? text.slice(1) : text, imported);
-  return fromMarkdown(text, { extensions: [blocks(source), inline(source), { disable: { null: DISABLED } }], mdastExtensions: [structure(source)] });
+  const tree = treeOf(text, [blocks(source), inline(source), { disable: { null: DISABLED } }]);
+  structure(tree, source);
+  return tree;
 }
 
 /** The tree is shared with later callers and must not be changed. */

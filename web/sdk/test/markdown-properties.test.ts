@@ -1,10 +1,10 @@
 // Properties of the parser on generated text. To fuzz it, set FUZZ_RUNS and FUZZ_SEED.
 
-import { mentioned } from '@hubbub/sdk';
 import fc from 'fast-check';
 import type { Nodes } from 'mdast';
 import { expect, test } from 'vitest';
-import { parse } from '../src/markdown/parse';
+import { parse } from '../src/markdown';
+import { mentioned } from '../src/mentions';
 
 const OPTIONS = { seed: Number(process.env.FUZZ_SEED ?? 1), numRuns: Number(process.env.FUZZ_RUNS ?? 1_000) };
 const NO_TIMEOUT = 0;

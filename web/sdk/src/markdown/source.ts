@@ -1,7 +1,7 @@
 // Read-only lookahead over a message, shared by the tokenizers.
 
-import { codeRanges, type CodeRange } from '@hubbub/sdk';
 import type { Effects, State, TokenizeContext } from 'micromark-util-types';
+import { codeRanges, type CodeRange } from '../mentions';
 
 export class Source {
   /** Code takes precedence over all other syntax, so that the renderer and the server agree on which mentions count. */

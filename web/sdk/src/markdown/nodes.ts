@@ -1,6 +1,6 @@
-// The node and token types that the chat dialect adds to mdast and micromark.
+// The node types that the chat dialect adds to mdast.
 
-import type { Literal, Node, Parent, PhrasingContent, RootContent } from 'mdast';
+import type { Literal, Node, Parent, PhrasingContent } from 'mdast';
 
 export interface Mention extends Node {
   type: 'mention';
@@ -46,19 +46,5 @@ declare module 'mdast' {
   /** The number as typed; absent for a bullet. */
   interface ListItem {
     number?: number;
-  }
-}
-
-declare module 'micromark-util-types' {
-  /** `chatNode` becomes the node that it carries. `chatSyntax` produces nothing. */
-  interface TokenTypeMap {
-    chatNode: 'chatNode';
-    chatSyntax: 'chatSyntax';
-  }
-  interface Token {
-    node?: RootContent;
-  }
-  interface ContainerState {
-    indent?: string;
   }
 }

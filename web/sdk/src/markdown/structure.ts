@@ -1,32 +1,16 @@
-// The mdast extension: turns tokens into nodes, then joins lines into paragraphs, lists and tables.
+// Finishes a tree in place: joins lines into paragraphs, lists and tables, and pairs formatting delimiters.
 
 import type { AlignType, Nodes, Paragraph, PhrasingContent, RootContent, TableRow } from 'mdast';
-import type { Extension } from 'mdast-util-from-markdown';
 import { pairDelimiters } from './formatting';
 import type { Source } from './source';
 
-export function structure(source: Source): Extension {
-  const finish = (node: Nodes): void => {
-    if (node.type === 'paragraph' || node.type === 'heading' || node.type === 'tableCell')
-      node.children = pairDelimiters(node.children, source.imported);
-    else if ('children' in node) {
-      if (node.type !== 'list') node.children = join(node.children, source);
-      node.children.forEach(finish);
-    }
-  };
-  return {
-    enter: {
-      chatNode(token) {
-        this.enter(token.node!, token);
-      },
-    },
-    exit: {
-      chatNode(token) {
-        this.exit(token);
-      },
-    },
-    transforms: [finish],
-  };
+export function structure(node: Nodes, source: Source): void {
+  if (node.type === 'paragraph' || node.type === 'heading' || node.type === 'tableCell')
+    node.children = pairDelimiters(node.children, source.imported);
+  else if ('children' in node) {
+    if (node.type !== 'list') node.children = join(node.children, source);
+    for (const child of node.children) structure(child, source);
+  }
 }
 
 const adjacent = (above: Nodes, below: Nodes): boolean => above.position!.end.line + 1 === below.position!.start.line;

@@ -1,0 +1,161 @@
+// The components' features in a browser, through the <hubbub-chat> element on a page of another origin.
+
+import { once } from 'node:events';
+import { createServer } from 'node:http';
+import type { AddressInfo } from 'node:net';
+import { ModerationApi, ServerClient } from '@hubbub/sdk';
+import { withButtons } from '@hubbub/sdk/bots';
+import type { Browser } from 'playwright-core';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Backend, range } from '../src/backend';
+import { eventually, openBrowser, Tab } from '../src/browser';
+import { Widget } from '../src/live-chat';
+import { picture, serious } from '../src/look';
+
+let backend: Backend;
+let browser: Browser;
+let origin: string;
+
+/** Responds with the `body` of its query, so that it serves both pages and tokens. */
+const site = createServer((request, response) => {
+  const policy = `default-src 'self' ${backend.node.url} ${backend.node.url.replace('http', 'ws')}; require-trusted-types-for 'script'`;
+  response.writeHead(200, { 'content-type': 'text/html; charset=utf-8', 'content-security-policy': policy });
+  response.end(new URL(request.url!, origin).searchParams.get('body'));
+});
+const echo = (body: string): string => `${origin}/?${new URLSearchParams({ body }).toString()}`;
+
+beforeAll(async () => {
+  await once(site.listen(0, '127.0.0.1'), 'listening');
+  origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+  [backend, browser] = await Promise.all([Backend.start({ HUBBUB_EDGE_ORIGINS: origin }), openBrowser()]);
+});
+afterAll(async () => {
+  await Promise.all([browser.close(), backend.stop()]);
+  site.close();
+});
+
+async function open(attributes: string, user?: string): Promise<Widget> {
+  const signIn = user ? `token-url="${echo((await backend.server.issueToken(user)).access)}"` : '';
+  const tab = await Tab.open(browser, origin);
+  await tab.page.goto(
+    echo(`<!doctype html><html lang="en"><title>Chat</title>
+      <script type="module" src="${backend.node.url}/hubbub-chat.js"></script>
+      <hubbub-chat ${attributes} ${signIn}></hubbub-chat>`),
+  );
+  return new Widget(tab);
+}
+
+/** A room that Sam owns, with Ada's view of it. */
+async function ticket(name: string, ...others: string[]) {
+  const { server } = backend;
+  const { id: ada } = await server.upsertUser({ external_id: `${name}/ada`, display: 'Ada' });
+  const { id: sam } = await server.upsertUser({ external_id: `${name}/sam`, display: 'Sam' });
+  const { id: room } = await server.ensureRoom({ external_id: name, settings: { name }, owner: sam, members: [ada, ...others] });
+  const post = (...texts: string[]) => server.postBatch(texts.map((text) => ({ room, user: sam, text })));
+  return { room, ada, sam, post, chat: await open(`view="conversation" room="${room}"`, ada) };
+}
+
+test('a member reads Markdown, reacts, reports, edits and deletes', async () => {
+  const { room, ada, post, chat } = await ticket('actions');
+  await post(`Hello <@${ada}>, see **[the guide](https://example.org)** and ||this|| <img src=x> [x](javascript:alert(1))`);
+  await eventually(() => chat.texts()).toEqual(['Hello @Ada, see the guide and this <img src=x> [x](javascript:alert(1))']);
+  const theirs = chat.rows.first();
+  expect(await theirs.locator('a').evaluateAll((links) => links.map((link) => link.getAttribute('href')))).toEqual(['https://example.org']);
+  expect(await theirs.getByText('this', { exact: true }).isVisible()).toBe(false);
+
+  await chat.act(theirs, 'React with 🎉');
+  await theirs.getByRole('button', { name: '🎉 1', pressed: true }).click();
+  await theirs.getByRole('button', { name: '🎉 1' }).waitFor({ state: 'detached' });
+  await chat.act(theirs);
+  expect(await theirs.getByRole('button', { name: /Edit|Delete/ }).count()).toBe(0);
+  expect(await serious(chat.tab)).toEqual([]);
+  await chat.button('Report').click();
+  await chat.button('Spam').click();
+  await theirs.getByText('Reported to the moderators.').waitFor();
+  const { reports } = await new ModerationApi(backend.client(backend.admin.access).auth.ask).reports('server');
+  expect(reports).toMatchObject([{ room }]);
+
+  await chat.post('tpyo');
+  await chat.act(chat.rows.nth(1), 'Edit');
+  await chat.tab.page.getByLabel('Edit message').fill('typo');
+  await chat.tab.page.keyboard.press('Enter');
+  await eventually(() => chat.rows.nth(1).innerText()).toMatch(/typo\s+Edited/);
+  await chat.tab.page.getByLabel('Edit message').waitFor({ state: 'detached' });
+  await chat.tab.page.keyboard.press('ArrowUp');
+  expect(await theirs.locator(':focus').getAttribute('aria-label')).toBe('Message actions');
+  await chat.act(chat.rows.nth(1), 'Delete', 'Delete for everyone');
+  await eventually(async () => (await backend.texts(room)).length).toBe(1);
+  expect(chat.tab.complaints).toEqual([]);
+});
+
+test('a member attaches files, of which a viewer sees only the names', async () => {
+  const { room, chat } = await ticket('files');
+  const { page } = chat.tab;
+  const picker = page.locator('input[type="file"]');
+  const note = (name: string) => ({ name, mimeType: 'text/plain', buffer: Buffer.from('Order 42') });
+  await picker.setInputFiles(range(1, 11).map((n) => note(`${n}.txt`)));
+  await page.getByText('A message can have 10 files.').waitFor();
+  for (const n of range(2, 10)) await chat.button(`Remove ${n}.txt`).click();
+  await picker.setInputFiles({ name: 'screen.png', mimeType: 'image/png', buffer: await page.screenshot() });
+  await chat.button('Send').click();
+  await eventually(() => page.getByAltText('screen.png').evaluate((image: HTMLImageElement) => image.naturalWidth)).toBeGreaterThan(0);
+  const link = await page.getByRole('link', { name: '1.txt' }).getAttribute('href');
+  expect(await (await fetch(link!)).text()).toBe('Order 42');
+  expect(await chat.texts()).toEqual([]);
+
+  await backend.server.setAccess(room, { viewers: 'anyone' });
+  const viewer = await open('name="files"');
+  await eventually(() => viewer.rows.allInnerTexts()).toEqual([expect.stringMatching(/1\.txt\s+8 bytes\s+screen\.png/)]);
+  expect(await viewer.tab.list.getByRole('link').count()).toBe(0);
+});
+
+test("only a bot's buttons are shown, and a click is confirmed", async () => {
+  const bot = await backend.server.bots.create({ name: 'orders', display: 'Orders' });
+  const { room, sam, chat } = await ticket('buttons', bot.id);
+  await backend.server.postBatch([
+    { room, user: sam, text: 'Not a bot', custom: withButtons([{ id: 'fake', label: 'Fake' }]) },
+    { room, user: bot.id, text: 'Refund?', custom: withButtons([{ id: 'yes', label: 'Refund', style: 'primary' }]) },
+  ]);
+  await chat.button('Refund').click();
+  await chat.tab.page.getByText('Sent: Refund').waitFor();
+  expect(await chat.button('Fake').count()).toBe(0);
+  await picture(chat.tab, 'components-buttons');
+});
+
+test("the controls follow the member's role and the room's limits as they change", async () => {
+  const { room, ada, post, chat } = await ticket('rights');
+  const apiKey = backend.node.command(['apikey', 'create', '--scopes', 'moderation']).trim();
+  const { moderation } = new ServerClient({ base: backend.node.url, apiKey });
+  await post('Hello');
+  await chat.button('Send').waitFor();
+  await moderation.setPostingLimits(room, { slow_mode_seconds: 0, announcement_only: true });
+  await chat.tab.page.getByText('Only moderators can write here.').waitFor();
+  expect(await chat.button('Send').count()).toBe(0);
+  await backend.server.changeMembers(room, { add: [{ user: ada, role: 'moderator' }] });
+  await chat.button('Send').waitFor();
+  await chat.act(chat.rows.first(), 'Delete', 'Delete for everyone');
+  await eventually(() => backend.texts(room)).toEqual([]);
+});
+
+test("the element takes translations and a theme, and another user's draft does not survive a change of user", async () => {
+  const { sam, post, chat } = await ticket('settings');
+  const element = chat.tab.page.locator('hubbub-chat');
+  await post('Hallo');
+  await chat.tab.composer.fill('a draft');
+  await element.evaluate((node: HTMLElement) => {
+    Object.assign(node, { labels: { send: 'Senden' }, lang: 'de' });
+    node.setAttribute('theme', 'dark');
+    node.style.setProperty('--hubbub-accent', 'rgb(0, 100, 0)');
+  });
+  await eventually(() => chat.button('Senden').evaluate((button) => getComputedStyle(button).backgroundColor)).toBe('rgb(0, 100, 0)');
+  expect(await serious(chat.tab)).toEqual([]);
+
+  const tokenUrl = echo((await backend.server.issueToken(sam)).access);
+  await element.evaluate((node, url) => node.setAttribute('token-url', url), tokenUrl);
+  await chat.rows.getByText('You', { exact: true }).waitFor();
+  expect(await chat.tab.composer.inputValue()).toBe('');
+  await element.evaluate((node) => node.setAttribute('view', 'inbox'));
+  await chat.tab.page.getByRole('button', { name: 'Hallo' }).waitFor();
+  await element.evaluate((node) => node.setAttribute('view', 'other'));
+  await eventually(() => chat.tab.complaints).toEqual([expect.stringContaining('`view` must be live, conversation or inbox')]);
+});

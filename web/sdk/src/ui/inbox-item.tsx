@@ -1,0 +1,51 @@
+// One conversation in the inbox.
+
+import type { ReactElement } from 'react';
+import { plain } from '../markdown/parse';
+import type { InboxRoom } from '../types';
+import { Avatar as DefaultAvatar } from './avatar';
+import { useSettings } from './root';
+
+/** The props of the `InboxItem` part. */
+export interface InboxItemProps {
+  /** The room with its last message, participants, custom data and unread count. */
+  room: InboxRoom;
+  /** The room's name, or else its other participants' names. */
+  title: string;
+  /** Whether its conversation is open. */
+  selected: boolean;
+  /** Opens its conversation. */
+  onSelect: () => void;
+}
+
+const isToday = (at: number): boolean => new Date(at).toDateString() === new Date().toDateString();
+
+/** Shows a room's name, last message and unread count as a button. */
+export function InboxItem({ room, title, selected, onSelect }: InboxItemProps): ReactElement {
+  const { labels, parts, locale, time } = useSettings();
+  const { Avatar = DefaultAvatar } = parts;
+  const { last_message: last, participants, unread = 0 } = room;
+  const nameOf = (id: string): string => participants.find(({ user }) => user === id)?.display || labels.someone;
+  const at = new Date(last?.at ?? room.at);
+  return (
+    <button type="button" className="hubbub-item" aria-current={selected} data-unread={unread > 0 ? '' : undefined} onClick={onSelect}>
+      <span className="hubbub-portrait">
+        <Avatar id={room.peer ?? room.room} name={title} />
+      </span>
+      <strong>
+        <bdi>{title}</bdi>
+      </strong>
+      <time dateTime={at.toISOString()}>
+        {isToday(at.getTime()) ? time.format(at) : at.toLocaleDateString(locale, { day: 'numeric', month: 'short' })}
+      </time>
+      <span className="hubbub-preview">
+        <bdi>{last ? plain(last.text, nameOf) : labels.noMessages}</bdi>
+      </span>
+      {unread > 0 && (
+        <span className="hubbub-badge" role="img" aria-label={labels.unread(unread)}>
+          {unread.toLocaleString(locale)}
+        </span>
+      )}
+    </button>
+  );
+}

@@ -1,0 +1,100 @@
+// The user's conversations beside the open one. A narrow container shows one of the two at a time.
+
+import { useEffect, useRef, useState, type ReactElement } from 'react';
+import type { InboxFilter } from '../inbox';
+import { useConnection } from '../react/connection';
+import { useInbox } from '../react/inbox';
+import type { InboxRoom, UserId } from '../types';
+import { ConversationPane } from './conversation';
+import { Header as DefaultHeader } from './header';
+import { InboxItem as DefaultInboxItem } from './inbox-item';
+import { Root, useSettings, type CommonProps } from './root';
+
+/** The props of `Inbox`. */
+export interface InboxProps extends CommonProps {
+  /** The heading of the list. */
+  title?: string;
+  /** Which rooms to list. */
+  filter?: InboxFilter;
+  /** The user whose presence a conversation shows. Defaults to the other user of a direct room. */
+  peerOf?: (room: InboxRoom) => UserId | undefined;
+  /** Called when the user opens a conversation, and with undefined when they return to the list. */
+  onSelect?: (room: InboxRoom | undefined) => void;
+}
+
+/** Lists the user's rooms by recent activity, and shows the selected one as a conversation. It needs a `HubbubProvider`. */
+export function Inbox(props: InboxProps): ReactElement {
+  return (
+    <Root kind="inbox" {...props}>
+      <InboxPanes {...props} />
+    </Root>
+  );
+}
+
+function namesOf({ participants }: InboxRoom, me: UserId | null): string {
+  return participants.flatMap(({ user, display, name }) => (user === me ? [] : display || name)).join(', ');
+}
+
+function InboxPanes({ title, filter, peerOf, onSelect }: InboxProps): ReactElement {
+  const { labels, parts } = useSettings();
+  const { Header = DefaultHeader, InboxItem = DefaultInboxItem } = parts;
+  const { state, user: me } = useConnection();
+  const { rooms, loading, error, hasMore, loadMore } = useInbox(filter);
+  // The row is kept, because reading a room can take it out of a filtered list.
+  const [selection, setSelection] = useState<{ room?: InboxRoom; user: UserId | null }>();
+  const opened = selection?.user === me ? selection.room : undefined;
+  const selected = opened && (rooms.find(({ room }) => room === opened.room) ?? opened);
+  const listed = rooms.filter(({ kind }) => kind !== 'workspace');
+  const list = useRef<HTMLDivElement>(null);
+  const titleOf = (room: InboxRoom): string => room.settings.name || namesOf(room, me) || labels.conversation;
+  const select = (room?: InboxRoom): void => {
+    setSelection({ room, user: me });
+    onSelect?.(room);
+  };
+
+  // In a narrow container, the pane that had the focus disappears.
+  const id = opened?.room;
+  const previous = useRef(id);
+  useEffect(() => {
+    const pane = list.current;
+    if (id && pane?.offsetParent === null) (pane.nextElementSibling as HTMLElement).focus();
+    if (!id && previous.current) pane?.querySelector<HTMLElement>(`[data-room="${previous.current}"] :is(button, a)`)?.focus();
+    previous.current = id;
+  }, [id]);
+
+  const offline = state === 'stopped' ? labels.disconnected : labels.connecting;
+  return (
+    <>
+      <div className="hubbub-pane hubbub-rooms" ref={list} data-behind={selected ? '' : undefined}>
+        <Header of="inbox" title={title ?? labels.inbox} detail={state !== 'open' && <p>{offline}</p>} />
+        {error && (
+          <p role="alert" className="hubbub-notice hubbub-error">
+            {labels.inboxFailed}
+          </p>
+        )}
+        <div className="hubbub-list">
+          <ul aria-label={title ?? labels.inbox}>
+            {listed.map((room) => (
+              <li key={room.room} data-room={room.room}>
+                <InboxItem room={room} title={titleOf(room)} selected={room.room === id} onSelect={() => select(room)} />
+              </li>
+            ))}
+          </ul>
+          {listed.length === 0 && !error && <p className="hubbub-empty">{loading ? labels.loading : labels.inboxEmpty}</p>}
+          {hasMore && (
+            <button type="button" className="hubbub-choice hubbub-older" onClick={loadMore}>
+              {labels.olderConversations}
+            </button>
+          )}
+        </div>
+      </div>
+      {selected ? (
+        <ConversationPane key={id} room={selected.room} title={titleOf(selected)} peer={peerOf?.(selected)} onBack={() => select()} />
+      ) : (
+        <div className="hubbub-pane" data-behind="">
+          <p className="hubbub-empty">{labels.selectConversation}</p>
+        </div>
+      )}
+    </>
+  );
+}

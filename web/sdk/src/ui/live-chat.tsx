@@ -1,0 +1,128 @@
+// A viewer's view of an open room.
+
+import { createContext, useContext, useMemo, useRef, type ReactElement, type ReactNode } from 'react';
+import { useRoomViewer } from '../react/viewer';
+import type { OutgoingMessage, UserId } from '../types';
+import type { ViewerMessage } from '../viewer/messages';
+import type { RoomViewer } from '../viewer/viewer';
+import { Composer as DefaultComposer } from './composer';
+import { Header as DefaultHeader } from './header';
+import { MessageLog } from './message-log';
+import { viewerRights, without } from './rights';
+import { RoomContext, type DisplayedMessage, type RoomView } from './room';
+import { Root, useSettings, type CommonProps } from './root';
+import { usePause } from './use-pause';
+
+/** The props of `LiveChat`. */
+export interface LiveChatProps extends CommonProps {
+  /** Create it outside rendering or with `useMemo`. The component starts and stops it. */
+  viewer: RoomViewer;
+  /** The heading. */
+  title?: string;
+  /** Offers to delete anyone's message. Set it for the room's moderators; the server refuses everyone else. */
+  moderator?: boolean;
+}
+
+/** A screen reader cannot keep up with messages that are closer together. */
+const ANNOUNCE_GAP_MS = 2_000;
+const STATUS_LABELS = {
+  idle: 'connecting',
+  connecting: 'connecting',
+  reconnecting: 'connecting',
+  closed: 'closed',
+  banned: 'banned',
+  expired: 'disconnected',
+  refused: 'disconnected',
+} as const;
+
+/** Shows an open room's latest messages, and a composer to signed-in viewers who may post. It needs no provider. */
+export function LiveChat(props: LiveChatProps): ReactElement {
+  return (
+    <Root kind="live" {...props}>
+      <LivePane {...props} />
+    </Root>
+  );
+}
+
+/** A viewer knows only the names of the listed messages' authors. */
+const NamesContext = createContext<ReadonlyMap<UserId, string>>(new Map());
+
+function WithName({ user, children }: { user: UserId; children: (name: string) => ReactNode }): ReactNode {
+  const name = useContext(NamesContext).get(user) ?? '';
+  return useMemo(() => children(name), [children, name]);
+}
+
+/** Keeps the identity of unchanged messages, so that their rows do not render again. */
+const converted = new WeakMap<ViewerMessage, DisplayedMessage>();
+
+function displayed(source: ViewerMessage, me: UserId | null): DisplayedMessage {
+  const own = source.user === me;
+  const known = converted.get(source);
+  if (known?.own === own) return known;
+  const { message, author: _author, ...current } = source;
+  const result: DisplayedMessage = { ...message, ...current, key: String(source.seq), own, status: 'sent' };
+  converted.set(source, result);
+  return result;
+}
+
+function LivePane({ viewer, title, moderator = false }: LiveChatProps): ReactElement {
+  const { labels, parts, locale, hide } = useSettings();
+  const { Composer = DefaultComposer, Header = DefaultHeader } = parts;
+  const { state, settings, access, viewers, me, messages: live } = useRoomViewer(viewer);
+  const { messages: listed, cause, pause, resume } = usePause(viewer, live);
+  const scroller = useRef<HTMLDivElement>(null);
+  const messages = useMemo(() => listed.map((message) => displayed(message, me)), [listed, me]);
+  const names = useMemo(() => new Map(listed.map(({ user, author }) => [user, author])), [listed]);
+  const subscribed = state === 'live' || state === 'reconnecting';
+  const active = subscribed && me !== null && !settings?.archived;
+  const view = useMemo(
+    (): RoomView => ({
+      me,
+      rights: without(viewerRights(active, access, moderator), hide),
+      WithName,
+      react: (seq, emoji, on) => viewer.react(seq, emoji, on),
+      edit: (seq, text) => viewer.edit(seq, text),
+      remove: (seq) => viewer.delete(seq),
+      onActions: (open) => (open ? pause('actions') : resume('actions')),
+    }),
+    [viewer, me, active, access, moderator, hide, pause, resume],
+  );
+
+  const follow = (): void => {
+    resume();
+    scroller.current?.scrollTo({ top: 0 });
+  };
+  const send = (message: OutgoingMessage): Promise<number> => {
+    follow();
+    return viewer.post(message);
+  };
+  const isQuiet = (live.at(-1)?.at ?? 0) - (live.at(-2)?.at ?? -Infinity) >= ANNOUNCE_GAP_MS;
+  const watching = subscribed && viewers > 0 && <p>{labels.watching(viewers.toLocaleString(locale))}</p>;
+  const status = state === 'live' ? cause && cause !== 'actions' && labels.paused : labels[STATUS_LABELS[state]];
+  return (
+    <RoomContext.Provider value={view}>
+      <div className="hubbub-pane">
+        <Header of="live" title={title ?? labels.liveChat} detail={watching}>
+          <button type="button" className="hubbub-button" onClick={cause ? follow : () => pause('button')}>
+            {cause ? labels.resume : labels.pause}
+          </button>
+        </Header>
+        <NamesContext.Provider value={names}>
+          <MessageLog
+            messages={messages}
+            layout="line"
+            announce={isQuiet && !cause}
+            scroller={scroller}
+            onScroll={(atEnd) => (atEnd ? resume('scroll') : pause('scroll'))}
+          >
+            {state === 'live' && messages.length === 0 && <p className="hubbub-empty">{labels.noMessages}</p>}
+          </MessageLog>
+        </NamesContext.Provider>
+        <p role="status" className="hubbub-notice">
+          {status}
+        </p>
+        {view.rights.post && <Composer key={me} onSend={send} />}
+      </div>
+    </RoomContext.Provider>
+  );
+}

@@ -1,0 +1,50 @@
+// Connects the parts of a message to a member's client.
+
+import { useMemo, type ReactNode } from 'react';
+import type { Client } from '../client';
+import { FileCache } from '../file-cache';
+import { FilesApi } from '../files';
+import { ModerationApi } from '../moderation';
+import { useConnection } from '../react/connection';
+import type { MessageActions } from '../react/messages';
+import { useDisplayName } from '../react/profiles';
+import { storeOf, useClient } from '../react/provider';
+import type { RoomId, UserId } from '../types';
+import { Buttons } from './buttons';
+import type { Rights } from './rights';
+import type { RoomView } from './room';
+
+export class ClientFiles {
+  readonly api: FilesApi;
+  readonly cache: FileCache;
+
+  constructor(client: Client) {
+    this.api = new FilesApi(client.auth);
+    this.cache = new FileCache(this.api);
+  }
+}
+
+function WithName({ user, children }: { user: UserId; children: (name: string) => ReactNode }): ReactNode {
+  return children(useDisplayName(user));
+}
+
+export function useMemberView(room: RoomId, rights: Rights, actions: MessageActions, onDelete: (request: Promise<void>) => void): RoomView {
+  const { react, edit, remove, retry, discard } = actions;
+  const client = useClient();
+  const { user: me } = useConnection();
+  const member = useMemo((): RoomView['member'] => {
+    const { api, cache } = storeOf(client, ClientFiles);
+    return {
+      files: cache,
+      url: (link) => api.url(link),
+      Buttons: ({ message }) => <Buttons room={room} message={message} />,
+      report: (seq, category) => new ModerationApi(client.auth.ask).report({ room, seq, category }),
+      retry,
+      discard,
+    };
+  }, [client, room, retry, discard]);
+  return useMemo(
+    () => ({ me, rights, WithName, react, edit, remove: async (seq) => onDelete(remove(seq)), member }),
+    [me, rights, react, edit, remove, onDelete, member],
+  );
+}

@@ -1,0 +1,147 @@
+// What a user can do with a message: a button, and the panel that it opens below the message.
+
+import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement, type ReactNode } from 'react';
+import { emojiKey } from '../marks';
+import { Composer } from './composer';
+import { IconButton } from './icon-button';
+import type { Rights } from './rights';
+import { useRoomView, type DisplayedMessage } from './room';
+import { useSettings } from './root';
+import { useRequest } from './use-request';
+
+type Step = 'menu' | 'edit' | 'delete' | 'report';
+
+interface MessageActionsProps {
+  message: DisplayedMessage;
+  seq: number;
+  isTabStop: boolean;
+  /** The id of the element that tells a screen reader which message this is. */
+  describedBy: string;
+}
+
+const CATEGORIES = ['spam', 'harassment', 'inappropriate', 'other'] as const;
+
+function allowedSteps({ own }: DisplayedMessage, rights: Rights): Exclude<Step, 'menu'>[] {
+  const allowed = { edit: own && rights.edit, report: !own && rights.report, delete: own ? rights.delete : rights.moderate };
+  return (['edit', 'report', 'delete'] as const).filter((step) => allowed[step]);
+}
+
+export function MessageActions({ message, seq, isTabStop, describedBy }: MessageActionsProps): ReactNode {
+  const room = useRoomView();
+  const { labels, emoji } = useSettings();
+  const { outcome, run } = useRequest();
+  const [step, setStep] = useState<Step>();
+  const anchor = useRef<HTMLDivElement>(null);
+  const steps = allowedSteps(message, room.rights);
+  const offered = room.rights.react ? emoji : [];
+  const hasActions = steps.length + offered.length > 0;
+  const isOpen = hasActions && step !== undefined;
+  const { onActions } = room;
+  useEffect(() => {
+    const row = anchor.current?.parentElement;
+    if (!isOpen || !row) return undefined;
+    onActions?.(true);
+    // A click elsewhere closes the panel, unless that would discard an edit.
+    const onClick = (event: MouseEvent): void => {
+      if (!event.composedPath().includes(row)) setStep((open) => (open === 'edit' ? open : undefined));
+    };
+    document.addEventListener('click', onClick, true);
+    return () => {
+      document.removeEventListener('click', onClick, true);
+      onActions?.(false);
+    };
+  }, [isOpen, onActions]);
+  if (!hasActions) return outcome;
+
+  const close = (): void => {
+    setStep(undefined);
+    anchor.current?.querySelector('button')?.focus();
+  };
+  const finish = (request: Promise<unknown>, done?: string): void => {
+    close();
+    run(request, done);
+  };
+  const remove = (): void => {
+    finish(room.remove(seq));
+    // The focus would otherwise fall back to the top of the page with the message.
+    anchor.current?.closest<HTMLElement>('[role="log"]')?.focus();
+  };
+  const hasReacted = (each: string): boolean =>
+    message.reactions.some(({ emoji, users }) => emojiKey(emoji) === emojiKey(each) && users.includes(room.me ?? ''));
+
+  return (
+    <>
+      <div className="hubbub-more" ref={anchor}>
+        <IconButton
+          icon="more"
+          label={labels.actions}
+          aria-expanded={isOpen}
+          aria-describedby={describedBy}
+          tabIndex={isTabStop ? 0 : -1}
+          onClick={() => setStep(step ? undefined : 'menu')}
+        />
+      </div>
+      {step && (
+        <Panel key={step} label={step === 'report' ? labels.reportReason : labels.actions} onClose={close}>
+          {step === 'menu' && offered.length > 0 && (
+            <div className="hubbub-emoji">
+              {offered.map((each) => (
+                <button
+                  key={each}
+                  type="button"
+                  aria-label={labels.reactWith(each)}
+                  aria-pressed={hasReacted(each)}
+                  onClick={() => finish(room.react(seq, each, !hasReacted(each)))}
+                >
+                  {each}
+                </button>
+              ))}
+            </div>
+          )}
+          {step === 'menu' && (
+            <div>
+              {steps.map((next) => (
+                <Choice key={next} danger={next === 'delete'} label={labels[next]} onClick={() => setStep(next)} />
+              ))}
+            </div>
+          )}
+          {step === 'edit' && <Composer editing={message.text} onSend={({ text }) => room.edit(seq, text).then(close)} />}
+          {step === 'delete' && <Choice danger label={labels.confirmDelete} onClick={remove} />}
+          {step === 'report' && <small>{labels.reportReason}</small>}
+          {step === 'report' &&
+            CATEGORIES.map((category) => (
+              <Choice key={category} label={labels[category]} onClick={() => finish(room.member!.report(seq, category), labels.reported)} />
+            ))}
+          {step !== 'menu' && <Choice label={labels.cancel} onClick={close} />}
+        </Panel>
+      )}
+      {outcome}
+    </>
+  );
+}
+
+function Choice({ label, danger, onClick }: { label: string; danger?: boolean; onClick: () => void }): ReactElement {
+  return (
+    <button type="button" className={danger ? 'hubbub-choice hubbub-error' : 'hubbub-choice'} onClick={onClick}>
+      {label}
+    </button>
+  );
+}
+
+/** Takes the focus when it opens. It is outside the log's announcements, because the focus already reads it. */
+function Panel({ label, onClose, children }: { label: string; onClose: () => void; children: ReactNode }): ReactElement {
+  const panel = useRef<HTMLDivElement>(null);
+  useEffect(() => panel.current?.querySelector<HTMLElement>('textarea, button')?.focus(), []);
+  const onKeyDown = (event: KeyboardEvent): void => {
+    if (event.key !== 'Escape') return;
+    event.stopPropagation();
+    onClose();
+  };
+  return (
+    <div className="hubbub-actions">
+      <div className="hubbub-panel" role="group" aria-label={label} aria-live="off" ref={panel} onKeyDown={onKeyDown}>
+        {children}
+      </div>
+    </div>
+  );
+}

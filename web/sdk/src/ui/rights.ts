@@ -1,0 +1,50 @@
+// Which controls a member or a viewer is shown, after docs/reference/permissions.md. Pure. The server enforces the same rules.
+
+import { canModerate } from '../roles';
+import type { PostingStatus, RoomAccess, RoomState, UserId } from '../types';
+
+/** Something that a user may do. `delete` is for their own messages, `moderate` deletes other users', and `click` is for bots' buttons. */
+export type Right = 'post' | 'attach' | 'edit' | 'delete' | 'moderate' | 'react' | 'unreact' | 'click' | 'report';
+export type Rights = Readonly<Partial<Record<Right, boolean>>>;
+
+/** Why a member cannot post. Each is the name of a label. */
+export type Restriction = 'archived' | 'banned' | 'timedOut' | 'blocked' | 'encrypted' | 'announcementOnly';
+
+export interface Membership {
+  /** With the effective role. */
+  room: RoomState;
+  me: UserId;
+  posting?: PostingStatus;
+  /** Whether the user has blocked the peer of this direct room. */
+  blocked: boolean;
+  encrypted: boolean;
+}
+
+export function restrictionOf({ room, posting, blocked, encrypted }: Membership): Restriction | undefined {
+  if (room.settings.archived) return 'archived';
+  if (posting?.sanction) return posting.sanction.kind === 'ban' ? 'banned' : 'timedOut';
+  if (blocked) return 'blocked';
+  if (encrypted) return 'encrypted';
+  return posting?.limits.announcement_only && !posting.exempt ? 'announcementOnly' : undefined;
+}
+
+export function memberRights(membership: Membership): Rights {
+  const { room, me, posting } = membership;
+  const restriction = restrictionOf(membership);
+  const post = !restriction;
+  const respond = post || restriction === 'announcementOnly';
+  const withdraw = restriction !== 'archived';
+  const moderate = withdraw && !posting?.sanction && canModerate(room, me);
+  return { post, attach: post, edit: post, react: respond, click: respond, delete: withdraw, unreact: withdraw, moderate, report: true };
+}
+
+/** `active`: signed in and subscribed to a room that is not archived. */
+export function viewerRights(active: boolean, access: RoomAccess | null, moderator: boolean): Rights {
+  if (!active) return {};
+  const post = moderator || access?.post;
+  return { post, edit: post, react: moderator || access?.react, delete: true, unreact: true, moderate: moderator };
+}
+
+export function without(rights: Rights, hidden: readonly Right[] = []): Rights {
+  return { ...rights, ...Object.fromEntries(hidden.map((right) => [right, false])) };
+}

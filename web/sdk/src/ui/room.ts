@@ -1,0 +1,42 @@
+// What the parts of a message need from its room. A conversation and a live chat each provide it, from a client or from a viewer.
+
+import { createContext, useContext, type ComponentType, type ReactNode } from 'react';
+import type { FileCache } from '../file-cache';
+import type { TimelineMessage } from '../react/timeline-messages';
+import type { ReportCategory, UserId } from '../types';
+import type { Rights } from './rights';
+
+/** A message as the parts get it. */
+export interface DisplayedMessage extends TimelineMessage {
+  /** Set while a bot is still writing it. */
+  readonly streaming?: boolean;
+}
+
+export interface RoomView {
+  me: UserId | null;
+  rights: Rights;
+  /** Passes a user's display name to its child, and renders again when the name arrives. */
+  WithName: ComponentType<{ user: UserId; children: (name: string) => ReactNode }>;
+  react: (seq: number, emoji: string, on: boolean) => Promise<unknown>;
+  edit: (seq: number, text: string) => Promise<unknown>;
+  remove: (seq: number) => Promise<unknown>;
+  /** Called when the user opens or closes a message's actions, so that a busy list can hold still. */
+  onActions?: (open: boolean) => void;
+  /** Absent for viewers, to whom the server refuses all of this. */
+  member?: {
+    files: FileCache;
+    url: (link: string) => string;
+    Buttons: ComponentType<{ message: DisplayedMessage }>;
+    report: (seq: number, category: ReportCategory) => Promise<unknown>;
+    retry: (key: string) => Promise<unknown>;
+    discard: (key: string) => Promise<unknown>;
+  };
+}
+
+export const RoomContext = createContext<RoomView | null>(null);
+
+export function useRoomView(): RoomView {
+  const view = useContext(RoomContext);
+  if (!view) throw new Error('this part must be used inside <Conversation> or <LiveChat>');
+  return view;
+}

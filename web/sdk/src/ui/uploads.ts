@@ -1,0 +1,50 @@
+// The files of a message that is being written.
+
+import { useEffect, useRef, useState } from 'react';
+import type { Attachment } from '../types';
+import type { ComposerProps } from './composer';
+
+/** The server's limit for one message. */
+export const FILES_MAX = 10;
+
+export interface Upload {
+  key: number;
+  name: string;
+  /** From 0 to 1. */
+  progress: number;
+  attachment?: Attachment;
+  error?: Error;
+}
+
+interface Uploads {
+  list: readonly Upload[];
+  add: (files: readonly File[]) => void;
+  remove: (key: number) => void;
+}
+
+export function useUploads(upload: ComposerProps['onUpload']): Uploads {
+  const [list, setList] = useState<readonly Upload[]>([]);
+  const [controllers] = useState(() => new Map<number, AbortController>());
+  const nextKey = useRef(0);
+  useEffect(() => () => controllers.forEach((controller) => controller.abort()), [controllers]);
+
+  const start = (file: File): void => {
+    if (!upload) return;
+    const key = nextKey.current++;
+    const controller = new AbortController();
+    const update = (change: Partial<Upload>): void =>
+      setList((all) => all.map((each) => (each.key === key ? { ...each, ...change } : each)));
+    controllers.set(key, controller);
+    setList((all) => [...all, { key, name: file.name, progress: 0 }]);
+    upload(file, { signal: controller.signal, onProgress: (bytes) => update({ progress: bytes / (file.size || 1) }) }).then(
+      (attachment) => update({ attachment }),
+      (error: Error) => update({ error }),
+    );
+  };
+  const remove = (key: number): void => {
+    controllers.get(key)?.abort();
+    controllers.delete(key);
+    setList((all) => all.filter((each) => each.key !== key));
+  };
+  return { list, add: (files) => files.forEach(start), remove };
+}

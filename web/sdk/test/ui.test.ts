@@ -1,0 +1,76 @@
+// The components without a browser: server rendering, replaced parts and texts, rights, and a paused list.
+
+import { createElement, type ReactElement } from 'react';
+import { renderToString } from 'react-dom/server';
+import { expect, test, vi } from 'vitest';
+import { Client, type Event, type PostingStatus, type RoomState } from '../src';
+import { HubbubProvider } from '../src/react';
+import { Conversation, Header, Inbox, LiveChat, type CommonProps, type HeaderProps } from '../src/ui';
+import { memberRights, viewerRights, without, type Membership, type Rights } from '../src/ui/rights';
+import { applyToHeld } from '../src/ui/use-pause';
+import { RoomViewer, type ViewerMessage } from '../src/viewer';
+import { ROOM, user } from './world';
+
+function renderAll(props: CommonProps, open: () => WebSocket = vi.fn()): string[] {
+  const client = new Client({ base: 'http://node', open });
+  const viewer = new RoomViewer({ url: 'http://node', room: ROOM, open });
+  const components = [
+    createElement(Inbox, props),
+    createElement(Conversation, { ...props, room: ROOM }),
+    createElement(LiveChat, { ...props, viewer }),
+  ];
+  return components.map((component) => renderToString(createElement(HubbubProvider, { client }, component)));
+}
+
+test('each component renders on a server without a DOM or a socket', () => {
+  const open = vi.fn<() => WebSocket>();
+  expect(renderAll({}, open)).toEqual(
+    ['Inbox', 'Conversation', 'Live chat'].map((title) => expect.stringContaining(`<bdi>${title}</bdi>`)),
+  );
+  expect(open).not.toHaveBeenCalled();
+});
+
+test('a part can be wrapped, and a text replaced', () => {
+  const Wrapped = (props: HeaderProps): ReactElement => createElement(Header, { ...props, title: `Acorn ${props.of}` });
+  const pages = renderAll({ parts: { Header: Wrapped }, labels: { connecting: 'Verbinde…' } });
+  expect(pages).toEqual(['inbox', 'conversation', 'live'].map((of) => expect.stringMatching(new RegExp(`Acorn ${of}.*Verbinde…`))));
+});
+
+const granted = (rights: Rights): string =>
+  Object.entries(rights)
+    .flatMap(([right, on]) => (on ? right : []))
+    .toSorted()
+    .join(' ');
+const room = (changes: Partial<RoomState>) => ({ room: { kind: 'group', role: 'member', settings: {}, ...changes } as RoomState });
+const posting = (changes: object) => ({ posting: { limits: {}, exempt: false, ...changes } as PostingStatus });
+const MEMBER = 'attach click delete edit post react report unreact';
+
+test.each<[string, Partial<Membership>, string]>([
+  ['a member', {}, MEMBER],
+  ['a moderator', room({ role: 'moderator' }), 'attach click delete edit moderate post react report unreact'],
+  ["a direct room's owner", room({ kind: 'direct', role: 'owner', peer: user(1) }), MEMBER],
+  ["an archived room's owner", room({ role: 'owner', settings: { archived: true } }), 'report'],
+  ['a timed-out moderator', { ...room({ role: 'moderator' }), ...posting({ sanction: { kind: 'timeout' } }) }, 'delete report unreact'],
+  ['a user who blocked the peer', { blocked: true }, 'delete report unreact'],
+  ['a reader of announcements', posting({ limits: { announcement_only: true } }), 'click delete react report unreact'],
+  ['an exempt member', posting({ limits: { announcement_only: true }, exempt: true }), MEMBER],
+])('the rights of %s', (_, changes, expected) => {
+  expect(granted(memberRights({ ...room({}), me: user(0), blocked: false, encrypted: false, ...changes }))).toBe(expected);
+});
+
+test("a viewer's rights follow the room's access, and never include reporting", () => {
+  const access = { viewers: 'anyone', post: true, react: false } as const;
+  expect(granted(viewerRights(false, access, true))).toBe('');
+  expect(granted(viewerRights(true, access, false))).toBe('delete edit post unreact');
+  expect(granted(without(viewerRights(true, access, true), ['edit']))).toBe('delete moderate post react unreact');
+});
+
+test.each<[Event['body'], string[]]>([
+  [{ delete: { target: 1 } }, ['two']],
+  [{ edit: { target: 2, text: 'redacted' } }, ['one', 'redacted']],
+  [{ edit: { target: 3, text: 'not held' } }, ['one', 'two']],
+  [{ history_dropped: { after: 0, through: 1, ordinal: 1 } }, ['two']],
+])('%j applies to paused messages that the viewer has evicted', (body, expected) => {
+  const held = ['one', 'two'].map((text, index) => ({ seq: index + 1, text }) as ViewerMessage);
+  expect(applyToHeld(held, { body } as Event).map(({ text }) => text)).toEqual(expected);
+});
