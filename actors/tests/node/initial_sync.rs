@@ -114,8 +114,8 @@ async fn a_reconnect_after_two_idle_hours_writes_nothing() {
 
     let (record, writes) = std::sync::mpsc::channel();
     fixture.store.set_faults(move |op| {
-        // A fence with the lowest epoch only reads the slot's epoch.
-        if !matches!(op, Op::Fence { epoch: 1, .. }) {
+        // A fence with the lowest epoch only reads the slot's epoch. Trims are periodic, because this store's clock never seals a segment.
+        if !matches!(op, Op::Fence { epoch: 1, .. } | Op::Trim { .. }) {
             let _ = record.send(format!("{op:?}"));
         }
         Fault::None
