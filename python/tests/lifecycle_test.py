@@ -36,7 +36,7 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         self.enterContext(mock.patch("hubbub.realtime.addresses.backoff", return_value=0))
         self.enterContext(mock.patch.object(logging.getLogger("hubbub.realtime"), "handlers", [logging.NullHandler()]))
         self.sockets, self.rooms = asyncio.Queue(), [{"room": ROOM, "head": 1}]
-        self.refusal = None
+        self.refusal, self.level, self.tokens = None, 4, []
         quiet = logging.Logger("server", logging.CRITICAL)
         server = await self.enterAsyncContext(serve(self.accept, "127.0.0.1", 0, logger=quiet))
         self.url = f"http://127.0.0.1:{server.sockets[0].getsockname()[1]}"
@@ -45,11 +45,13 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
         self.assertEqual(client_tasks(), [])
 
     async def accept(self, socket):
-        await socket.recv()
+        self.tokens.append(json.loads(await socket.recv())["hello"]["token"])
+        if self.level < 5 and self.tokens[-1] == "resume":
+            return await socket.close(4101)
         if self.refusal:
             await socket.send(json.dumps({"error": self.refusal}))
             return await socket.close(4100)
-        ready = {"user": USER, "installation": "first", "now": 0, "heartbeat_ms": 600_000, "rooms": self.rooms}
+        ready = {"user": USER, "level": self.level, "installation": "first", "now": 0, "heartbeat_ms": 600_000, "rooms": self.rooms}
         await socket.send(json.dumps({"ready": ready}))
         self.sockets.put_nowait(socket)
         await socket.wait_closed()
@@ -158,6 +160,25 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
             gc.collect()
             self.assertIsNone(link())
             self.assertEqual((await anext(client.notices())).error.code, "offline")
+
+    async def test_a_resume_token_saves_a_refresh_until_an_older_node_refuses_it(self):
+        self.level = 5
+        logins = [{"user": USER, "access": access, "expires_in_s": 600} for access in ("first", "second")]
+        self.enterContext(mock.patch("hubbub.realtime.credentials.send_request", side_effect=logins))
+        clock = self.enterContext(mock.patch("time.time", return_value=0))
+        async with RealtimeClient(self.url, Password("ada", "secret")) as client:
+            socket = await self.sockets.get()
+            clock.return_value = 500
+            renewal = json.loads(await socket.recv())["rpc"]
+            self.assertEqual((renewal["service"], json.loads(renewal["data"])), ("resume", {"token": "first"}))
+            await socket.send(json.dumps({"rpc": {"id": renewal["id"], "data": json.dumps({"token": "resume", "expires_in_s": 540})}}))
+            clock.return_value = 900
+            for level in (5, 4):
+                self.level = level
+                await socket.close(1001)
+                socket = await self.sockets.get()
+            self.assertEqual(self.tokens, ["first", "resume", "resume", "second"])
+            self.assertEqual([notice.error.code for notice in client._session.notices], ["offline"] * 2)
 
     async def test_a_final_close_code_stops_the_client(self):
         for code in (1009, 4100, 4199):

@@ -5,6 +5,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Coroutine, Iterator, Sequence
 from contextlib import contextmanager, suppress
+from functools import partial
 from typing import Any, Protocol, TypeVar
 
 from websockets.exceptions import ConnectionClosed, InvalidStatus
@@ -15,6 +16,7 @@ from .credentials import Authenticator
 from .errors import RealtimeError, backoff
 from .link import Link, open_socket
 from .models import Notice, Retrying
+from .resume_token import RESUME_LEVEL
 
 T = TypeVar("T")
 
@@ -182,15 +184,29 @@ class Connection:
                 await asyncio.sleep(next_delay(error, time.monotonic()))
 
     async def _serve(self, url: str) -> None:
-        token = await self._authenticator.access(url) if self._authenticator else None
-        link = self.link = Link(await open_socket(url), self._receive, self._handler.pump)
-        if self._authenticator:
-            link.send("hello", {"token": token, "device": self._authenticator.device, "resume": self._handler.resume()})
+        """Return only if the node refused a resume token, as an older one does. The next attempt then uses an access token."""
+        authenticator = self._authenticator
+        resume_token = authenticator.resume_token() if authenticator else None
+        token = resume_token or (await authenticator.access(url) if authenticator else None)
+        link = self.link = Link(await open_socket(url), self._receive, self._pump)
+        if authenticator:
+            link.send("hello", {"token": token, "device": authenticator.device, "resume": self._handler.resume()})
         self.changed.notify()
         try:
             await link.run()
+        except ConnectionClosed as closed:
+            if not (authenticator and closed.rcvd and closed.rcvd.code == BAD_TOKEN):
+                raise
+            authenticator.resume.refused()
+            if not resume_token or link.was_served:
+                raise
         finally:
             self._handler.disconnected()
+
+    def _pump(self, link: Link) -> None:
+        self._handler.pump(link)
+        if self._authenticator and link.level >= RESUME_LEVEL and (token := self._authenticator.resume.due(time.time())):
+            link.request("rpc", token.renewal(), partial(self._authenticator.resume.answered, token))
 
     def _receive(self, kind: str, frame: Json) -> None:
         if kind == "reconnect":

@@ -17,6 +17,7 @@ from uuid import UUID, uuid4
 from ..models import Json
 from ..transport import ApiError, send_request
 from .errors import RealtimeError
+from .resume_token import ResumeTokens
 
 T = TypeVar("T")
 
@@ -61,6 +62,7 @@ class Authenticator:
         elif not isinstance(credentials, Password) and not callable(credentials):
             raise TypeError("credentials must be a Password, a BotKey or a function that returns a token")
         self.device = checked_id(device, "device") if device else str(uuid4())
+        self.resume = ResumeTokens()
         self._credentials = credentials
         self._chosen_device = self.device if device else None
         self._callback_timeout = callback_timeout
@@ -71,6 +73,11 @@ class Authenticator:
     def invalidate(self) -> None:
         self._expires_at = 0
 
+    def resume_token(self) -> str | None:
+        """Return the token for `hello` if that saves a refresh."""
+        now = time.time()
+        return self.resume.for_hello(now) if now >= self._expires_at else None
+
     async def access(self, url: str) -> str:
         """Return an access token, from the node at `url` if a new one is needed."""
         async with self._renewal:
@@ -80,6 +87,7 @@ class Authenticator:
                     # Queued posts must not be sent as somebody else.
                     raise RealtimeError("the credentials now belong to another user; create a new client", "login_revoked")
                 self._tokens, self._expires_at = tokens, time.time() + tokens["expires_in_s"] - EXPIRY_MARGIN_S
+                self.resume.issued(tokens["access"], self._expires_at + EXPIRY_MARGIN_S)
             return cast(str, self._tokens["access"])
 
     async def get(self, url: str, path: str) -> Json:

@@ -41,7 +41,7 @@ def encode(kind: str, body: Json) -> bytes:
 async def open_socket(url: str) -> ClientConnection:
     """Connect to the node at an HTTP base URL."""
     return await connect(
-        f"ws{url.removeprefix('http')}/v1/ws?level=4",
+        f"ws{url.removeprefix('http')}/v1/ws?level=5",
         subprotocols=[Subprotocol("hubbub.v1.json")],
         compression=None,
         ping_interval=None,
@@ -67,6 +67,8 @@ class Link:
         """The server has accepted `hello`, or an anonymous connection's first `subscribe`."""
         self.was_served = False
         """The link became ready, or a request got a final answer. Either shows that the node works."""
+        self.level = 0
+        """The server's protocol level, once it has accepted `hello`."""
         self.retry_after = 0.0
         """The delay that the server asked for when it refused the link."""
         self.closed = asyncio.Event()
@@ -127,6 +129,7 @@ class Link:
     def _dispatch(self, kind: str, body: Json) -> None:
         if kind in ("ready", "subscribed") and not self.is_ready:
             self.is_ready = self.was_served = True
+            self.level = body.get("level", 0)
             self._heartbeat_s = body["heartbeat_ms"] / 1000
             self._schedule_ping()
         if kind not in ("ok", "error", "history", "messages", "rpc", "subscribed"):

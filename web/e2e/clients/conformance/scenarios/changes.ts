@@ -47,7 +47,7 @@ async function changeAcrossOutages(scene: Scene, client: DriverClient, room: str
   const expectDelivered = async (): Promise<void> => {
     const expected = (await cluster.events(room, after)).flatMap(storedReports);
     await scene.until('every change', () => {
-      const delivered = client.events.filter(isLater).flatMap(reportsOf);
+      const delivered = client.events.filter(isLater).flatMap((each) => reportsOf({ ...each }));
       expectPrefix('the messages and changes', delivered, expected);
       return delivered.length === expected.length;
     });

@@ -7,11 +7,11 @@ import { delivery } from './delivery';
 import { moves } from './moves';
 import { rooms } from './rooms';
 import { sends } from './sends';
-import { tokens } from './tokens';
+import { resumeTokens, tokens } from './tokens';
 import { viewers } from './viewers';
 
 /** Those that mostly wait for a client's timers come first. */
 export const SCENARIOS: Record<string, Scenario> = { ...tokens, ...delivery, ...sends, ...viewers, ...rooms, ...basics };
 
 /** A driver from outside this repository may predate these, so it runs them only on request. */
-export const OPTIONAL_SCENARIOS: Record<string, Scenario> = { ...changes, ...moves };
+export const OPTIONAL_SCENARIOS: Record<string, Scenario> = { ...resumeTokens, ...changes, ...moves };

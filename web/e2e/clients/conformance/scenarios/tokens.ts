@@ -3,13 +3,15 @@
 import { strict as assert } from 'node:assert';
 import type { ServerResponse } from 'node:http';
 import type { DriverClient } from '../driver-process';
-import type { HttpResponse } from '../proxy';
+import { respond, type HttpResponse } from '../proxy';
 import type { Scenario, Scene } from '../scene';
 
 type TokenResponse = (out: ServerResponse) => void | Promise<void>;
 
 const CLOSE_INVALID_TOKEN = 4101;
 const CLOSE_SIGNED_OUT = 4102;
+/** Within the margin before its expiry at which a client replaces an access token. */
+const NEARLY_EXPIRED_S = 30;
 
 const isRefresh = ({ path, status }: HttpResponse): boolean => path === '/v1/auth/refresh' && status === 200;
 const countRefreshes = (scene: Scene): number => scene.proxy.responses.filter(isRefresh).length;
@@ -71,6 +73,45 @@ async function expectSignedOut(scene: Scene, client: DriverClient, room: string)
   await scene.proxy.outage(() => scene.post(room, 'after the revocation'));
   await scene.caughtUp();
 }
+
+/** A scenario with a client that holds a resume token, and whose access token it considers too old for a `hello`. */
+function withResumeToken(scenario: (scene: Scene, client: DriverClient, room: string) => Promise<void>): Scenario {
+  return (scene) => {
+    scene.proxy.http.add({
+      name: 'shortened the life of an access token',
+      match: ({ path, status }) => ['/v1/auth/login', '/v1/auth/refresh'].includes(path) && status === 200,
+      action(response, out) {
+        const body = { ...(JSON.parse(response.body.toString()) as object), expires_in_s: NEARLY_EXPIRED_S };
+        respond(out, { ...response, body: Buffer.from(JSON.stringify(body)) });
+      },
+    });
+    return withPassword(async (_, client, room) => {
+      // A client may look for a due renewal only when a frame arrives.
+      await scene.post(room, 'before the renewal');
+      await scene.until('a resume token', () => scene.proxy.delivered.some(({ rpc }) => rpc));
+      // The client has read the token once it has delivered a later message.
+      await scene.post(room, 'after the renewal');
+      await scene.caughtUp();
+      await scenario(scene, client, room);
+    })(scene);
+  };
+}
+
+export const resumeTokens: Record<string, Scenario> = {
+  'a resume token that is accepted and then refused': withResumeToken(async (scene, client, room) => {
+    const refreshes = countRefreshes(scene);
+    await scene.proxy.outage(() => scene.post(room, 'missed'));
+    await scene.caughtUp();
+    assert.equal(countRefreshes(scene), refreshes, 'the client refreshed its token');
+    await expireToken(scene, client, room, () => countRefreshes(scene) > refreshes);
+  }),
+
+  'a resume token after a revocation': withResumeToken(async (scene, client, room) => {
+    await scene.expectRevocation(client);
+    await scene.proxy.outage(() => scene.cluster.request('POST', `/v1/server/users/${scene.user.id}/disconnect`));
+    await expectSignedOut(scene, client, room);
+  }),
+};
 
 export const tokens: Record<string, Scenario> = {
   'a hanging token callback': (scene) => renewThroughCallback(scene, () => scene.cluster.accessToken(scene.user), [() => {}]),

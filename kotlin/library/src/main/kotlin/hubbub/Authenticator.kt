@@ -47,16 +47,24 @@ internal class Authenticator(private val credentials: Credentials, private val h
     var device: String = UUID.randomUUID().toString()
         private set
 
+    val resume = ResumeTokens(timing.now)
+
+    private val needsRenewal: Boolean get() = access == null || timing.now() >= expiresAt
+
+    /** Returns the token for `hello` if that saves a refresh. */
+    fun resumeToken(): String? = if (needsRenewal && ended == null) resume.forHello() else null
+
     /** Returns null for an anonymous client. */
     suspend fun accessToken(base: HttpUrl): String? {
         if (credentials is Credentials.Anonymous) return null
         return renewal.withLock {
-            if (access == null || timing.now() >= expiresAt) {
+            if (needsRenewal) {
                 val tokens = if (credentials is Credentials.Token) fetch(base, credentials) else renew(base)
                 if (user != null && user != tokens.user) throw userChanged()
                 user = tokens.user
                 access = tokens.access
                 expiresAt = timing.now() + tokens.expiresInS * 1000 - EXPIRY_MARGIN_MS
+                resume.issued(tokens.access, expiresAt + EXPIRY_MARGIN_MS)
             }
             access
         }

@@ -4,12 +4,15 @@ package hubbub
 
 import kotlinx.coroutines.channels.Channel
 import kotlinx.coroutines.coroutineScope
+import kotlinx.coroutines.delay
+import kotlinx.coroutines.launch
 import kotlinx.coroutines.withTimeoutOrNull
 import okhttp3.HttpUrl
 import okhttp3.OkHttpClient
 
 /** Grows with each failed attempt, so that a slow network can still connect. */
 private const val HANDSHAKE_TIMEOUT_MS = 10_000L
+private const val RENEWAL_CHECK_MS = 10_000L
 
 /** Keeps one socket open for [session]. */
 internal class Connection(
@@ -36,10 +39,16 @@ internal class Connection(
                 session.state.value = ConnectionState.Connecting()
                 addresses.restart()
             }
-            val error = attempt()
+            val resumeToken = authenticator.resumeToken()
+            val error = attempt(resumeToken)
             val ended = socket
             socket = null
-            if (error.code == "token_expired") authenticator.invalidate()
+            if (error.code == "token_expired") {
+                authenticator.invalidate()
+                authenticator.resume.refused()
+                // An older node refuses every resume token, which is no failure.
+                if (resumeToken != null && ended?.isEstablished != true) continue
+            }
             if (error.code == "login_revoked") authenticator.forget()
             if (!error.temporary) throw error
             if (!isIdle) pause(error, ended)
@@ -63,16 +72,26 @@ internal class Connection(
         }
     }
 
-    private suspend fun attempt(): HubbubException = try {
-        val token = authenticator.accessToken(address)
+    private suspend fun attempt(resumeToken: String?): HubbubException = try {
+        val token = resumeToken ?: authenticator.accessToken(address)
         wake.tryReceive()
         coroutineScope {
             val opened = Socket(this, http, address, HANDSHAKE_TIMEOUT_MS * minOf(addresses.failures + 1, 3))
             socket = opened
+            launch { renewResumeToken(opened) }
             session.serve(opened, token, authenticator.device)
         }
     } catch (error: HubbubException) {
         error
+    }
+
+    private suspend fun renewResumeToken(socket: Socket) {
+        if (socket.level.await() < RESUME_LEVEL) return
+        val tokens = authenticator.resume
+        while (true) {
+            tokens.due()?.let { token -> socket.call("rpc", token.toRenewal()) { tokens.answered(token, it) } }
+            delay(RENEWAL_CHECK_MS)
+        }
     }
 
     private suspend fun pause(error: HubbubException, ended: Socket?) {

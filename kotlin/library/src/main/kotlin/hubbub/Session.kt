@@ -187,6 +187,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
         clockOffset = ready.now - timing.now()
         joinsSince = ready.now - JOIN_MARGIN_MS
         establish(socket, ready.heartbeatMs, ready.installation)
+        socket.level.complete(ready.level)
         subscriptions.connected(socket)
         for (marker in delivery.lostReadMarkers(ready.rooms)) socket.scope.launch { socket.call("read", marker.toRequest()) {} }
     }

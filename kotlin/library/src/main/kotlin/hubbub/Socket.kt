@@ -47,6 +47,9 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
     var isEstablished = false
         private set
 
+    /** The server's protocol level, from `ready`. */
+    val level = CompletableDeferred<Int>()
+
     private val listener = object : WebSocketListener() {
         override fun onMessage(webSocket: WebSocket, text: String) {
             incoming.trySendBlocking(text)
@@ -65,7 +68,7 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
     private val webSocket: WebSocket
 
     init {
-        val url = base.newBuilder().addPathSegments("v1/ws").addQueryParameter("level", "4").build()
+        val url = base.newBuilder().addPathSegments("v1/ws").addQueryParameter("level", "5").build()
         webSocket = http.newWebSocket(Request.Builder().url(url).header("Sec-WebSocket-Protocol", "hubbub.v1.json").build(), listener)
         scope.launch {
             delay(handshakeMs)
@@ -149,7 +152,10 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
 
     private fun respond(type: String, body: JsonElement): Boolean {
         when (type) {
-            "ok", "history", "messages" -> body.decode<Reply>().id.let { if (it != subscribeId) complete(it, Result.success(body)) }
+            "ok", "history", "messages", "rpc" -> {
+                val id = body.decode<Reply>().id
+                if (id != subscribeId) complete(id, Result.success(body))
+            }
             "subscribed" -> subscribeId?.let { complete(it, Result.success(body)) }
             "error" -> {
                 val error = body.decode<ErrorFrame>().toException()

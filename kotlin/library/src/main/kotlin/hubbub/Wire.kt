@@ -108,6 +108,7 @@ internal class Ready(
     val now: Long,
     @SerialName("heartbeat_ms") val heartbeatMs: Long,
     val rooms: List<RoomHead>,
+    val level: Int = 1,
 )
 
 /** A room in `ready`, or a `room` or `behind` frame. */

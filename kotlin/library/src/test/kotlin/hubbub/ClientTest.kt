@@ -54,6 +54,16 @@ class ClientTest {
         return client
     }
 
+    /** Stays connected without heartbeats until the access token has less than two minutes left. */
+    private suspend fun TestScope.idle(level: Int) {
+        client()
+        delay(1)
+        socket.ready(level = level, heartbeatMs = 86_400_000)
+        delay(479_000)
+        assertEquals(emptyList(), socket.sent("rpc"))
+        delay(2_000)
+    }
+
     private fun TestScope.errorOf(block: suspend () -> Unit): Deferred<String> = async { assertFailsWith<HubbubException> { block() }.code }
 
     private fun JsonObject.text(key: String) = get(key)?.jsonPrimitive?.content
@@ -109,7 +119,7 @@ class ClientTest {
         socket.closeWith(4101)
         delay(1_000)
         assertEquals("access 2", socket.sent("hello").single().text("token"))
-        val urls = setOf("http://a.invalid/v1/ws?level=4", "http://b.invalid/chat/v1/ws?level=4")
+        val urls = setOf("http://a.invalid/v1/ws?level=5", "http://b.invalid/chat/v1/ws?level=5")
         assertEquals(urls, server.sockets.map { it.request().url.toString() }.toSet())
         client.close()
         connected(Credentials.Stored(store)).signOut()
@@ -118,6 +128,44 @@ class ClientTest {
         assertEquals(1, server.calls.mapNotNull { it.second.text("device") }.toSet().size)
         assertNull(saved)
         assertEquals("unauthenticated", errorOf { client(Credentials.Stored(store)).awaitUser() }.await())
+    }
+
+    @Test
+    fun `an idle client reconnects with a resume token, and refreshes at once if that is refused`() = runTest {
+        idle(level = 5)
+        socket.refuse("rpc", "busy")
+        delay(45_000)
+        socket.renewed("first")
+        delay(420_000)
+        socket.renewed("second")
+        delay(300_000)
+        val presented = listOf("access 1", "access 1", "first").map { fields("token" to it).toString() }
+        assertEquals(presented, socket.sent("rpc").map { it.text("data") })
+        for (code in listOf(1001, 4005)) {
+            socket.closeWith(code)
+            delay(1_000)
+            assertEquals("second", socket.sent("hello").single().text("token"))
+        }
+        assertEquals(listOf("login"), server.calls.map { it.first })
+        socket.closeWith(4101)
+        delay(1)
+        assertEquals("access 2", socket.sent("hello").single().text("token"))
+    }
+
+    @Test
+    fun `an older node is not asked for a resume token, and a refusal is not repeated`() = runTest {
+        idle(level = 4)
+        assertEquals(emptyList(), socket.sent("rpc"))
+        socket.closeWith(1001)
+        delay(1_000)
+        socket.ready(level = 5, heartbeatMs = 86_400_000)
+        delay(1)
+        socket.refuse("rpc", "forbidden")
+        delay(200_000)
+        assertEquals(1, socket.sent("rpc").size)
+        socket.closeWith(1001)
+        delay(1_000)
+        assertEquals("access 2", socket.sent("hello").single().text("token"))
     }
 
     @Test

@@ -59,8 +59,16 @@ internal class FakeSocket(private val request: Request, val listener: WebSocketL
 
     fun receive(text: String) = listener.onMessage(this, text)
 
-    fun ready(user: String = ME) =
-        receive("""{"ready":{"user":"$user","installation":"one","now":0,"heartbeat_ms":30000,"rooms":[{"room":"$ROOM","head":1}]}}""")
+    fun ready(user: String = ME, level: Int = 4, heartbeatMs: Long = 30_000) {
+        val rooms = """[{"room":"$ROOM","head":1}]"""
+        receive("""{"ready":{"user":"$user","level":$level,"installation":"one","now":0,"heartbeat_ms":$heartbeatMs,"rooms":$rooms}}""")
+    }
+
+    /** Accepts the last `rpc`. */
+    fun renewed(token: String) {
+        val data = fields("token" to token, "expires_in_s" to 540).toString()
+        receive(fields("rpc" to fields("id" to sent("rpc").last()["id"], "data" to data)).toString())
+    }
 
     fun message(seq: Int, cmid: String = "cmid") =
         receive("""{"event":{"room":"$ROOM","seq":$seq,"ordinal":1,"at":1,"user":"u","cmid":"$cmid","body":{"message":{"text":"t"}}}}""")
