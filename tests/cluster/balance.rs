@@ -24,7 +24,7 @@ fn moves(node: &Node) -> u64 {
 #[test]
 fn a_crowded_node_asks_some_clients_to_reconnect_and_keeps_serving_them() {
     let folder = tempfile::tempdir().unwrap();
-    let cluster = ProcessCluster::start_with(folder.path(), 2, |node| {
+    let cluster = ProcessCluster::start_with(folder.path(), 3, |node| {
         node.set_env("HUBBUB_EDGE_NODES", "https://a.example,https://b.example".into());
         node.set_env("HUBBUB_LIMITS_HEARTBEAT_MS", "600000".into());
         node.set_env("HUBBUB_LIMITS_CONNECTIONS_PER_USER_MAX", "1000".into());
@@ -47,5 +47,5 @@ fn a_crowded_node_asks_some_clients_to_reconnect_and_keeps_serving_them() {
         asked += events.filter(|event| matches!(event, ServerEvent::Reconnect(_))).count();
     }
     assert!((1..CLIENTS / 2).contains(&asked), "{asked}");
-    assert_eq!(moves(&cluster.nodes[1]), 0);
+    assert!(cluster.nodes[1..].iter().all(|node| moves(node) == 0));
 }
