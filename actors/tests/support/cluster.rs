@@ -125,7 +125,8 @@ impl TestCluster {
     }
     /// Removes node `n` without reassigning its slots.
     pub fn crash(&mut self, n: u64) {
-        self.nodes.retain(|node| node.id != NodeId(n));
+        // Its tasks keep running, and must not dial again when a new process heals the links.
+        self.nodes.extract_if(.., |node| node.id == NodeId(n)).for_each(|node| node.mesh.set_peers(&BTreeMap::new()));
         for node in &self.nodes {
             // Isolates the node's remaining tasks.
             [(node.id, NodeId(n)), (NodeId(n), node.id)].into_iter().for_each(|(from, to)| self.net.cut(from, to));
