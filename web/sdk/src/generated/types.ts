@@ -2664,7 +2664,10 @@ export interface Rooms {
   rooms: RoomState[];
 }
 
-/** Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3. */
+/**
+ * Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
+ * From level 5, the service `resume` of the nil room renews a resume token.
+ */
 export interface Rpc {
   id: number;
   room: RoomId;
@@ -3809,5 +3812,5 @@ export const LIMITS = {
 } as const;
 
 /** The protocol's level that these types speak. */
-export const LEVEL = 4;
+export const LEVEL = 5;
 export const SUBPROTOCOLS = ["hubbub.v1.json", "hubbub.v1.msgpack"] as const;
