@@ -4,7 +4,8 @@
 //! future, which was certainly posted after it. One in the past would expire early, so it waits for the event before it.
 //!
 //! Once the wrong date has passed, only a step back in the room's dates remains, and either side of the step may be the wrong one. The
-//! events before the step count as dated ahead if they fit between their neighbours.
+//! events before the step count as dated ahead if they fit between their neighbours. That guess can be wrong, so it may cost them a
+//! tenth of their lifetime at most, unless a client's clock confirms it.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -57,21 +58,29 @@ pub async fn redate_runs(
 
 /// The first run of events that is dated ahead of the event after it, and lasts no longer than the time between its neighbours.
 ///
-/// A lead far above the lifetime is left to [`redate`]: such a run is still in the future when the next event expires. That bounds how early
-/// a run expires if its successor is the misdated one.
+/// A lead far above the lifetime is left to [`redate`]: such a run is still in the future when the next event expires.
 fn run_dated_ahead(events: &[Arc<Event>], lifetime_ms: u64) -> Option<Range<usize>> {
     let leads = CLOCK_TOLERANCE_MS + 1..=2 * (lifetime_ms + CLOCK_TOLERANCE_MS);
     (1..events.len()).find_map(|end| {
         let (last_at, next_at) = (events[end - 1].at, events[end].at);
-        if !leads.contains(&last_at.saturating_sub(next_at)) {
+        let lead = last_at.saturating_sub(next_at);
+        if !leads.contains(&lead) {
             return None;
         }
         let start = events[..end].iter().rposition(|event| event.at <= next_at + CLOCK_TOLERANCE_MS)? + 1;
         // A dropped event whose time is unknown has the time 0.
         let previous_at = Some(events[start - 1].at).filter(|at| *at > 0)?;
         let duration = last_at.saturating_sub(events[start].at);
-        (duration <= next_at.saturating_sub(previous_at) + CLOCK_TOLERANCE_MS).then_some(start..end)
+        let fits = duration <= next_at.saturating_sub(previous_at) + CLOCK_TOLERANCE_MS;
+        let gap = previous_at.saturating_sub(CLOCK_TOLERANCE_MS)..=next_at + CLOCK_TOLERANCE_MS;
+        let is_confirmed = || events[start..end].iter().filter_map(|event| client_time(event)).any(|at| gap.contains(&at));
+        (fits && (lead <= lifetime_ms / 10 || is_confirmed())).then_some(start..end)
     })
+}
+
+/// When the client created the request, if its idempotency key holds a time, as those of the SDKs do.
+fn client_time(event: &Event) -> Option<u64> {
+    event.cmid.0.get_timestamp().map(|time| time.to_unix().0 * 1_000)
 }
 
 /// Gives the page's first run of future events the time of the event that follows it, and ends the page there. Changes nothing if the
@@ -115,15 +124,17 @@ async fn event_in_present(host: &Host, room: RoomId, seq: u64, now: u64) -> anyh
 
 #[cfg(test)]
 mod tests {
-    use schema::EventBody;
+    use schema::{Cmid, EventBody};
 
     use super::*;
 
     const HOUR_MS: u64 = 3_600_000;
 
-    fn run_among(hours: &[u64]) -> Option<Range<usize>> {
+    /// Every event's idempotency key has the time `client_hour`. Messages live for 100 hours.
+    fn run_among(hours: &[u64], client_hour: u64) -> Option<Range<usize>> {
+        let cmid = Cmid(uuid::Builder::from_unix_timestamp_millis(client_hour * HOUR_MS, &[0; 10]).into_uuid());
         let event = |(seq, hour): (u64, &u64)| {
-            let (room, user, cmid) = Default::default();
+            let (room, user) = Default::default();
             Arc::new(Event { room, seq, ordinal: 0, at: hour * HOUR_MS, user, cmid, body: EventBody::Erased })
         };
         run_dated_ahead(&(1..).zip(hours).map(event).collect::<Vec<_>>(), 100 * HOUR_MS)
@@ -131,11 +142,17 @@ mod tests {
 
     #[test]
     fn a_run_is_dated_ahead_only_if_it_fits_between_its_neighbours() {
-        assert_eq!(run_among(&[500, 524, 525, 502, 503]), Some(1..3));
-        assert_eq!(run_among(&[500, 510, 520, 530, 505]), None, "the run lasts longer than the gap");
-        assert_eq!(run_among(&[524, 525, 502]), None, "the last event precedes the room");
-        assert_eq!(run_among(&[0, 524, 502]), None, "the time before the run is unknown");
-        assert_eq!(run_among(&[1, 900, 2]), None, "the clock was reset twice");
-        assert_eq!(run_among(&[500, 524, 600]), None);
+        assert_eq!(run_among(&[500, 524, 525, 502, 503], 501), Some(1..3));
+        assert_eq!(run_among(&[500, 510, 520, 530, 505], 501), None, "the run lasts longer than the gap");
+        assert_eq!(run_among(&[524, 525, 502], 501), None, "the last event precedes the room");
+        assert_eq!(run_among(&[0, 524, 502], 501), None, "the time before the run is unknown");
+        assert_eq!(run_among(&[1, 900, 2], 1), None, "the clock was reset twice");
+        assert_eq!(run_among(&[500, 524, 600], 501), None);
+    }
+
+    #[test]
+    fn an_unconfirmed_run_loses_at_most_a_tenth_of_its_lifetime() {
+        assert_eq!(run_among(&[500, 512, 502], 512), Some(1..2));
+        assert_eq!(run_among(&[500, 513, 502], 513), None);
     }
 }
