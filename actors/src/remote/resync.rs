@@ -70,6 +70,10 @@ pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
     if may_have_missed && rescan::is_needed_after_link_loss(ctx) {
         ctx.sessions.asleep.invalidate_updates();
     }
+    // A node that has handed its slots over may never return, and no takeover reads its mark.
+    if ctx.ring.table().slots.iter().all(|slot| slot.owner != node) {
+        rescan::schedule_if_marked(ctx, node);
+    }
     ctx.peers.outages.lock().start(node, Instant::now().into_std());
     // Must follow the previous line, so that a response still in flight is no longer trusted.
     ctx.peers.tail_users.lock().forget_node(node);
