@@ -11,10 +11,18 @@ const CLIENTS: usize = 200;
 
 /// Returns the client, and the addresses that `ready` lists.
 fn connect(node: &Node, access: &Value) -> (Client, Vec<String>) {
-    let mut client = Client::connect(node.http, Format::Json);
-    client.send_text(&json!({ "hello": { "token": access, "device": "01928374-0000-7000-8000-000000000001", "resume": [] } }).to_string());
-    let ServerEvent::Ready(ready) = client.event() else { panic!("expected `ready`") };
-    (client, ready.nodes)
+    let hello = json!({ "hello": { "token": access, "device": "01928374-0000-7000-8000-000000000001", "resume": [] } }).to_string();
+    for _ in 0..20 {
+        let mut client = Client::connect(node.http, Format::Json);
+        client.send_text(&hello);
+        match client.event() {
+            ServerEvent::Ready(ready) => return (client, ready.nodes),
+            // A stalled machine can cause a failover.
+            ServerEvent::Error(refusal) if refusal.code.is_temporary() => {}
+            other => panic!("expected `ready`, got {other:?}"),
+        }
+    }
+    panic!("the node keeps refusing:\n{}", node.log());
 }
 
 fn moves(node: &Node) -> u64 {
