@@ -14,8 +14,8 @@ use crate::measure::ActionKind;
 const SPREAD_PERCENT_MAX: f64 = 20.0;
 /// The time within which the spread must reach its limit.
 const SPREAD_TIMEOUT: Duration = Duration::from_secs(120);
-/// The connections have settled when no node's count has changed for this long.
-const STABLE_TIME: Duration = Duration::from_secs(5);
+/// The connections have settled when no count has changed for longer than a round of balancing.
+const STABLE_TIME: Duration = Duration::from_secs(7);
 /// Steady traffic may cost this many times as much during a change: with six nodes, a post goes to five peers instead of two.
 const STEADY_COST_FACTOR: f64 = 3.0;
 
