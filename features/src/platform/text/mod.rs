@@ -1,6 +1,6 @@
 //! Parses and renders the Markdown dialect of `docs/use/formatting.md`.
 //!
-//! The parser must produce the same tree as the web client's (`web/app/src/markdown`). Both are tested with `vectors.json`.
+//! The parser must produce the same tree as the web client's (`web/sdk/src/markdown`). Both are tested with `vectors.json`.
 
 /// A lazily compiled regular expression in which `\s` means [`is_space`].
 macro_rules! regex {
