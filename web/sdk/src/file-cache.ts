@@ -51,6 +51,7 @@ export class FileCache {
   }
 
   clear(): void {
+    for (const { timer } of this.entries.values()) clearTimeout(timer);
     this.entries.clear();
   }
 

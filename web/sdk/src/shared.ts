@@ -148,7 +148,8 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   private ask<Answer>(call: Call): Promise<Answer> {
     if (this.leading) return this.perform(this.options.page, call) as Promise<Answer>;
     return new Promise((resolve, reject) => {
-      if ((this.state !== 'open' && this.state !== 'moving') || this.asked.size >= ASKED_MAX) return reject(new RequestError('offline', 'not connected'));
+      if (this.state !== 'open' && this.state !== 'moving') return reject(new RequestError('offline', 'not connected'));
+      if (this.asked.size >= ASKED_MAX) return reject(new RequestError('busy', 'too many requests are waiting'));
       const ask = this.next++;
       this.asked.set(ask, { resolve: resolve as (value: never) => void, reject });
       this.question({ ask, call });

@@ -1,4 +1,4 @@
-// The timer of a connection's heartbeats.
+// What beats the heart of a connection. A page passes one that a Worker drives, since browsers throttle a page's timers.
 
 export interface Ticker {
   /** Calls back about every `ms` until the returned function is called. */

@@ -273,3 +273,14 @@ test('clients of one node move to different ones of the nodes that it names', ()
   });
   expect(new Set(next)).toEqual(new Set(URLS.slice(1)));
 });
+
+test('posts to more rooms at once than the request queue holds', async () => {
+  const rooms = Array.from({ length: 300 }, (_, index) => `room-${index}`);
+  for (const room of rooms) server.create(room);
+  const client = newClient(server, { base: ['http://a'] });
+  client.start();
+  await advance(1_000);
+  const stored = Promise.all(rooms.map(async (room) => client.stored(await client.post(room, 'hello'))));
+  await advance(30_000);
+  expect(await stored).toHaveLength(rooms.length);
+});

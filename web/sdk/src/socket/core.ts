@@ -48,7 +48,7 @@ export interface Core {
   start(): void;
   stop(state: 'idle' | 'stopped'): void;
   probe(): void;
-  /** Rejects with `offline` unless the state is `open` or `moving`, and if the connection is lost before the response. */
+  /** Rejects with `offline` unless the state is `open` or `moving`, and if the connection is lost; with `busy` if the queue is full. */
   request(frame: RequestFrame): Promise<ServerEvent>;
   send(frame: object): void;
   establish(heartbeatMs: number, requestsMax?: number): void;
@@ -123,7 +123,9 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     const isCurrent = (): boolean => own === generation;
     let first: object;
     address = addresses.now;
-    if (state !== 'moving') setState('connecting');
+    // A move hides the gap from the application, so it must not wait for a token indefinitely.
+    if (state === 'moving') setTimer(reconnect, HANDSHAKE_MS);
+    else setState('connecting');
     try {
       if (!isCurrent()) return;
       first = await protocol.handshake();
@@ -259,8 +261,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       new Promise((resolve, reject) => {
         // The delay of a move is only for idle clients.
         if (state === 'moving') probe();
-        if ((state === 'open' || state === 'moving') && requests.queued.length < QUEUE_MAX) requests.add({ frame, resolve, reject });
-        else reject(new RequestError('offline', 'not connected'));
+        if (state !== 'open' && state !== 'moving') reject(new RequestError('offline', 'not connected'));
+        else if (requests.queued.length < QUEUE_MAX) requests.add({ frame, resolve, reject });
+        // Not `offline`, which the outbox would retry at once while the connection is open.
+        else reject(new RequestError('busy', 'too many requests are waiting'));
       }),
     establish(heartbeatMs, requestsMax = REQUESTS_MAX) {
       if (heartbeat) return;
