@@ -111,7 +111,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     generation++;
     clearTimeout(timer);
     heartbeat?.stop();
-    socket?.close(1000);
+    if (socket && socket.readyState <= 1) socket.close(1000);
     socket = heartbeat = moveDelayMs = undefined;
     isDelayed = false;
     requests.setLimit(0);
