@@ -8,9 +8,9 @@ use std::task::{Context, Poll, Wake, Waker};
 
 use actors::room::{Fact, State};
 use actors::slot::core::Input;
+use bytes::Bytes;
 use cluster::NodeId;
 use parking_lot::Mutex;
-use schema::peer::PeerResponse;
 use schema::{ConnectionId, ErrorCode, Event, RoomId, SlotId, rest};
 use store::Error;
 
@@ -58,7 +58,7 @@ pub enum TaskResult {
         to: NodeId,
         session: u64,
         id: u64,
-        response: PeerResponse,
+        response: Bytes,
     },
     /// The slot has projected as much as time allowed before its handover.
     HandoverReady {

@@ -11,7 +11,7 @@ use actors::room::Outcome;
 use actors::subscribers::{SubscribeRequest, Subscribers};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use cluster::{NodeId, Ring, Table};
-use schema::peer::{self, Forwarded, PeerMessage, PeerRequest};
+use schema::peer::{self, ExtraRequest, ExtraResponse, Forwarded, PeerMessage, PeerRequest};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{Cmid, ErrorCode, RoomId, SlotId, rest};
 
@@ -158,6 +158,10 @@ impl Node {
         };
         let (reader, overstates_watermark) = (self.reader.clone(), self.env.has(Bug::HandoverWatermarkTooHigh));
         out.tasks.push(Box::pin(async move {
+            // The simulation has no sessions, so none can have missed a change.
+            if let Ok(ExtraRequest::ConfirmChanges { .. }) = from_msgpack(&body) {
+                return TaskResult::RpcHandled { to: from, session, id, response: to_msgpack(&ExtraResponse::ConfirmChanges {}) };
+            }
             let response = match from_msgpack(&body) {
                 Ok(PeerRequest::Tail { room, after, .. } | PeerRequest::TailExcerpt { room, after, .. }) => {
                     serve_tail(&reader, (room, after), table, Confirmation::Lately).await
@@ -170,7 +174,7 @@ impl Node {
                 },
                 other => unreachable!("the simulation never requests {other:?}"),
             };
-            TaskResult::RpcHandled { to: from, session, id, response }
+            TaskResult::RpcHandled { to: from, session, id, response: to_msgpack(&response) }
         }));
     }
 
@@ -331,9 +335,7 @@ impl Node {
                 }
             }
             TaskResult::CaughtUp { slot, lost } => self.slot(slot).on_caught_up(lost, out),
-            TaskResult::RpcHandled { to, session, id, response } => {
-                self.transport.links.lock().respond(self.id, to, session, id, to_msgpack(&response))
-            }
+            TaskResult::RpcHandled { to, session, id, response } => self.transport.links.lock().respond(self.id, to, session, id, response),
             TaskResult::Projected => self.projector.finish_round(),
             TaskResult::HandoverReady { .. } | TaskResult::Page(_) | TaskResult::Joined { .. } | TaskResult::Nothing => {}
         }
