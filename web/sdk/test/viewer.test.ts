@@ -17,6 +17,7 @@ class Socket {
   onmessage?: (message: { data: string }) => void;
   onclose?: (close: { code: number }) => void;
   readonly sent: Record<string, Request>[] = [];
+  readyState = 1;
   closed = false;
   constructor(readonly url: string) {
     queueMicrotask(() => this.onopen?.());
