@@ -69,7 +69,7 @@ test('every viewer gets every message through a node failure, and the example st
   const harness = startHarness(site);
   const run = await harness.reach('ready');
 
-  // The SDK's viewer starts on the node that will be killed. The browsers choose at random.
+  // Each client chooses its node at random, so it may or may not start on the one that will be killed.
   const survivors = run.nodes.toSpliced(run.owner, 1);
   const nodes = [run.nodes[run.owner]!, ...survivors];
   await site.start(nodes, run.api_key, run.name);
