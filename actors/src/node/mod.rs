@@ -148,6 +148,7 @@ impl Node {
         let reader = services.reader.clone();
         tokio::spawn(async move { reader.commits().run().await });
         tokio::spawn(services.relay.clone().run(Arc::downgrade(&services.delivery)));
+        tokio::spawn(crate::delivery::presence::outbox::run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::connect::disconnect::run(Arc::downgrade(&services.connector), services.config.offline_after));
         services.inbound.start();
         Ok(Self { services, projector })

@@ -1,4 +1,4 @@
-//! Collects small peer messages about many rooms, so that each node gets one frame instead of one per room.
+//! Collects small peer messages about many rooms or users, so that each node gets one frame instead of one for each.
 
 use std::collections::BTreeMap;
 
@@ -7,15 +7,16 @@ use schema::peer::{ExtraMessage, PeerMessage};
 
 use super::{FRAME_BYTES, Peers};
 
-/// An upper bound of the encoded size of a count or an `Unfollow`.
+/// An upper bound of the encoded size of a count, an `Unfollow`, or a status without its rooms.
 const MESSAGE_BYTES_MAX: usize = 128;
+const ROOM_ID_BYTES: usize = 18;
 
 /// A message that is sent directly overtakes the collected ones.
 #[derive(Default)]
 pub(crate) struct MessageBatches(BTreeMap<NodeId, Vec<PeerMessage>>);
 
 impl MessageBatches {
-    /// `message` must not exceed `MESSAGE_BYTES_MAX`.
+    /// `message` must be of a kind that `MESSAGE_BYTES_MAX` covers.
     pub fn add(&mut self, to: NodeId, message: PeerMessage) {
         self.0.entry(to).or_default().push(message);
     }
@@ -24,8 +25,8 @@ impl MessageBatches {
     pub fn send(self, peers: &Peers, understands_batches: impl Fn(NodeId) -> bool) {
         for (node, messages) in self.0 {
             if messages.len() > 1 && understands_batches(node) {
-                for batch in messages.chunks(FRAME_BYTES / MESSAGE_BYTES_MAX) {
-                    peers.send_extra(node, &ExtraMessage::Batch { messages: batch.to_vec() });
+                for messages in split_into_frames(messages) {
+                    peers.send_extra(node, &ExtraMessage::Batch { messages });
                 }
             } else {
                 messages.iter().for_each(|message| _ = peers.send(node, message));
@@ -34,25 +35,64 @@ impl MessageBatches {
     }
 }
 
+/// A message that exceeds `FRAME_BYTES` gets a frame of its own.
+fn split_into_frames(messages: Vec<PeerMessage>) -> Vec<Vec<PeerMessage>> {
+    let mut frames: Vec<Vec<PeerMessage>> = Vec::new();
+    let mut bytes = 0;
+    for message in messages {
+        let size = size_bound(&message);
+        bytes += size;
+        match frames.last_mut() {
+            Some(frame) if bytes <= FRAME_BYTES => frame.push(message),
+            _ => {
+                bytes = size;
+                frames.push(vec![message]);
+            }
+        }
+    }
+    frames
+}
+
+fn size_bound(message: &PeerMessage) -> usize {
+    match message {
+        PeerMessage::Seen { rooms, .. } => MESSAGE_BYTES_MAX + rooms.len() * ROOM_ID_BYTES,
+        _ => MESSAGE_BYTES_MAX,
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use schema::client::Status;
     use schema::server::Online;
     use schema::viewer::Viewers;
     use schema::wire::to_msgpack;
-    use schema::{RoomId, ServerEvent};
+    use schema::{RoomId, ServerEvent, UserId};
 
     use super::*;
+
+    fn status(rooms: usize) -> PeerMessage {
+        let rooms = vec![RoomId::default(); rooms];
+        PeerMessage::Seen { user: UserId::default(), status: Status::Invisible, last_seen: Some(u64::MAX), rooms }
+    }
+
+    #[test]
+    fn statuses_with_many_rooms_are_split_by_size() {
+        let frames = split_into_frames([10, 20_000, 20_000, 10, 40_000, 10].map(status).into());
+        assert_eq!(frames.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2, 1, 1]);
+    }
 
     #[test]
     fn batched_messages_are_within_the_size_bound() {
         let (room, count) = (RoomId::default(), u32::MAX);
         let messages = [
+            status(0),
+            status(1_000),
             PeerMessage::Unfollow { room },
             PeerMessage::Online { room, count },
             PeerMessage::Viewers { room, count },
             PeerMessage::Told { room, event: ServerEvent::Online(Online { room, count }), except: None },
             PeerMessage::Told { room, event: ServerEvent::Viewers(Viewers { room, count }), except: None },
         ];
-        assert!(messages.iter().all(|message| to_msgpack(message).len() <= MESSAGE_BYTES_MAX));
+        assert!(messages.iter().all(|message| to_msgpack(message).len() <= size_bound(message)));
     }
 }

@@ -11,7 +11,7 @@ use store::RecordsExt;
 use store::op::Op;
 use store::sim::Fault;
 
-use crate::support::{TestCluster, connection_id};
+use crate::support::{TestCluster, connection_id, user};
 
 /// Longer than the offline delay.
 const SETTLE_TIME: Duration = Duration::from_secs(60);
@@ -285,4 +285,34 @@ async fn mention_during_a_partition_is_delivered_afterwards() {
     links.into_iter().for_each(|(from, to)| cluster.net.heal(from, to));
     let mention = cluster.node(1).wait_for_event(1, |event| matches!(event, ServerEvent::Notify(notify) if notify.seq == 2).then_some(()));
     tokio::time::timeout(SETTLE_TIME, mention).await.expect("the mention is delivered");
+}
+
+#[tokio::test(start_paused = true)]
+async fn statuses_that_change_together_share_a_frame() {
+    let cluster = TestCluster::new(2).await;
+    let ann = cluster.user_owned_by(1);
+    let others = (1..=u8::MAX).map(user).filter(|other| cluster.owner(cluster.session_slot(*other)) == NodeId(2));
+    let others: Vec<UserId> = others.take(30).collect();
+    cluster.create_group(1, 1, ann, &others).await;
+    cluster.node(1).attach(ann, 1, Vec::new()).await;
+    for (connection, other) in (1..).zip(&others) {
+        cluster.node(2).attach(*other, connection, Vec::new()).await;
+    }
+    settle().await;
+    let all_are = async |status| {
+        for other in &others {
+            cluster.node(1).wait_for_event(1, |event| reports_status(event, *other, status).then_some(())).await;
+        }
+    };
+
+    let before = cluster.node(2).link_message_count();
+    cluster.node(1).node.handle_client_event(ann, connection_id(1), ClientEvent::Watch(Watch { id: 9, users: others.clone() }));
+    all_are(Status::Online).await;
+    for (connection, other) in (1..).zip(&others) {
+        let busy = ClientEvent::Presence(Presence { id: 3, status: Status::Busy });
+        cluster.node(2).node.handle_client_event(*other, connection_id(connection), busy);
+    }
+    all_are(Status::Busy).await;
+    let frames = cluster.node(2).link_message_count() - before;
+    assert!(frames <= 10, "{frames} frames for 60 statuses");
 }

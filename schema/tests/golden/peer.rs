@@ -3,8 +3,9 @@
 use schema::client::{ClientEvent, Read, RequestHeader, RoomCommand, Status};
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::peer::{
-    DraftState, Forwarded, MessageReceipts, Outcome, PeerMessage, PeerRequest, PeerResponse, ReadMarker, ReceiptAdvance, ReceiptBatch,
-    RoomSnapshot, RoomUpdates, RoomView, SessionRoom, SessionSnapshot, UserChange, UserState,
+    DraftState, ExtraMessage, ExtraRequest, ExtraResponse, Forwarded, JoinedRoom, MessageReceipts, Outcome, PeerMessage, PeerRequest,
+    PeerResponse, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot, RoomUpdates, RoomView, SessionRoom, SessionSnapshot,
+    UserChange, UserState,
 };
 use schema::rest::Committed;
 use schema::server::{Done, Refusal, UserStatus};
@@ -203,6 +204,32 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
     })
 }
 
+fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
+    let room = room();
+    samples!(ExtraMessage {
+        Batch "batch" => ExtraMessage::Batch { messages: vec![PeerMessage::Unfollow { room }, PeerMessage::Online { room, count: 3 }] },
+        MuteCounts "mute_counts" => ExtraMessage::MuteCounts { rooms: vec![room] },
+        UnmuteCounts "unmute_counts" => ExtraMessage::UnmuteCounts { room },
+    })
+}
+
+fn extra_requests() -> Vec<(&'static str, ExtraRequest)> {
+    let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40) };
+    samples!(ExtraRequest {
+        Join "join" => ExtraRequest::Join { rooms: vec![join] },
+        ConfirmChanges "confirm_changes" => ExtraRequest::ConfirmChanges { changes: vec![(ann(), room(), 5)], slots: vec![SlotId(7)] },
+    })
+}
+
+fn extra_responses() -> Vec<(&'static str, ExtraResponse)> {
+    let joined = JoinedRoom { head: 41, online: 2, tail: vec![event(41, 30, EventBody::Erased)], view: Some(Box::new(view())) };
+    samples!(ExtraResponse {
+        Unavailable "unavailable" => ExtraResponse::Unavailable,
+        Join "join" => ExtraResponse::Join { rooms: vec![Some(joined), None] },
+        ConfirmChanges "confirm_changes" => ExtraResponse::ConfirmChanges {},
+    })
+}
+
 macro_rules! assert_matches_golden_files {
     ($kind:literal, $type:ty, $samples:expr) => {
         let samples = $samples;
@@ -216,4 +243,7 @@ fn peer_messages_match_the_golden_files() {
     assert_matches_golden_files!("peer_word", PeerMessage, messages());
     assert_matches_golden_files!("peer_question", PeerRequest, requests());
     assert_matches_golden_files!("peer_answer", PeerResponse, responses());
+    assert_matches_golden_files!("peer_extra_message", ExtraMessage, extra_messages());
+    assert_matches_golden_files!("peer_extra_request", ExtraRequest, extra_requests());
+    assert_matches_golden_files!("peer_extra_response", ExtraResponse, extra_responses());
 }

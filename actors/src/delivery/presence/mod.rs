@@ -35,6 +35,7 @@ struct Inner {
     unreported: HashSet<UserId>,
     /// For each locally owned session, the nodes that have watchers of its user.
     watching_nodes: FastMap<UserId, Vec<NodeId>>,
+    outbox: outbox::Outbox,
     interner: RoomInterner,
     /// Covers only locally owned sessions.
     disconnected: DisconnectedUsers,
@@ -264,7 +265,7 @@ impl Inner {
         self.users.entry(user).or_default().status = (status != Status::Offline).then_some(status);
         self.remove_if_unused(user);
         if before != status {
-            self.notify_nodes(subscribers, user, last_seen);
+            self.notify_nodes(user, last_seen);
         }
         if self.unreported.remove(&user) {
             self.notify_first_status(subscribers, user);
@@ -313,7 +314,7 @@ impl Inner {
         if changed {
             // Other nodes receive the rooms together with the status, so an offline user needs no update.
             if is_online {
-                self.notify_nodes(subscribers, user, None);
+                self.notify_nodes(user, None);
             }
             self.recheck_visibility(subscribers, user);
         }
@@ -324,6 +325,7 @@ impl Inner {
 mod attachment;
 mod conceal;
 mod disconnected;
+pub(crate) mod outbox;
 mod packed;
 pub mod remote;
 mod snapshots;

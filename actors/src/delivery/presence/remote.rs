@@ -23,7 +23,7 @@ pub const WATCH_BATCH_DELAY: Duration = Duration::from_millis(50);
 /// The session owner's side.
 impl Presence {
     /// Registers `node` as a watcher of `users` and sends it their statuses, except for offline users who `may_connect` soon.
-    pub fn add_watching_node(&self, subscribers: &Subscribers, node: NodeId, users: Vec<UserId>, may_connect: impl Fn(UserId) -> bool) {
+    pub fn add_watching_node(&self, _: &Subscribers, node: NodeId, users: Vec<UserId>, may_connect: impl Fn(UserId) -> bool) {
         let mut inner = self.0.lock();
         for user in users {
             let nodes = inner.watching_nodes.entry(user).or_default();
@@ -31,7 +31,7 @@ impl Presence {
                 nodes.push(node);
             }
             if inner.status(user) != Status::Offline || !may_connect(user) {
-                subscribers.send_to_node(node, &inner.status_message(user, None));
+                inner.outbox.add(node, user, None);
             }
         }
     }
@@ -85,7 +85,7 @@ impl Presence {
         let (mut inner, mut updates) = (self.0.lock(), HashMap::<ConnectionId, Vec<UserStatus>>::new());
         for user in users.iter().copied() {
             if inner.status(user) == Status::Offline {
-                inner.notify_nodes(subscribers, user, None);
+                inner.notify_nodes(user, None);
                 if inner.unreported.remove(&user) {
                     inner
                         .first_status_updates(user)
@@ -170,13 +170,10 @@ impl Inner {
         deltas
     }
 
-    pub(super) fn notify_nodes(&self, subscribers: &Subscribers, user: UserId, last_seen: Option<u64>) {
-        let Some(nodes) = self.watching_nodes.get(&user) else { return };
-        let message = self.status_message(user, last_seen);
-        nodes.iter().for_each(|node| _ = subscribers.send_to_node(*node, &message));
-    }
-    fn status_message(&self, user: UserId, last_seen: Option<u64>) -> PeerMessage {
-        PeerMessage::Seen { user, status: self.status(user), last_seen, rooms: self.rooms_of(user) }
+    pub(super) fn notify_nodes(&mut self, user: UserId, last_seen: Option<u64>) {
+        for node in self.watching_nodes.get(&user).into_iter().flatten() {
+            self.outbox.add(*node, user, last_seen);
+        }
     }
     pub(super) fn rooms_of(&self, user: UserId) -> Vec<RoomId> {
         self.interner.resolve(self.rooms(&user)).collect()
