@@ -316,3 +316,18 @@ async fn statuses_that_change_together_share_a_frame() {
     let frames = cluster.node(2).link_message_count() - before;
     assert!(frames <= 10, "{frames} frames for 60 statuses");
 }
+
+#[tokio::test(start_paused = true)]
+async fn watcher_on_another_node_gets_the_last_seen_time() {
+    let (cluster, bob) = watch_bob(TestCluster::new(3).await, 1).await;
+    cluster.node(1).node.detach(bob, connection_id(1));
+    settle().await;
+    let last_seen = cluster.node(2).find_all(|command| match command {
+        WorkerCommand::Send { event, .. } => match event.event() {
+            ServerEvent::Presence(presence) => presence.users.first().map(|user| (user.status, user.last_seen.is_some())),
+            _ => None,
+        },
+        _ => None,
+    });
+    assert_eq!(last_seen.last(), Some(&(Status::Offline, true)));
+}

@@ -194,7 +194,14 @@ impl Step {
         let detail = format!("connections {:?}{}", self.connections, when.unwrap_or_default());
         let spread =
             Measurement::new(format!("{}: spread", self.change.name()), spread_percent(&self.connections), "% of the mean", detail);
-        if has_limit { results.add_with_limit(spread, SPREAD_PERCENT_MAX) } else { results.add(spread) }
+        if !has_limit {
+            return results.add(spread);
+        }
+        results.add_with_limit(spread, SPREAD_PERCENT_MAX);
+        if let Some(after) = self.balanced_after {
+            let time = Measurement::new(format!("{}: time to spread", self.change.name()), after.as_secs_f64(), "s", String::new());
+            results.add_with_limit(time, SPREAD_TIMEOUT.as_secs_f64());
+        }
     }
 }
 

@@ -37,6 +37,11 @@ impl Outbox {
         let queued = self.unsent.entry((to, user)).or_default();
         *queued = last_seen.or(*queued);
     }
+
+    /// For users whose statuses become unknown, and would be sent as offline.
+    pub(super) fn discard(&mut self, filter: impl Fn(UserId) -> bool) {
+        self.unsent.retain(|(_, user), _| !filter(*user));
+    }
 }
 
 impl Inner {

@@ -60,6 +60,7 @@ impl Presence {
         let were_online: Vec<UserId> = were_online.collect();
         were_online.iter().for_each(|user| inner.reset_notified(*user));
         inner.unreported.extend(were_online);
+        inner.outbox.discard(&filter);
         inner.reset_ownership(filter, is_local, |_, _| false)
     }
     /// Gives up session ownership of the matching users. Local watchers keep the last status until the new owner reports one.
@@ -113,8 +114,15 @@ impl Presence {
         if !inner.watchers.contains_key(&user) || !is_from_session_owner() {
             return OnlineDeltas::new();
         }
-        inner.users.entry(user).or_default();
         let rooms = inner.interner.acquire(rooms);
+        if status == Status::Offline {
+            // A user who has left comes without rooms, so the watchers are told while they may still see that user.
+            inner.store_status(subscribers, user, status, last_seen);
+            let deltas = inner.replace_rooms(subscribers, user, rooms);
+            inner.recheck_visibility(subscribers, user);
+            return deltas;
+        }
+        inner.users.entry(user).or_default();
         let deltas = inner.replace_rooms(subscribers, user, rooms);
         inner.store_status(subscribers, user, status, last_seen);
         deltas
