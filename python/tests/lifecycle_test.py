@@ -180,6 +180,25 @@ class LifecycleTest(unittest.IsolatedAsyncioTestCase):
             self.assertEqual(self.tokens, ["first", "resume", "resume", "second"])
             self.assertEqual([notice.error.code for notice in client._session.notices], ["offline"] * 2)
 
+    async def test_heartbeats_are_answered_and_a_silent_server_is_pinged_and_left(self):
+        self.level = 5
+        clock = self.enterContext(mock.patch("hubbub.realtime.link.time")).monotonic
+        clock.return_value = 0
+        async with RealtimeClient(self.url, access_token) as client:
+            socket = await self.sockets.get()
+            clock.return_value = 1_000
+            await self.post(socket, 2, "wakes the client")
+            await anext(client.messages())
+            await socket.send(json.dumps({"heartbeat": {}}))
+            while "heartbeat" not in (frame := json.loads(await socket.recv())):
+                self.assertNotIn("ping", frame)
+            clock.return_value = 2_100
+            while "ping" not in json.loads(await socket.recv()):
+                pass
+            clock.return_value = 2_110
+            await self.sockets.get()
+            self.assertEqual((await anext(client.notices())).error.code, "offline")
+
     async def test_a_final_close_code_stops_the_client(self):
         for code in (1009, 4100, 4199):
             async with RealtimeClient(self.url, access_token) as client:

@@ -267,7 +267,7 @@ plain! {
     StateHash { id: u32, room: RoomId, from: u64, to: u64 }
     /// Send ephemeral data (at most 4 KiB) to the other members. No response.
     Signal { room: RoomId, kind: String, data: String }
-    /// Keep the connection alive when nothing else was sent for one heartbeat interval.
+    /// Check the connection. Below level 5, send it when nothing else was sent for one heartbeat interval.
     Ping { id: u32 }
     /// Send a request to one of the room's services, such as `documents`. `data` is JSON text. Requires level 3.
     /// From level 5, the service `resume` of the nil room renews a resume token.

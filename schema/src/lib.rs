@@ -14,6 +14,8 @@ pub mod emoji;
 pub mod event;
 pub mod fate;
 pub mod fold;
+#[doc(hidden)]
+pub mod frames;
 pub mod hash;
 pub mod id;
 mod kind;

@@ -67,7 +67,7 @@ server_events! {
         installation: InstallationId,
         /// The node's clock, as Unix time in milliseconds.
         now: u64,
-        /// The client must send a message, such as `ping`, at least this often.
+        /// Below level 5, the client must send a message, such as `ping`, at least this often. Two silent intervals close any connection.
         heartbeat_ms: u32,
         limits: ClientLimits,
         rooms: Vec<RoomState>,

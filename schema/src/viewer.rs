@@ -12,7 +12,7 @@ server_events! {
     Subscribed {
         room: RoomId,
         installation: InstallationId,
-        /// The client must send a message, such as `ping`, at least this often.
+        /// Below level 5, the client must send a message, such as `ping`, at least this often. Two silent intervals close any connection.
         heartbeat_ms: u32,
         settings: RoomSettings,
         access: RoomAccess,

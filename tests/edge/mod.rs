@@ -3,6 +3,7 @@
 mod attention;
 mod capacity;
 mod frames;
+mod heartbeats;
 mod hello;
 mod keep_alive;
 mod limits;

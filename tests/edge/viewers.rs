@@ -10,6 +10,7 @@ use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 use serde_json::json;
 
+use crate::edge::heartbeats::expect_heartbeat;
 use crate::support::edge::{TestEdge, message, room, user};
 use crate::support::ws_client::Client;
 
@@ -156,4 +157,18 @@ fn an_address_cannot_open_anonymous_connections_without_limit() {
     }
     let mut fifth = Client::connect(edge.address, Format::Json);
     assert_eq!(refusal(&mut fifth, json!({ "subscribe": { "id": 1, "room": room(1) } })), ErrorCode::RateLimited);
+}
+
+#[test]
+fn an_anonymous_viewer_of_level_5_gets_a_heartbeat_at_once_and_may_answer() {
+    let edge = TestEdge::with(Limits { heartbeat_ms: 600_000, ..Limits::default() });
+    for level in [4, 5] {
+        let mut viewer = subscribe(&edge, Client::connect_at(edge.address, &format!("/v1/ws?level={level}"), Format::Json), false);
+        if level == 5 {
+            expect_heartbeat(&mut viewer);
+            viewer.send_text(r#"{"heartbeat":{}}"#);
+        }
+        viewer.send_text(r#"{"ping":{"id":1}}"#);
+        assert!(matches!(viewer.event(), ServerEvent::Pong(_)));
+    }
 }

@@ -405,6 +405,17 @@ class OpenRoom(unittest.TestCase):
         owner.rest("PUT", f"/v1/rooms/{room}/access", {"viewers": "closed"})
         self.assertEqual(viewer.until("unsubscribed"), {"room": room, "reason": "closed"})
 
+    def test_an_anonymous_viewer_gets_a_heartbeat_and_answers(self):
+        owner, viewer, room = self.person("ann"), Person(self.node.address), uuid7()
+        owner.does("create", room, kind="group", settings={"name": "stage"})
+        owner.rest("PUT", f"/v1/rooms/{room}/access", {"viewers": "anyone"})
+        viewer.socket = connect(f"ws://{self.node.address}/v1/ws?level=5")
+        self.addCleanup(viewer.socket.close)
+        self.assertEqual(viewer.answer("subscribe", room=room)[0], "ok")
+        viewer.send({"heartbeat": viewer.until("heartbeat")})
+        self.assertEqual(viewer.answer("ping")[0], "pong")
+        self.assertEqual([frame for frame in viewer.heard if "error" in frame], [])
+
     def test_an_author_in_a_large_room_gets_counts_of_readers(self):
         author, reader, room = self.person("ann"), self.person("bob"), uuid7()
         key = Chat(self.node.address)

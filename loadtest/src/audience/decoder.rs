@@ -5,6 +5,7 @@ use std::collections::hash_map::{Entry, HashMap};
 use std::ops::Range;
 
 use anyhow::{Context, Result, bail, ensure};
+use schema::frames::HEARTBEAT_LEVEL;
 use schema::viewer::SubscriptionStart;
 use schema::wire::Format;
 use schema::{Event, EventBody, RoomId, ServerEvent};
@@ -28,7 +29,7 @@ pub enum Update {
     /// A member's connection is ready. Missed events follow as `Events` or `Gap`.
     Ready {
         head: u64,
-        heartbeat_ms: u32,
+        heartbeat_ms: Option<u32>,
     },
     Events(Batch),
     Gap {
@@ -96,7 +97,7 @@ fn parse_hubbub(message: &[u8], room: RoomId, log: &mut Log) -> Result<Update> {
         }
         ServerEvent::Ready(ready) => {
             let state = ready.rooms.iter().find(|state| state.room == room).context("`ready` does not list the room")?;
-            Update::Ready { head: state.head, heartbeat_ms: ready.heartbeat_ms }
+            Update::Ready { head: state.head, heartbeat_ms: (ready.level < HEARTBEAT_LEVEL).then_some(ready.heartbeat_ms) }
         }
         ServerEvent::Gap(gap) => Update::Gap { from: gap.from, to: gap.to },
         ServerEvent::Error(refusal) => {

@@ -5,12 +5,13 @@ use std::ops::Range;
 
 use anyhow::{Result, ensure};
 use bytes::BytesMut;
+use schema::wire::Format;
 
 use super::cursor::Cursor;
 use super::decoder::{Batch, Decoder, Update};
 use super::job::{Protocol, Schedule, Tally};
 use super::requests;
-use crate::client::frame;
+use crate::client::{answer_heartbeat, frame};
 use crate::peers::adapter::find;
 
 const PING: u8 = 9;
@@ -75,9 +76,11 @@ impl Viewer {
         (self.phase, self.is_fetching, self.partial) = (Phase::Offline, false, Vec::new());
     }
 
-    /// Sends a ping, and repeats a history request that failed.
+    /// Sends a ping if the server needs one, and repeats a history request that failed.
     pub fn on_timer(&mut self, shared: &mut Shared) {
-        requests::ping(&mut shared.out);
+        if self.heartbeat_ms.is_some() {
+            requests::ping(&mut shared.out);
+        }
         self.schedule_ping(shared.now_us, 0.9);
         self.fetch_missing(shared);
     }
@@ -146,6 +149,10 @@ impl Viewer {
     /// Sets `unread` to the seq and ordinal of the latest live event.
     fn on_message(&mut self, message: &[u8], unread: &mut Option<(u64, u64)>, shared: &mut Shared) -> Result<(), Stop> {
         let Shared { protocol, decoder, tally, schedule, now_us, out } = shared;
+        if answer_heartbeat(out, Format::Json, message) {
+            self.heartbeat_ms = None;
+            return Ok(());
+        }
         let count = |tally: &mut Tally, batch: &Batch, seqs: &Range<u64>| {
             tally.events += seqs.end - seqs.start;
             let posts = batch.posts.iter().filter(|(seq, _)| seqs.contains(seq));
@@ -179,7 +186,7 @@ impl Viewer {
             }
             Update::Ready { head, heartbeat_ms } => {
                 protocol.room().into_iter().for_each(|room| requests::show(out, room));
-                (*head, Some(*heartbeat_ms))
+                (*head, *heartbeat_ms)
             }
             Update::Gap { from, to } => {
                 expect_position(&self.cursor, from.saturating_sub(1))?;

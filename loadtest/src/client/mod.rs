@@ -32,6 +32,7 @@ pub(crate) use http::JSON;
 pub use http::{Api, Target};
 pub use log::RoomLog;
 pub(crate) use retry::Backoff;
+pub(crate) use socket::answer_heartbeat;
 pub use socket::{Received, Socket};
 pub use stream::Stream;
 pub use trust::{Tls, Trust};

@@ -3,6 +3,7 @@
 use std::io;
 
 use bytes::{Buf, BytesMut};
+use schema::frames::heartbeat;
 use schema::wire::Format;
 use schema::{ClientEvent, ServerEvent};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, Interest};
@@ -50,8 +51,7 @@ impl Socket {
 
     /// Queues an event. `receive` sends the queued bytes.
     pub fn push(&mut self, event: &ClientEvent) {
-        let opcode = if self.format == Format::Json { frame::TEXT } else { frame::BINARY };
-        frame::write(&mut self.out, opcode, &self.format.encode(event), rand::random());
+        write_message(&mut self.out, self.format, &self.format.encode(event));
     }
 
     pub fn unsent_bytes(&self) -> usize {
@@ -104,6 +104,9 @@ impl Socket {
         while let Some(message) = self.incoming.next_message()? {
             match message {
                 Message::Text(body) | Message::Binary(body) => {
+                    if answer_heartbeat(&mut self.out, self.format, &body) {
+                        continue;
+                    }
                     let event = ServerEvent::decode(self.format, &body).map_err(|error| Error::Event(error.0))?;
                     return Ok(Some(Received::Event(Box::new(event))));
                 }
@@ -128,6 +131,20 @@ impl Socket {
     pub fn into_raw(self) -> (Stream, BytesMut) {
         (self.stream, self.incoming.buffer)
     }
+}
+
+/// Appends the answer to `out` if `message` is the server's `heartbeat`, and returns whether it is.
+pub(crate) fn answer_heartbeat(out: &mut BytesMut, format: Format, message: &[u8]) -> bool {
+    let is_heartbeat = message == heartbeat(format);
+    if is_heartbeat {
+        write_message(out, format, message);
+    }
+    is_heartbeat
+}
+
+fn write_message(out: &mut BytesMut, format: Format, payload: &[u8]) {
+    let opcode = if format == Format::Json { frame::TEXT } else { frame::BINARY };
+    frame::write(out, opcode, payload, rand::random());
 }
 
 async fn read_headers(stream: &mut Stream, buffer: &mut BytesMut) -> Result<String, Error> {

@@ -1,4 +1,4 @@
-"""One WebSocket: matches responses to requests, sends heartbeats and detects a silent server."""
+"""One WebSocket: matches responses to requests, handles heartbeats and detects a silent server."""
 
 import asyncio
 import json
@@ -20,6 +20,10 @@ from .errors import RealtimeError, error_of
 
 TICK_S = 0.25
 """The resolution of retry delays and deadlines."""
+HEARTBEAT_LEVEL = 5
+"""From this protocol level on, the server sends the heartbeats."""
+QUIET_INTERVALS = 1.8
+"""The server's heartbeat is overdue after this many times `heartbeat_ms`."""
 PONG_TIMEOUT_S = 5
 RESPONSE_TIMEOUT_S = 30
 INCOMING_BYTES_MAX = 128 << 20
@@ -82,11 +86,14 @@ class Link:
         self._pending: dict[int, Pending] = {}
         self._subscribing: dict[str, int] = {}
         self._heartbeat_s = 0.0
+        self._is_server_driven = False
+        self._sent_at = self._received_at = time.monotonic()
         self._ping_at = math.inf
         self._silence_deadline = time.monotonic() + RESPONSE_TIMEOUT_S
 
     def send(self, kind: str, body: Json) -> None:
         self._outgoing.put_nowait(encode(kind, body))
+        self._sent_at = time.monotonic()
 
     def request(self, kind: str, body: Json, on_reply: OnReply) -> None:
         """Call `on_reply` once: with the response, or with `offline` if the link closes first. For `subscribe` that is `subscribed`."""
@@ -120,6 +127,7 @@ class Link:
     async def _read(self) -> None:
         while True:
             frame = json.loads(await self._socket.recv())
+            self._received_at = time.monotonic()
             self._silence_deadline = math.inf
             for kind, body in frame.items() if isinstance(frame, dict) else ():
                 if isinstance(body, dict):
@@ -131,7 +139,11 @@ class Link:
             self.is_ready = self.was_served = True
             self.level = body.get("level", 0)
             self._heartbeat_s = body["heartbeat_ms"] / 1000
+            self._is_server_driven = self.level >= HEARTBEAT_LEVEL
             self._schedule_ping()
+        if kind == "heartbeat":
+            self._is_server_driven = True
+            self.send("heartbeat", {})
         if kind not in ("ok", "error", "history", "messages", "rpc", "subscribed"):
             return self._on_frame(kind, body)
         number = self._subscribing.pop(body["room"], 0) if kind == "subscribed" else body["id"]
@@ -167,12 +179,18 @@ class Link:
             now, oldest = time.monotonic(), next(iter(self._pending.values()), None)
             if now > self._silence_deadline or (oldest and now > oldest.deadline):
                 raise RealtimeError("the server did not respond in time")
-            if now >= self._ping_at:
+            if self._is_ping_due(now):
                 self.send("ping", {"id": next(self._ids)})
                 self._silence_deadline = min(self._silence_deadline, now + PONG_TIMEOUT_S)
                 self._schedule_ping()
             if self.is_ready:
                 self._pump(self)
+
+    def _is_ping_due(self, now: float) -> bool:
+        if not self._is_server_driven:
+            return now >= self._ping_at
+        quiet_s = now - min(self._sent_at, self._received_at)
+        return quiet_s >= QUIET_INTERVALS * self._heartbeat_s and self._silence_deadline == math.inf
 
     def _schedule_ping(self) -> None:
         self._ping_at = time.monotonic() + self._heartbeat_s * random.uniform(0.75, 0.95)

@@ -8,6 +8,7 @@ mod event;
 mod features;
 mod files;
 mod fold;
+mod frames;
 mod peer;
 mod positions;
 mod record;

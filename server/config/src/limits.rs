@@ -54,7 +54,8 @@ pub struct Limits {
     pub read_bytes_per_turn_max: usize,
     /// How long a busy I/O worker lets requests gather between reads, in microseconds. It saves CPU and adds up to this much latency.
     ///
-    /// It applies only while about 500 or more connections of the worker send per second. 0 turns it off.
+    /// It applies only while about 500 or more connections of the worker send per second, or answer a sweep of heartbeats.
+    /// 0 turns it off.
     pub read_window_us: u32,
     /// Requests in flight per connection. At the limit, reading pauses (TCP backpressure).
     pub requests_in_flight_max: u8,
@@ -93,6 +94,9 @@ pub struct Limits {
     pub memory_hard_percent: u8,
 
     /// Client heartbeat interval. After two missed heartbeats: close 4002.
+    ///
+    /// From protocol level 5 the server sends the heartbeats, after this much silence, or after 50 s with the default. Behind a proxy that
+    /// closes idle connections in less than 60 s, set it to half of the proxy's timeout.
     pub heartbeat_ms: u32,
     /// Time a client has to acknowledge a close frame.
     pub linger_ms: u32,

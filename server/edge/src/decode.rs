@@ -5,9 +5,10 @@
 use std::collections::HashMap;
 
 use schema::client::{ClientEvent, Create, Settings};
+use schema::frames::ExtraClientEvent;
 use schema::limits;
 use schema::server::Refusal;
-use schema::wire::Format;
+use schema::wire::{DecodeError, Format};
 use schema::{ErrorCode, RoomSettings};
 use serde::Deserialize;
 
@@ -24,8 +25,7 @@ pub struct EventPolicy {
 
 pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, Refusal> {
     let event = ClientEvent::decode(format, bytes).map_err(|error| {
-        // An error inside an event starts with the field's name, so this prefix means an unknown event type.
-        let code = if error.0.starts_with("unknown variant") { ErrorCode::UnknownEvent } else { ErrorCode::BadRequest };
+        let code = if is_unknown_event(&error) { ErrorCode::UnknownEvent } else { ErrorCode::BadRequest };
         Refusal { message: error.0, ..Refusal::new(request_id(format, bytes), code) }
     })?;
     match overlong_field(&event) {
@@ -35,6 +35,23 @@ pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, Refusal> {
             Err(Refusal { message, ..Refusal::new(event_policy(&event).id.unwrap_or(0), ErrorCode::TooLong) })
         }
     }
+}
+
+/// Tries the frames that `ClientEvent` lacks, after `decode` has returned `refusal`.
+pub(crate) fn decode_extra(format: Format, bytes: &[u8], refusal: Refusal) -> Result<ExtraClientEvent, Refusal> {
+    if refusal.code != ErrorCode::UnknownEvent {
+        return Err(refusal);
+    }
+    match format.decode(bytes) {
+        Ok(event) => Ok(event),
+        Err(error) if is_unknown_event(&error) => Err(refusal),
+        Err(error) => Err(Refusal { message: error.0, ..Refusal::new(refusal.id, ErrorCode::BadRequest) }),
+    }
+}
+
+/// An error inside an event starts with the field's name, so this prefix means an unknown event type.
+fn is_unknown_event(error: &DecodeError) -> bool {
+    error.0.starts_with("unknown variant")
 }
 
 /// Extracts the `id` from an event that failed to decode, or returns 0.

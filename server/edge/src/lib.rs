@@ -24,6 +24,7 @@ mod read_window;
 mod refuse;
 mod rooms;
 mod slab;
+mod sweeps;
 mod tick;
 pub mod tls;
 mod tls_stream;

@@ -9,6 +9,8 @@ const PERIOD_US: u64 = 100_000;
 const SENDERS_MIN: u32 = 48;
 /// A read this large is cheap per request, and a pause would limit throughput.
 const FULL_BATCH: usize = 64;
+/// The answers to a sweep of heartbeats are spread over the clients' round-trip times.
+const SWEEP_US: u64 = 1_000_000;
 const WORD_BITS: usize = u64::BITS as usize;
 const WORDS: usize = 8;
 
@@ -20,6 +22,10 @@ pub struct ReadWindow {
     senders: [u64; WORDS],
     previous_senders: u32,
     messages: usize,
+    /// The current read found an answer to a heartbeat.
+    has_answer: bool,
+    /// Until then, more answers are likely to follow one.
+    sweep_ends_us: u64,
 }
 
 impl ReadWindow {
@@ -34,6 +40,17 @@ impl ReadWindow {
         self.messages += 1;
     }
 
+    pub fn sent_heartbeats(&mut self, count: usize, now_us: u64) {
+        if count >= SENDERS_MIN as usize {
+            self.sweep_ends_us = now_us + SWEEP_US;
+        }
+    }
+
+    /// Records an answer to a heartbeat.
+    pub fn answered(&mut self) {
+        self.has_answer = true;
+    }
+
     /// Ends a read that began at `now_us`, and returns the earliest time of the next one if it should wait. That time is a multiple
     /// of the window, so that workers with the same clock read together.
     pub fn next_read_us(&mut self, now_us: u64) -> Option<u64> {
@@ -44,7 +61,9 @@ impl ReadWindow {
             self.period = period;
         }
         let messages = std::mem::take(&mut self.messages);
-        let should_wait = self.window_us > 0 && self.previous_senders >= SENDERS_MIN && (1..FULL_BATCH).contains(&messages);
+        let expects_requests = messages > 0 && self.previous_senders >= SENDERS_MIN;
+        let expects_answers = std::mem::take(&mut self.has_answer) && now_us < self.sweep_ends_us;
+        let should_wait = self.window_us > 0 && messages < FULL_BATCH && (expects_requests || expects_answers);
         should_wait.then(|| (now_us / self.window_us + 1) * self.window_us)
     }
 }
@@ -90,6 +109,17 @@ mod tests {
     #[test]
     fn pauses_end_when_the_traffic_does() {
         assert_eq!(read(&mut after_a_period(2_000, 200), 1, 200_300), None);
+    }
+
+    #[test]
+    fn only_the_answers_to_a_large_recent_sweep_are_read_in_windows() {
+        for (heartbeats, now_us, expected) in [(400, 10_300, Some(12_000)), (10, 10_300, None), (400, 2_000_000, None)] {
+            let mut window = ReadWindow::new(2_000);
+            window.sent_heartbeats(heartbeats, 0);
+            assert_eq!(read(&mut window, 1, 5_000), None);
+            window.answered();
+            assert_eq!(window.next_read_us(now_us), expected);
+        }
     }
 
     #[test]

@@ -6,6 +6,7 @@
 
 use std::net::{IpAddr, TcpStream};
 
+use schema::frames::HEARTBEAT_LEVEL;
 use schema::wire::Format;
 use schema::{ConnectionId, UserId};
 
@@ -45,9 +46,12 @@ pub struct Entry {
     pub peer_closed: bool,
     /// The node is draining, and the connection closes as soon as its requests are answered.
     pub draining: bool,
+    /// The worker has sent `heartbeat`, and no byte has arrived since.
+    pub awaits_answer: bool,
     /// The second in which an event without an ID was last rejected, or 0 if none was. It wraps after 18 hours.
     pub refused_at: u16,
-    /// When the last byte arrived. Before `hello`, when the connection opened; while closing, when closing started.
+    /// When the last byte arrived. Before `hello`, when the connection opened; with `awaits_answer`, when the heartbeat was sent; while
+    /// closing, when closing started.
     pub last_activity: Tick,
     /// The time of the next deadline check. Earlier timers that are still on the wheel are ignored.
     pub check_at: Tick,
@@ -81,6 +85,7 @@ impl Entry {
             unread: false,
             peer_closed: false,
             draining: false,
+            awaits_answer: false,
             last_activity: Tick(0),
             check_at: Tick(0),
             parser: Parser::default(),
@@ -92,6 +97,15 @@ impl Entry {
     /// Returns whether the connection's phase allows it to receive room events. This does not check room membership.
     pub fn accepts_events(&self) -> bool {
         matches!(self.phase, Phase::Syncing | Phase::Live)
+    }
+    /// Returns whether the client expects the server to send the heartbeats.
+    pub fn gets_heartbeats(&self) -> bool {
+        u16::from(self.level) >= HEARTBEAT_LEVEL
+    }
+    /// Restarts the connection's silence.
+    pub fn mark_active(&mut self, now: Tick) {
+        self.last_activity = now;
+        self.awaits_answer = false;
     }
 }
 

@@ -93,6 +93,7 @@ export class Client extends Emitter<ClientEvents> {
     this.rest = reads(this.auth.ask, () => (this.rooms.encrypted.size > 0 || (this.ready && this.ready.level >= 4) ? LEVEL : undefined));
     const tokens = helloTokens(this.auth, (request) => direct.request('rpc', request));
     const direct: Connection = new Connection({ ...options, addresses, hello: async (stale) => this.hello(await tokens.next(stale), device) });
+    direct.on('ready', (ready) => tokens.renew(ready.level));
     direct.on('said', () => tokens.renew(direct.state === 'open' && this.ready ? this.ready.level : 0));
     const { share } = options;
     this.shared = share ? new SharedLink({ ...options, direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share }) : null;

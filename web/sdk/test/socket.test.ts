@@ -110,6 +110,53 @@ describe.each([
     expect(hellos()).toHaveLength(1);
   });
 
+  describe('with a server that sends heartbeats', () => {
+    beforeEach(() => {
+      server.level = 5;
+    });
+
+    test.each<[string, Options]>([
+      ['with timers', {}],
+      ['without timers', { ticker: { every: () => () => undefined } }],
+    ])('answers them, renews its resume token and never pings, %s', async (_name, options) => {
+      start(options);
+      for (let round = 0; round < 12; round++) {
+        await advance(49_900);
+        server.sockets[0]!.push({ heartbeat: {} });
+        await advance(100);
+      }
+      expect(['heartbeat', 'rpc', 'ping', 'hello'].map((name) => server.all(name).length)).toEqual([12, 1, 0, 1]);
+    });
+
+    test('replaces a dead socket after a minute', async () => {
+      start();
+      await advance(1_000);
+      silence();
+      await advance(58_000);
+      expect(hellos()).toHaveLength(1);
+      await advance(6_000);
+      expect(hellos()).toHaveLength(2);
+    });
+
+    test('pings when no heartbeat comes, as for a client that only sends, and keeps a socket that responds', async () => {
+      start();
+      await advance(120_000);
+      expect([server.all('ping').length, hellos().length]).toEqual([2, 1]);
+    });
+
+    test('learns of them from the first one, and pings again on an older node', async () => {
+      server.level = 4;
+      start();
+      await advance(1_000);
+      server.sockets[0]!.push({ heartbeat: {} });
+      await advance(45_000);
+      expect(server.all('ping')).toHaveLength(0);
+      server.disconnect();
+      await advance(30_000);
+      expect(server.all('ping')).toHaveLength(1);
+    });
+  });
+
   test.each(['onclose', 'onerror'] as const)('reports sockets that end with %s while HTTP works, but not an outage', async (event) => {
     const { errors } = start({ open: dialler(event).open });
     await advance(60_000);

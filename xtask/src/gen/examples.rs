@@ -54,7 +54,7 @@ pub fn body_type<'a>(types: &'a Types, file: &str) -> Option<&'a str> {
     types.all.keys().map(String::as_str).filter(|name| file.starts_with(name)).max_by_key(|name| name.len())
 }
 
-/// Returns the names and contents of the golden JSON files of one kind, sorted by name.
+/// Returns the names and contents of the golden JSON files of one kind, sorted by name. Frames include those in `extra_<kind>`.
 pub fn golden(root: &Path, kind: &str) -> Result<Vec<(String, Value)>> {
     let folder = root.join("schema/golden").join(kind);
     let mut files = BTreeMap::new();
@@ -64,6 +64,9 @@ pub fn golden(root: &Path, kind: &str) -> Result<Vec<(String, Value)>> {
             let value = serde_json::from_slice(&fs::read(&path)?).with_context(|| format!("invalid JSON in {}", path.display()))?;
             files.insert(name.to_owned(), value);
         }
+    }
+    if matches!(kind, "client" | "server") {
+        files.extend(golden(root, &format!("extra_{kind}"))?);
     }
     Ok(files.into_iter().collect())
 }

@@ -5,6 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::frames::{ExtraClientEvent, ExtraServerEvent};
 use schema::routes::{Body, ROUTES};
 use schema::{client::ClientEvent, rest, server::ServerEvent};
 use schemars::generate::{SchemaGenerator, SchemaSettings};
@@ -44,12 +45,14 @@ impl Types {
     pub fn collect() -> Self {
         let client = definitions(SchemaSettings::draft2020_12().for_deserialize(), |g| {
             g.subschema_for::<ClientEvent>();
+            g.subschema_for::<ExtraClientEvent>();
             for body in ROUTES.iter().filter_map(|route| route.request) {
                 (body.register)(g);
             }
         });
         let server = definitions(SchemaSettings::draft2020_12().for_serialize(), |g| {
             g.subschema_for::<ServerEvent>();
+            g.subschema_for::<ExtraServerEvent>();
             for body in ROUTES.iter().filter_map(|route| route.response) {
                 (body.register)(g);
             }
@@ -65,6 +68,8 @@ impl Types {
                 types.all.insert(types.name(direction, &name), schema);
             }
         }
+        merge_extra_variants(&mut types.all, "ClientEvent");
+        merge_extra_variants(&mut types.all, "ServerEvent");
         // The crate uses a string so that it can hold a newer node's code, but the value is always an `ErrorCode`.
         types.all.get_mut("Problem").expect("Problem was collected")["properties"]["code"] =
             serde_json::json!({ "$ref": format!("{REF_PREFIX}ErrorCode") });
@@ -93,6 +98,13 @@ impl Types {
             _ => {}
         }
     }
+}
+
+/// Only Rust needs a second type for the frames of later releases.
+fn merge_extra_variants(all: &mut Schemas, union: &str) {
+    let extra = all.remove(&format!("Extra{union}")).expect("the extra frames were collected");
+    let variants = all.get_mut(union).and_then(|schema| schema["oneOf"].as_array_mut()).expect("an event is a union");
+    variants.extend(extra["oneOf"].as_array().expect("an event is a union").iter().cloned());
 }
 
 /// Optional fields are omitted and never `null`. The server writes them that way, and clients should too.

@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::core::{Core, Effects, Timing};
 use crate::client::frame::{self, Incoming, Message};
-use crate::client::{Error, Socket, Stream, Target};
+use crate::client::{Error, Socket, Stream, Target, answer_heartbeat};
 use crate::history::{Entry, Recorder};
 use crate::measure::ActionKind;
 use crate::report::Offending;
@@ -30,6 +30,8 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(20);
 const HELLO_TOKEN_VALIDITY_MIN_S: u64 = 120;
 /// How long to wait for the outstanding responses of a draining node.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
+/// Longer than any run.
+const NEVER: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// What all users of a worker share.
 pub struct Shared {
@@ -221,8 +223,8 @@ impl User {
     }
 
     fn next_heartbeat(&self) -> Instant {
-        let heartbeat = Duration::from_millis(self.core().heartbeat_ms.into());
-        Instant::now() + heartbeat.mul_f64(rand::random_range(0.75..1.0))
+        let interval = self.core().heartbeat_ms.map_or(NEVER, |ms| Duration::from_millis(ms.into()));
+        Instant::now() + interval.mul_f64(rand::random_range(0.75..1.0))
     }
 
     /// Handles all complete incoming messages. Returns whether the connection is ready, or why it must end.
@@ -231,6 +233,9 @@ impl User {
         let disconnect = loop {
             match incoming.next_message() {
                 Ok(Some(Message::Text(body) | Message::Binary(body))) => {
+                    if answer_heartbeat(&mut self.connection.borrow_mut().out, self.core().format, &body) {
+                        continue;
+                    }
                     let now_us = *now_us.get_or_insert_with(|| shared.clock.now_us());
                     self.core.borrow_mut().on_frame(now_us, &body, &mut shared.accounting.borrow_mut(), &mut fx);
                 }

@@ -37,7 +37,8 @@ pub struct Core {
     /// Set when a draining node asks the device to reconnect after this delay. No new requests are sent to that node.
     pub(super) requested_delay: Option<Duration>,
     pub(super) page_max: u16,
-    pub heartbeat_ms: u32,
+    /// `None` if the server sends the heartbeats.
+    pub heartbeat_ms: Option<u32>,
     /// Set while a new connection has not yet received everything that it missed.
     pub(super) catch_up: Option<CatchUp>,
     /// The index of the room on this user's screen, which follows their actions. With `None` the user never sends `show`.
@@ -121,7 +122,7 @@ impl Core {
             ready: false,
             requested_delay: None,
             page_max: 200,
-            heartbeat_ms: 30_000,
+            heartbeat_ms: None,
             catch_up: None,
             shown: None,
         }

@@ -150,6 +150,16 @@ fn the_shown_room_follows_actions_and_is_repeated_after_ready() {
 }
 
 #[test]
+fn a_user_pings_only_a_server_that_sends_no_heartbeats() {
+    let mut fixture = Fixture::new();
+    for (level, expected) in [(5, None), (4, Some(30_000))] {
+        fixture.disconnect();
+        fixture.receive(ServerEvent::Ready(Ready { level, ..ready(1) }));
+        assert_eq!(fixture.core.heartbeat_ms, expected);
+    }
+}
+
+#[test]
 fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
     let mut fixture = Fixture::new();
     let sent = fixture.act(ActionKind::Post);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use schema::client::Resume;
+use schema::frames::HEARTBEAT_LEVEL;
 use schema::server::{History, Ready, Refusal, RoomState};
 use schema::{Cmid, Event, EventBody, RoomId, ServerEvent};
 
@@ -69,7 +70,7 @@ impl Core {
 
     fn on_ready(&mut self, now_us: u64, ready: &Ready, accounting: &mut Accounting, fx: &mut Effects) {
         (self.ready, fx.became_ready) = (true, true);
-        self.heartbeat_ms = ready.heartbeat_ms;
+        self.heartbeat_ms = (ready.level < HEARTBEAT_LEVEL).then_some(ready.heartbeat_ms);
         self.shown = self.shown.filter(|_| ready.level >= SHOW_LEVEL);
         self.show(fx);
         self.page_max = ready.limits.page_max.max(1);

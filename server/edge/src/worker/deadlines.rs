@@ -1,4 +1,4 @@
-//! Checks connections' deadlines when their timers fire.
+//! Checks connections' deadlines when their timers fire, and sends heartbeats to silent ones.
 
 use schema::CloseCode;
 
@@ -6,6 +6,7 @@ use super::IoWorker;
 use super::read::may_read;
 use crate::heartbeat::{Tick, Timer};
 use crate::slab::{Entry, Phase};
+use crate::sweeps::Sweeps;
 use crate::workers::WorkerMode;
 
 /// The action to take when a deadline passes.
@@ -14,6 +15,8 @@ enum Expiry {
     Close(CloseCode),
     /// The peer never answered the close frame.
     DropSocket,
+    SendHeartbeat,
+    CloseUnlessAnswered,
 }
 
 impl IoWorker {
@@ -27,10 +30,22 @@ impl IoWorker {
         }
     }
 
+    pub(super) fn schedule_next_check(&mut self, index: u32) {
+        if let Some((at, _)) = self.next_deadline(index) {
+            self.schedule_check(index, at);
+        }
+    }
+
+    /// Stops after one slice of heartbeats, because clients that connected together also fall silent together.
     pub(super) fn check_deadlines(&mut self) {
         let mut due = std::mem::take(&mut self.due);
         self.wheel.due(self.now, &mut due);
-        for timer in due.drain(..) {
+        let mut checked = 0;
+        let mut heartbeats = 0;
+        while heartbeats < self.shared.limits.slice_members.max(1)
+            && let Some(&timer) = due.get(checked)
+        {
+            checked += 1;
             let now = self.now;
             if self.slab.get_for_timer(timer).is_none_or(|entry| entry.check_at > now) {
                 continue;
@@ -40,15 +55,43 @@ impl IoWorker {
                 continue;
             }
             match self.next_deadline(timer.index) {
-                Some((at, expiry)) if at <= now => match expiry {
-                    Expiry::Close(code) => self.close(timer.index, code),
-                    Expiry::DropSocket => self.drop_socket(timer.index, None),
-                },
+                Some((at, expiry)) if at <= now => {
+                    heartbeats += usize::from(expiry == Expiry::SendHeartbeat);
+                    self.expire(timer.index, expiry);
+                }
                 Some((at, _)) => self.schedule_check(timer.index, at),
                 None => {}
             }
         }
+        due.drain(..checked);
         self.due = due;
+        self.read_window.sent_heartbeats(heartbeats, self.now_ms * 1000);
+    }
+
+    fn expire(&mut self, index: u32, expiry: Expiry) {
+        match expiry {
+            Expiry::Close(code) => self.close(index, code),
+            Expiry::DropSocket => self.drop_socket(index, None),
+            Expiry::SendHeartbeat => {
+                let entry = self.slab.at(index);
+                entry.awaits_answer = true;
+                entry.last_activity = self.now;
+                self.send_heartbeat(index);
+                self.schedule_next_check(index);
+                // An answer sets no timer, and the next heartbeat can be due before this one's deadline.
+                self.schedule_check(index, Sweeps::new(self.shared.limits.heartbeat_ms).heartbeat_at(self.now));
+            }
+            Expiry::CloseUnlessAnswered => {
+                // A worker that has stalled may not have polled this socket yet.
+                self.slab.at(index).unread = true;
+                self.read(index);
+                if self.slab.at(index).awaits_answer {
+                    self.close(index, CloseCode::Silent);
+                } else {
+                    self.schedule_next_check(index);
+                }
+            }
+        }
     }
 
     /// Returns a connection's earliest deadline and its action.
@@ -69,12 +112,22 @@ impl IoWorker {
             Phase::Live if entry.draining => (draining.unwrap_or(now), Expiry::Close(CloseCode::Drain)),
             // Read timeouts are suspended while the worker does not read. `resume_reading` restarts them.
             Phase::Live if !may_read(entry, limits) => {
-                return Some(write_deadline.unwrap_or((now.after_ms(silence_ms), Expiry::Close(CloseCode::Silent))));
+                return Some(write_deadline.unwrap_or_else(|| silence_deadline(entry, now, limits.heartbeat_ms)));
             }
             Phase::Live if self.shared.mode == WorkerMode::Echo => return write_deadline.or(message_deadline),
-            Phase::Live => (entry.last_activity.after_ms(silence_ms), Expiry::Close(CloseCode::Silent)),
+            Phase::Live => silence_deadline(entry, entry.last_activity, limits.heartbeat_ms),
         };
         [Some(read_deadline), write_deadline, message_deadline].into_iter().flatten().min_by_key(|(at, _)| *at)
+    }
+}
+
+fn silence_deadline(entry: &Entry, since: Tick, heartbeat_ms: u32) -> (Tick, Expiry) {
+    if !entry.gets_heartbeats() {
+        (since.after_ms(heartbeat_ms.saturating_mul(2)), Expiry::Close(CloseCode::Silent))
+    } else if entry.awaits_answer {
+        (Sweeps::new(heartbeat_ms).answer_deadline(since), Expiry::CloseUnlessAnswered)
+    } else {
+        (Sweeps::new(heartbeat_ms).heartbeat_at(since), Expiry::SendHeartbeat)
     }
 }
 

@@ -1,13 +1,14 @@
 //! Handles complete client messages: first `hello` or `subscribe`, then requests, each of which is in flight until it is answered.
 
 use schema::client::ClientEvent;
+use schema::frames::{ExtraClientEvent, heartbeat};
 use schema::server::{Pong, Refusal};
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 
 use super::IoWorker;
 use crate::WorkerEvent;
-use crate::decode::{decode, event_policy};
+use crate::decode::{decode, decode_extra, event_policy};
 use crate::frame::{Opcode, frame_bytes, write_frame};
 use crate::outbox::Outbox;
 use crate::slab::Phase;
@@ -22,12 +23,14 @@ impl IoWorker {
         let entry = self.slab.at(index);
         let (format, phase) = (entry.format, entry.phase);
         if self.shared.mode == WorkerMode::Echo {
-            let mut frame = Vec::with_capacity(frame_bytes(bytes.len()));
-            write_frame(&mut frame, if text { Opcode::Text } else { Opcode::Binary }, bytes);
+            let frame = frame_of(if text { Opcode::Text } else { Opcode::Binary }, bytes);
             return self.send_frame(index, frame.into());
         }
         if text != (format == Format::Json) {
             return self.close(index, CloseCode::Unsupported);
+        }
+        if phase == Phase::Live && bytes == heartbeat(format) {
+            return self.read_window.answered();
         }
         match decode(format, bytes) {
             Ok(ClientEvent::Hello(hello)) if phase == Phase::AwaitingHello => {
@@ -42,10 +45,13 @@ impl IoWorker {
             Err(refusal) if phase == Phase::AwaitingHello => self.close_with(index, CloseCode::BadHello.number(), &refusal.message),
             Ok(_) if phase == Phase::AwaitingHello => self.close(index, CloseCode::BadHello),
             Ok(event) => self.handle_event(index, event),
-            Err(refusal) => {
-                self.metrics.bad_requests.increment(1);
-                self.send_event(index, &ServerEvent::Error(refusal));
-            }
+            Err(refusal) => match decode_extra(format, bytes, refusal) {
+                Ok(ExtraClientEvent::Heartbeat {}) => self.read_window.answered(),
+                Err(refusal) => {
+                    self.metrics.bad_requests.increment(1);
+                    self.send_event(index, &ServerEvent::Error(refusal));
+                }
+            },
         }
     }
 
@@ -109,6 +115,11 @@ impl IoWorker {
         }
     }
 
+    pub(super) fn send_heartbeat(&mut self, index: u32) {
+        let format = self.slab.at(index).format;
+        self.send_frame(index, frame_of(opcode(format), heartbeat(format)).into());
+    }
+
     /// Sends an event from the worker itself to one connection.
     pub(super) fn send_event(&mut self, index: u32, event: &ServerEvent) {
         let frame = encode_frame(self.slab.at(index).format, event);
@@ -117,9 +128,12 @@ impl IoWorker {
 }
 
 pub(super) fn encode_frame(format: Format, event: &ServerEvent) -> Vec<u8> {
-    let payload = format.encode(event);
+    frame_of(opcode(format), &format.encode(event))
+}
+
+fn frame_of(opcode: Opcode, payload: &[u8]) -> Vec<u8> {
     let mut frame = Vec::with_capacity(frame_bytes(payload.len()));
-    write_frame(&mut frame, opcode(format), &payload);
+    write_frame(&mut frame, opcode, payload);
     frame
 }
 

@@ -102,6 +102,7 @@ pub(super) struct IoWorker {
     leaving: Vec<u32>,
     /// Connections that hold a permit for a large `hello`.
     large_hellos: Vec<u32>,
+    /// Timers that have fired and are not checked yet.
     due: Vec<Timer>,
     tally: Tally,
     /// For each batch delivered in this iteration, when the room accepted its oldest event, in Unix milliseconds.
@@ -240,7 +241,8 @@ impl IoWorker {
     }
 
     fn sleep_timeout(&self) -> Option<Duration> {
-        if !self.work_queue.is_empty() || self.background.is_some() || !self.ready.is_empty() || self.inbox_unchecked {
+        let has_output = !self.work_queue.is_empty() || self.background.is_some() || !self.due.is_empty();
+        if has_output || !self.ready.is_empty() || self.inbox_unchecked {
             return Some(Duration::ZERO);
         }
         let now_ms = self.shared.started.elapsed().as_millis() as u64;

@@ -60,7 +60,7 @@ impl IoWorker {
                     budget = budget.saturating_sub(bytes);
                     self.tally.bytes_in += bytes as u64;
                     if entry.phase == Phase::Live {
-                        entry.last_activity = self.now;
+                        entry.mark_active(self.now);
                     }
                     // A short read empties a plain socket (epoll(7)), but the end of the stream still has to be read.
                     entry.unread = bytes == scratch.len() || entry.peer_closed || is_tls(entry);
@@ -130,7 +130,7 @@ impl IoWorker {
     pub(super) fn resume_reading(&mut self, index: u32) {
         let now = self.now;
         let entry = self.slab.at(index);
-        entry.last_activity = now;
+        entry.mark_active(now);
         entry.parser.restart_clock(now);
         if entry.unread || entry.parser.has_stash() {
             self.ready.push(index);

@@ -123,7 +123,12 @@ impl IoWorker {
         self.count_viewers(room, i32::from(!was_viewer));
         let frames = vec![done(id, room, Some(head)), subscribed];
         if self.slab.at(index).phase == Phase::Syncing {
-            return self.go_live(index, frames);
+            self.go_live(index, frames);
+            // `subscribed` has no protocol level, so this is how an anonymous client learns that it need not ping.
+            if self.slab.at(index).gets_heartbeats() {
+                self.send_heartbeat(index);
+            }
+            return;
         }
         self.delivery.send(index, FrameBatch::many(frames, Kind::Chunk(Class::Direct)));
         self.on_response(index);

@@ -225,7 +225,7 @@ impl IoWorker {
         self.release_unauthenticated(index);
         self.delivery.send(index, FrameBatch::many(response, Kind::InitialSync));
         self.resume_reading(index);
-        self.schedule_check(index, self.now.after_ms(self.shared.limits.heartbeat_ms.saturating_mul(2)));
+        self.schedule_next_check(index);
     }
 
     pub(super) fn send_encoded(&mut self, index: u32, event: EncodedEvent) {

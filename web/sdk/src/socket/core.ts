@@ -57,6 +57,7 @@ export interface Core {
 }
 
 const SUBPROTOCOL = 'hubbub.v1.json';
+const HEARTBEAT_LEVEL = 5;
 const REQUESTS_MAX = 16;
 const QUEUE_MAX = 256;
 export const HANDSHAKE_MS = 12_000;
@@ -91,6 +92,8 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   /** Set from a `reconnect` frame until the socket is dropped. */
   let moveDelayMs: number | undefined;
   let heartbeat: Heartbeat | undefined;
+  /** Whether this socket's server sends the heartbeats. */
+  let isServerDriven = false;
   let stopWaking: (() => void) | undefined;
 
   function setState(next: ConnectionState): void {
@@ -113,7 +116,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     heartbeat?.stop();
     if (socket && socket.readyState <= 1) socket.close(1000);
     socket = heartbeat = moveDelayMs = undefined;
-    isDelayed = false;
+    isDelayed = isServerDriven = false;
     requests.setLimit(0);
   }
 
@@ -193,6 +196,8 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       requests.setLimit(0);
       setTimer(move, LEAVE_MS);
     }
+    if ('heartbeat' in frame) send({ heartbeat: {} });
+    isServerDriven ||= 'ready' in frame ? frame.ready.level >= HEARTBEAT_LEVEL : 'heartbeat' in frame;
     heartbeat?.onFrame();
     requests.onFrame(frame);
     protocol.onFrame(frame);
@@ -276,6 +281,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
         ticker,
         () => send({ ping: { id: PING_ID } }),
         () => onClose(0),
+        () => isServerDriven,
       );
       requests.setLimit(Math.max(1, Math.min(REQUESTS_MAX, requestsMax)));
       setState('open');

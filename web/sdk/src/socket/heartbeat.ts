@@ -1,4 +1,4 @@
-// Keeps an open socket alive, and notices when it is dead.
+// Notices when an open socket is dead, and keeps it alive if the server sends no heartbeats.
 //
 // In a hidden page, browsers run a timer only once a minute after it has fired five times in a row. A timer that a socket's message has
 // started is exempt, so the first frame after each tick restarts it. This needs no worker, which a page's CSP might forbid.
@@ -15,8 +15,14 @@ export interface Heartbeat {
 
 export const PROBE_MS = 4_000;
 
-/** `ping` must call `onSend`, and `onDead` must call `stop`. */
-export function startHeartbeat(serverIntervalMs: number, ticker: Ticker, ping: () => void, onDead: () => void): Heartbeat {
+/** `ping` must call `onSend`, and `onDead` must call `stop`. `isServerDriven` says whether the server sends the heartbeats. */
+export function startHeartbeat(
+  serverIntervalMs: number,
+  ticker: Ticker,
+  ping: () => void,
+  onDead: () => void,
+  isServerDriven: () => boolean,
+): Heartbeat {
   const intervalMs = Math.max(1_000, Math.min(serverIntervalMs, 60_000));
   let receivedAt = Date.now();
   let sentAt = receivedAt;
@@ -34,8 +40,19 @@ export function startHeartbeat(serverIntervalMs: number, ticker: Ticker, ping: (
 
   function check(): void {
     const now = Date.now();
-    if (now - receivedAt > 2 * intervalMs) onDead();
-    else if (now - Math.min(sentAt, receivedAt) > 0.6 * intervalMs) ping();
+    const quietMs = now - Math.min(sentAt, receivedAt);
+    const leftMs = receivedAt + 2 * intervalMs - now;
+    if (isServerDriven()) {
+      // The heartbeat is overdue, or the server sends none because this client is sending. Only an unanswered ping tells which.
+      if (quietMs > 1.7 * intervalMs) probe(Math.max(PROBE_MS, leftMs));
+    } else if (leftMs < 0) onDead();
+    else if (quietMs > 0.6 * intervalMs) ping();
+  }
+
+  function probe(timeoutMs: number = PROBE_MS): void {
+    if (stopProbe) return;
+    stopProbe = ticker.every(timeoutMs, onDead);
+    ping();
   }
 
   return {
@@ -52,11 +69,7 @@ export function startHeartbeat(serverIntervalMs: number, ticker: Ticker, ping: (
     onSend() {
       sentAt = Date.now();
     },
-    probe() {
-      if (stopProbe) return;
-      stopProbe = ticker.every(PROBE_MS, onDead);
-      ping();
-    },
+    probe,
     stop() {
       stopProbe?.();
       stopTicks();

@@ -20,6 +20,7 @@ internal class Connection(
     private val http: OkHttpClient,
     private val authenticator: Authenticator,
     private val session: Session,
+    private val now: () -> Long,
 ) {
     private val wake = Channel<Unit>(Channel.CONFLATED)
     private var socket: Socket? = null
@@ -76,7 +77,7 @@ internal class Connection(
         val token = resumeToken ?: authenticator.accessToken(address)
         wake.tryReceive()
         coroutineScope {
-            val opened = Socket(this, http, address, HANDSHAKE_TIMEOUT_MS * minOf(addresses.failures + 1, 3))
+            val opened = Socket(this, http, address, HANDSHAKE_TIMEOUT_MS * minOf(addresses.failures + 1, 3), now)
             socket = opened
             launch { renewResumeToken(opened) }
             session.serve(opened, token, authenticator.device)

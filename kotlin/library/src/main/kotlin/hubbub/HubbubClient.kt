@@ -68,7 +68,7 @@ public class HubbubClient internal constructor(
 
     private val session = Session(credentials is Credentials.Anonymous, resumeFrom.takeIf { credentials !is Credentials.Anonymous }, timing)
     private val authenticator = Authenticator(credentials, http, timing)
-    private val connection = Connection(Addresses(parseUrls(urls), timing.now), http, authenticator, session)
+    private val connection = Connection(Addresses(parseUrls(urls), timing.now), http, authenticator, session, timing.now)
     private val job = SupervisorJob(parent.coroutineContext[Job])
     private val scope = CoroutineScope(parent.coroutineContext + job + timing.serial)
     private val collecting = Mutex()

@@ -186,6 +186,7 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
         if (delivery.ready(ready, joinsSince)) report(Notice.Reset(ready.installation))
         clockOffset = ready.now - timing.now()
         joinsSince = ready.now - JOIN_MARGIN_MS
+        socket.isServerDriven = ready.level >= HEARTBEAT_LEVEL
         establish(socket, ready.heartbeatMs, ready.installation)
         socket.level.complete(ready.level)
         subscriptions.connected(socket)

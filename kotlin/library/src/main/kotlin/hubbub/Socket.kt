@@ -23,19 +23,30 @@ import kotlin.random.Random
 private const val RESPONSE_TIMEOUT_MS = 30_000L
 private const val PONG_TIMEOUT_MS = 10_000L
 
+/** From this protocol level on, the server sends the heartbeats. */
+internal const val HEARTBEAT_LEVEL = 5
+
+/** The server's heartbeat is overdue after this many times `heartbeat_ms`. */
+private const val QUIET_INTERVALS = 1.75
+
 /**
  * Opens a socket. Frames that are sent before it is open wait in OkHttp's queue.
  *
  * @property scope Is cancelled when the connection ends.
  * @param handshakeMs The time within which [establish] must be called.
  */
-internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpUrl, handshakeMs: Long) {
+internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpUrl, handshakeMs: Long, private val now: () -> Long) {
     /** A full buffer blocks OkHttp's reader thread, and TCP then slows the server down. */
     private val incoming = Channel<String>(64)
     private val pending = HashMap<Int, (Result<JsonElement>) -> Unit>()
     private var lastId = 0
     private var framesRead = 0L
+    private var sentAt = now()
+    private var receivedAt = sentAt
     private var isClosed = false
+
+    /** Whether the server sends the heartbeats. An anonymous connection learns it from the first one. */
+    var isServerDriven = false
 
     /** The `subscribe` in flight. Its real response is `subscribed`, which has no ID. */
     private var subscribeId: Int? = null
@@ -83,18 +94,27 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
         val interval = heartbeatMs.coerceAtLeast(100)
         scope.launch {
             while (true) {
-                delay((interval * Random.nextDouble(0.75, 0.95)).toLong())
-                send("ping", fields("id" to ++lastId))
-                val before = framesRead
-                launch {
-                    delay(interval.coerceIn(PONG_TIMEOUT_MS / 2, PONG_TIMEOUT_MS))
-                    if (framesRead == before) abort(HubbubException("timeout", "the server did not respond to a heartbeat", true))
+                delay(if (isServerDriven) untilOverdue(interval) else (interval * Random.nextDouble(0.75, 0.95)).toLong())
+                if (!isServerDriven) {
+                    launch { ping(interval) }
+                } else if (untilOverdue(interval) <= 0) {
+                    ping(interval)
                 }
             }
         }
     }
 
+    private fun untilOverdue(interval: Long): Long = minOf(sentAt, receivedAt) + (interval * QUIET_INTERVALS).toLong() - now()
+
+    private suspend fun ping(interval: Long) {
+        send("ping", fields("id" to ++lastId))
+        val before = framesRead
+        delay(interval.coerceIn(PONG_TIMEOUT_MS / 2, PONG_TIMEOUT_MS))
+        if (framesRead == before) abort(HubbubException("timeout", "the server did not respond to a heartbeat", true))
+    }
+
     fun send(type: String, body: JsonObject) {
+        sentAt = now()
         webSocket.send(fields(type to body).toString())
     }
 
@@ -123,9 +143,14 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
         while (true) {
             val text = incoming.receive()
             framesRead++
+            receivedAt = now()
             retryAfterMs = null
             try {
                 for ((type, body) in (json.parseToJsonElement(text) as? JsonObject).orEmpty()) {
+                    if (type == "heartbeat") {
+                        isServerDriven = true
+                        send("heartbeat", JsonObject(emptyMap()))
+                    }
                     if (!respond(type, body)) onFrame(type, body)
                 }
             } catch (_: IllegalArgumentException) {

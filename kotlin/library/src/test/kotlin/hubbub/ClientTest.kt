@@ -236,6 +236,23 @@ class ClientTest {
     }
 
     @Test
+    fun `the server's heartbeats are answered, and a socket without them is replaced in about a minute`() = runTest {
+        client()
+        delay(1)
+        val first = socket
+        first.ready(level = 5)
+        repeat(3) {
+            delay(50_000)
+            first.receive("""{"heartbeat":{}}""")
+        }
+        delay(52_000)
+        assertEquals(3 to 0, first.sent("heartbeat").size to first.sent("ping").size)
+        delay(11_000)
+        assertEquals(1, first.sent("ping").size)
+        assertTrue(first.isClosed)
+    }
+
+    @Test
     fun `Retry-After is honoured until the application asks to reconnect`() = runTest {
         val client = client()
         delay(1)
