@@ -22,7 +22,7 @@ use crate::admin::maintenance::{FileCheck, Maintenance};
 use crate::app::cluster;
 use crate::app::memory;
 use crate::backup::{Backup, Backups};
-use crate::config::{self, Backend, Config};
+use crate::config::{self, Additions, Backend, Config};
 use crate::telemetry::health::{Check, Health};
 
 pub use crate::deprecated::app_data::*;
@@ -86,18 +86,24 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
 
 /// Opens the store. Recovery after a crash may be slow, so it runs off the async worker threads.
 pub async fn open(config: &Config) -> anyhow::Result<Opened> {
+    open_with(config, &Additions::default()).await
+}
+
+async fn open_with(config: &Config, additions: &Additions) -> anyhow::Result<Opened> {
+    // Every slot costs time at start-up, which a single node would pay for nothing.
+    let new_slots = if config.cluster.listen.is_empty() { SLOTS } else { additions.cluster.slots };
     make_private(&config.node.data_dir)?;
     match config.store.backend {
         Backend::Embedded => embedded(config).await,
-        Backend::Remote => remote(config).await,
-        Backend::Cql => cql(config).await,
+        Backend::Remote => remote(config, new_slots).await,
+        Backend::Cql => cql(config, new_slots).await,
     }
 }
 
 /// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs, and its disk is watched.
-pub(crate) async fn open_serving(config: &Config, health: &Health) -> anyhow::Result<Opened> {
+pub(crate) async fn open_serving(config: &Config, additions: &Additions, health: &Health) -> anyhow::Result<Opened> {
     if config.store.backend != Backend::Embedded {
-        return open(config).await;
+        return open_with(config, additions).await;
     }
     make_private(&config.node.data_dir)?;
     let store = open_embedded(config, &config.node.data_dir).await?;
@@ -194,7 +200,7 @@ async fn embedded(config: &Config) -> anyhow::Result<Opened> {
 
 pub async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Result<Opened> {
     let keys = unlock(&*store, config).await?;
-    let (data, backup, check) = (installation(&*store, config).await?, backup_of(&store), check_of(&store));
+    let (data, backup, check) = (installation(&*store, config, SLOTS).await?, backup_of(&store), check_of(&store));
     let (installation, slots) = (data.id, data.slots);
     Ok(Opened { journal: store.clone(), records: store, installation, slots, backup, check, findings: Vec::new(), lock: None, keys: None }
         .with_keys(keys))
@@ -209,23 +215,23 @@ fn lock_data_dir(data_dir: &Path) -> anyhow::Result<Lock> {
     Ok(Lock::take(data_dir)?)
 }
 
-async fn remote(config: &Config) -> anyhow::Result<Opened> {
+async fn remote(config: &Config, new_slots: u16) -> anyhow::Result<Opened> {
     let lock = lock_data_dir(&config.node.data_dir)?;
     let store = Arc::new(open_remote(&config.store).await?);
     tracing::warn!(address = %config.store.address, "the store process is a single point of failure: no node accepts posts while it is down");
     let no_backup: Backup = Arc::new(|_| Box::pin(async { Err(store::Error::Unusable(BACKUP_OF_STORE_PROCESS.into())) }));
     let keys = unlock(&*store, config).await?;
-    let data = installation(&*store, config).await?;
+    let data = installation(&*store, config, new_slots).await?;
     Ok(shared(store, data, Remote::check, no_backup, lock).with_keys(keys))
 }
 
-async fn cql(config: &Config) -> anyhow::Result<Opened> {
+async fn cql(config: &Config, new_slots: u16) -> anyhow::Result<Opened> {
     let lock = lock_data_dir(&config.node.data_dir)?;
     let store = Arc::new(Cql::open(&config.cql.settings(config.store.call_ms)).await?);
     let findings = store.findings().to_vec();
     findings.iter().for_each(|finding| tracing::warn!("{finding}"));
     let keys = unlock(&*store, config).await?;
-    let (data, source) = (installation(&*store, config).await?, store.clone());
+    let (data, source) = (installation(&*store, config, new_slots).await?, store.clone());
     let slots = data.slots;
     let backup: Backup = Arc::new(move |to| {
         let source = source.clone();
@@ -319,10 +325,10 @@ pub async fn highest_grant(journal: &dyn Journal, slots: u16) -> anyhow::Result<
 
 const NO_GRANT: u64 = 1;
 
-/// The first node creates the installation ID and slot count, and later nodes read them.
-async fn installation(records: &impl Records, config: &Config) -> anyhow::Result<Installation> {
+/// The first node creates the installation ID and slot count, and later nodes read them. `hubbub cluster init` overrides `new_slots`.
+async fn installation(records: &impl Records, config: &Config, new_slots: u16) -> anyhow::Result<Installation> {
     let chosen = cluster::chosen_slots(&config.node.data_dir)?;
-    let slots = chosen.as_ref().map_or(SLOTS, |(slots, _)| *slots);
+    let slots = chosen.as_ref().map_or(new_slots, |(slots, _)| *slots);
     let fresh = Installation { id: InstallationId(Uuid::now_v7()), created_at: actors::now_ms(), slots };
     let read = || retry_unknown(|| records.fetch::<Installation>(Installation::key_of()));
     // Reading comes first, because a full disk refuses even a write that would change nothing.

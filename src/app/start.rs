@@ -74,7 +74,7 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let socket = reserve(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
 
-    let (store, records) = open_store(config, &health).await?;
+    let (store, records) = open_store(config, additions, &health).await?;
     let (memory, peers) = (watch_memory(config, &health), Arc::<Peers>::default());
     // Boxed, so that a caller's future stays within the compiler's nesting limit.
     let cluster = Box::pin(join_cluster(config, &health, &store, peers.clone())).await?;
@@ -124,8 +124,8 @@ fn connection_budget(config: &Config) -> ConnectionBudget {
 }
 
 /// Also returns the records with the limits on concurrent calls.
-async fn open_store(config: &Config, health: &Health) -> anyhow::Result<(Opened, Arc<dyn Records>)> {
-    let mut store = data::until_writable(|| data::open_serving(config, health)).await?;
+async fn open_store(config: &Config, additions: &Additions, health: &Health) -> anyhow::Result<(Opened, Arc<dyn Records>)> {
+    let mut store = data::until_writable(|| data::open_serving(config, additions, health)).await?;
     let records = limit_calls(config, &mut store);
     health.ready_while("store", std::mem::replace(&mut store.check, Box::new(|| Ok(()))));
     store.findings.drain(..).for_each(|finding| health.note_while("database", move || Err(finding.clone())));

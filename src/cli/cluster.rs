@@ -14,9 +14,9 @@ pub enum ClusterCommand {
     /// The keys are stored in node.data_dir/cluster and copied to every node. Anyone who can read them can add nodes. After this command,
     /// start the node before running `hubbub user add`.
     Init {
-        /// Number of slots, fixed for the life of the data: a power of two up to 16,384 [default: 256]
+        /// Number of slots, fixed for the life of the data: a power of two up to 16,384 [default: cluster.slots]
         ///
-        /// 256 slots divide evenly among about 20 nodes. Each extra slot adds a small cost on every node.
+        /// 256 slots divide evenly among about 20 nodes, and 1,024 among about 100. Each extra slot adds a small cost on every node.
         #[arg(long, value_name = "N")]
         slots: Option<u16>,
     },

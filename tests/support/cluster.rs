@@ -187,6 +187,7 @@ impl ProcessCluster {
             ("HUBBUB_LISTEN_HTTP", http.to_string()),
             ("HUBBUB_LISTEN_ADMIN", admin.to_string()),
             ("HUBBUB_CLUSTER_LISTEN", listen.to_string()),
+            ("HUBBUB_CLUSTER_SLOTS", "256".into()),
             ("HUBBUB_CLUSTER_TOKEN", token.unwrap_or_default()),
             ("HUBBUB_STORE_BACKEND", "remote".into()),
             ("HUBBUB_STORE_ADDRESS", self.store.address.to_string()),

@@ -8,6 +8,7 @@ mod voters;
 use std::collections::BTreeMap;
 
 use schema::SlotId;
+use schema::record::SLOTS;
 
 use crate::ring::NodeId;
 use crate::state::{State, Status};
@@ -15,12 +16,18 @@ use crate::state::{State, Status};
 pub use crate::deprecated::plan::*;
 pub use voters::{VOTERS_MAX, voters};
 
-/// The default limit on concurrent slot moves in a cluster.
+/// The default limit on concurrent slot moves, for each 256 slots of a cluster.
 pub const MOVES_IN_FLIGHT_MAX: usize = 4;
 
 /// The operator's limit, or the default.
 pub fn moves_in_flight_max(state: &State) -> usize {
-    state.moves_in_flight.map_or(MOVES_IN_FLIGHT_MAX, usize::from)
+    state.moves_in_flight.map_or(default_moves_in_flight(state), usize::from)
+}
+
+/// The same share of the rooms moves at once whatever the slot count, so that a drain takes as many batches.
+#[doc(hidden)]
+pub fn default_moves_in_flight(state: &State) -> usize {
+    MOVES_IN_FLIGHT_MAX * (state.slots.len() / usize::from(SLOTS)).max(1)
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

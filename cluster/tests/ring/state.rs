@@ -145,6 +145,12 @@ fn batched_moves_skip_stale_ones() {
 }
 
 #[test]
+fn default_move_limit_grows_with_the_slots() {
+    let limits = [8, 256, 1_024, 16_384].map(|slots| cluster::plan::moves_in_flight_max(&TestLog::founded(slots).state));
+    assert_eq!(limits, [4, 4, 16, 256]);
+}
+
+#[test]
 fn move_limit_pauses_moves_but_not_failover() {
     let mut log = TestLog::founded(8);
     let (second, limit) = (log.add_node(spec("n2:1")), |log: &TestLog| cluster::plan::moves_in_flight_max(&log.state));

@@ -34,6 +34,8 @@ const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 /// A node's port for its peers, in a private network.
 const PEER_PORT: u16 = 7000;
+/// Up to this size, a cluster gets the 256 slots that the manual recommends for it.
+const SMALL_CLUSTER_NODES_MAX: usize = 20;
 
 #[derive(Clone, Debug, Default)]
 pub struct ClusterSpec {
@@ -182,6 +184,10 @@ impl LocalCluster {
         if self.pins_clients {
             // Earlier releases ignore an unknown variable, but reject an unknown key in the file.
             launch.environment.push(("HUBBUB_CLUSTER_BALANCE_CONNECTIONS", "false".into()));
+        }
+        let chooses_slots = self.spec.keys.iter().any(|(section, key, _)| section == "cluster" && key == "slots");
+        if self.spec.nodes + self.spec.spare <= SMALL_CLUSTER_NODES_MAX && !chooses_slots {
+            launch.environment.push(("HUBBUB_CLUSTER_SLOTS", "256".into()));
         }
         Ok((launch, listen))
     }

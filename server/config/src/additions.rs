@@ -21,11 +21,16 @@ pub struct ClusterAdditions {
     ///
     /// Shares follow `cluster.weight`. With `false`, the node moves no clients, and no other node moves clients for its sake.
     pub balance_connections: bool,
+    /// Slots of a new cluster, fixed for the life of the data: a power of two up to 16,384.
+    ///
+    /// 1,024 suit about 100 nodes. 256 suit about 20, and start and fail over sooner on a database. Existing data keeps its count, and a
+    /// node without a shared store and `cluster.listen` creates 256.
+    pub slots: u16,
 }
 
 impl Default for ClusterAdditions {
     fn default() -> Self {
-        Self { balance_connections: true }
+        Self { balance_connections: true, slots: 1_024 }
     }
 }
 

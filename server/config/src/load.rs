@@ -56,6 +56,9 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
     loader.read_environment(environment)?;
     let (config, additions) = loader.build()?;
     config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
+    if !additions.cluster.slots.is_power_of_two() || additions.cluster.slots > cluster::state::SLOTS_MAX {
+        return Err(loader.invalid_key("cluster.slots", "must be a power of two between 1 and 16,384".to_owned()));
+    }
     // An empty secret file must not turn encryption off unnoticed.
     if config.encryption.key.is_empty() && loader.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
         return Err(loader.invalid_key("encryption.key", "the key file is empty".to_owned()));
@@ -334,6 +337,9 @@ mod tests {
         assert_eq!(loaded.to_json_with(&additions)["cluster"]["balance_connections"], false);
         let printed = read(&loaded.print_with(&additions), &[]).unwrap();
         assert!(printed.config == loaded.config && printed.sources.contains_key("cluster.balance_connections"));
+        for slots in [0, 100, 32_768] {
+            assert!(load_error(&format!("[cluster]\nslots = {slots}\n"), &[]).contains("cluster.slots: must be a power of two"));
+        }
         let error = load_error("[cluster]\nbalance_connections = 1\n", &[]);
         assert!(error.starts_with("hubbub.toml:2: cluster.balance_connections: invalid type"), "{error}");
     }

@@ -16,7 +16,6 @@ use cluster::Member;
 use cluster::link::LinkHandler;
 use cluster::member::{NODE_CERTIFICATE_LIFETIME, Token};
 use cluster::state::SLOTS_MAX;
-use schema::record::SLOTS;
 
 use crate::config::Config;
 use crate::telemetry::VERSION;
@@ -144,8 +143,7 @@ pub fn chosen_slots(data_dir: &Path) -> anyhow::Result<Option<(u16, PathBuf)>> {
     match std::fs::read_to_string(&file) {
         Ok(text) => {
             let slots = text.trim().parse();
-            let slots = slots
-                .with_context(|| format!("{} does not contain a slot count; remove it to use the default of {SLOTS}", file.display()))?;
+            let slots = slots.with_context(|| format!("{} does not contain a slot count; remove it to use the default", file.display()))?;
             Ok(Some((slots, file)))
         }
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),

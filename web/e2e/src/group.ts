@@ -29,6 +29,7 @@ export class Group {
       const node = new Member(folder, own, {
         HUBBUB_STORE_BACKEND: 'remote', HUBBUB_STORE_ADDRESS: `127.0.0.1:${port}`, HUBBUB_STORE_SECRET_FILE: join(data, 'secret'),
         HUBBUB_CLUSTER_LISTEN: `127.0.0.1:${await freePort()}`, HUBBUB_LISTEN_ADMIN: `127.0.0.1:${await freePort()}`,
+        HUBBUB_CLUSTER_SLOTS: '256',
         HUBBUB_EDGE_NODES: ports.map((each) => `http://127.0.0.1:${each}`).join(','), ...(token ? { HUBBUB_CLUSTER_TOKEN: token } : {}), ...env,
       });
       group.nodes.push(node);

@@ -73,6 +73,7 @@ impl Node {
         let folder = home.node(*number);
         std::fs::create_dir_all(&folder)?;
         command.env("HUBBUB_NODE_DATA_DIR", data(&folder)).env("HUBBUB_CLUSTER_LISTEN", cluster_address(&folder, port)?);
+        command.env("HUBBUB_CLUSTER_SLOTS", "256");
         command.env("HUBBUB_FILES_DIR", home.data().join("files"));
         command.env("HUBBUB_EDGE_NODES", nodes.join(","));
         // Frequent canaries make the latency between nodes visible at once.

@@ -1,7 +1,7 @@
 //! The `hubbub cluster` admin commands and their execution.
 
 use cluster::NodeId;
-use cluster::plan::{MOVES_IN_FLIGHT_MAX, in_flight, plan};
+use cluster::plan::{default_moves_in_flight, in_flight, plan};
 use schema::ErrorCode;
 use serde::{Deserialize, Serialize};
 
@@ -94,7 +94,7 @@ pub async fn execute(
             Ok(ClusterResponse::Activated { node: membership.node().0 })
         }
         ClusterAdminCommand::Rebalance { at_once } => {
-            let at_once = at_once.unwrap_or(MOVES_IN_FLIGHT_MAX as u16);
+            let at_once = at_once.unwrap_or_else(|| default_moves_in_flight(&membership.state()) as u16);
             if at_once > CONCURRENT_MOVES_MAX {
                 return Err(Refused::new(ErrorCode::BadRequest, format!("at most {CONCURRENT_MOVES_MAX} slots move at once")));
             }
