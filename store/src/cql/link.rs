@@ -92,15 +92,23 @@ impl Shared {
                     }
                 }
                 _ = ticks.tick() => {
-                    if self.silent_ticks.fetch_add(1, Ordering::Relaxed) > 0 {
+                    let silent_ticks = self.silent_ticks.fetch_add(1, Ordering::Relaxed);
+                    if silent_ticks > 0 {
                         let session = self.session.load_full();
-                        for node in self.local_nodes(&session) {
+                        for node in self.nodes_to_ping(&session, silent_ticks == 1) {
                             pings.push(ping(session.clone(), node));
                         }
                     }
                 }
             }
         }
+    }
+
+    /// The first ping goes to one node, so that idle traffic does not grow with the database. Later ones go to all.
+    fn nodes_to_ping(&self, session: &Session, is_first: bool) -> Vec<Arc<Node>> {
+        let nodes = self.local_nodes(session);
+        let connected: Vec<_> = nodes.iter().filter(|node| node.is_connected()).cloned().collect();
+        if is_first && !connected.is_empty() { vec![connected[rand::random_range(0..connected.len())].clone()] } else { nodes }
     }
 
     fn local_nodes(&self, session: &Session) -> Vec<Arc<Node>> {
