@@ -3,7 +3,7 @@
 //! After a local pause or clock jump, the detector suspects no node until it has observed a full timeout. The timeout grows when a suspect
 //! turns out to be alive, because that indicates CPU starvation, which slot moves would make worse.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use crate::ring::NodeId;
 use crate::state::{State, Status};
@@ -12,6 +12,12 @@ pub use crate::deprecated::detector::*;
 
 /// How often each node sends a heartbeat to the leader.
 pub const HEARTBEAT_MS: u64 = 50;
+/// How often a quiet learner sends one.
+pub(crate) const QUIET_HEARTBEAT_MS: u64 = 250;
+/// Added to the timeout of a quiet learner whose connection is open, within the upper limit.
+const QUIET_EXTRA_MS: u64 = 750;
+/// A learner that may no longer be quiet has noticed that within this time.
+const QUIET_GRACE_MS: u64 = 1_000;
 /// How often the leader checks for suspects.
 pub const CHECK_INTERVAL_MS: u64 = 50;
 /// The initial timeout: five heartbeats. With one heartbeat interval and one check interval, a dead node is suspected within 350 ms.
@@ -48,6 +54,8 @@ struct LastHeartbeat {
     incarnation: u64,
     at_ms: u64,
     is_disconnected: bool,
+    /// The process may be quiet until this time.
+    quiet_until_ms: u64,
 }
 
 impl Detector {
@@ -75,8 +83,20 @@ impl Detector {
         }
     }
 
-    pub(crate) fn on_disconnected(&mut self, node: NodeId) {
-        self.last_heartbeats.entry(node).and_modify(|last| last.is_disconnected = true);
+    pub(crate) fn on_disconnected(&mut self, node: NodeId, now_ms: u64) {
+        let Some(last) = self.last_heartbeats.get_mut(&node).filter(|last| !last.is_disconnected) else { return };
+        last.is_disconnected = true;
+        if now_ms < last.quiet_until_ms {
+            // The ordinary timeout applies from now on, so the heartbeats that the node was allowed to skip count as sent.
+            last.at_ms = now_ms.min(last.at_ms + QUIET_HEARTBEAT_MS - HEARTBEAT_MS);
+        }
+    }
+
+    /// Call it before each check with the learners that may be quiet.
+    pub(crate) fn allow_quiet(&mut self, learners: &BTreeSet<NodeId>, now_ms: u64) {
+        for (_, last) in self.last_heartbeats.iter_mut().filter(|(id, _)| learners.contains(*id)) {
+            last.quiet_until_ms = now_ms + QUIET_GRACE_MS;
+        }
     }
 
     /// Whether the node's connection closed after its last heartbeat. A silent node has then probably crashed, and is not just slow.
@@ -104,6 +124,7 @@ impl Detector {
                 incarnation: node.incarnation,
                 at_ms: now_ms,
                 is_disconnected: false,
+                quiet_until_ms: 0,
             });
         }
         if !was_running || leader != Some(self.node) {
@@ -122,7 +143,11 @@ impl Detector {
             self.timeout_ms = (self.timeout_ms / 2).max(TIMEOUT_MS);
             self.stable_since_ms = now_ms;
         }
-        let is_silent = |last: &LastHeartbeat| now_ms.saturating_sub(last.at_ms) > self.timeout_ms;
+        let is_silent = |last: &LastHeartbeat| {
+            let is_quiet = now_ms < last.quiet_until_ms && !last.is_disconnected;
+            let timeout_ms = if is_quiet { (self.timeout_ms + QUIET_EXTRA_MS).min(TIMEOUT_MAX_MS) } else { self.timeout_ms };
+            now_ms.saturating_sub(last.at_ms) > timeout_ms
+        };
         let suspects = self.last_heartbeats.iter().filter(|(_, last)| is_silent(last));
         let suspects: Vec<_> = suspects.map(|(id, last)| Suspect { node: *id, incarnation: last.incarnation }).collect();
         self.suspected.retain(|id, _| state.nodes.contains_key(id));

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use super::CHECK_GAP_MAX_MS;
+use crate::detector::CHECK_INTERVAL_MS;
 use crate::ring::NodeId;
 
 /// Longer than the time between the first and the last node noticing an outage of the shared store.
@@ -70,6 +71,7 @@ struct Link {
     incarnation: u64,
     /// The link counts as broken from this time on, unless it is open by then.
     broken_at_ms: u64,
+    was_connected: bool,
 }
 
 impl Monitor {
@@ -123,9 +125,14 @@ impl Monitor {
             found.is_ok_and(|index| peers[index].incarnation == link.incarnation)
         });
         for peer in peers {
-            let link = self.links.entry(peer.node).or_insert(Link { incarnation: peer.incarnation, broken_at_ms: now_ms + FIRST_DIAL_MS });
-            if peer.is_connected {
-                link.broken_at_ms = link.broken_at_ms.max(now_ms + REDIAL_MS);
+            let link = self.links.entry(peer.node).or_insert(Link {
+                incarnation: peer.incarnation,
+                broken_at_ms: now_ms + FIRST_DIAL_MS,
+                was_connected: false,
+            });
+            // Counted from the first check that misses the connection, because a quiet node checks less often.
+            if std::mem::replace(&mut link.was_connected, peer.is_connected) || peer.is_connected {
+                link.broken_at_ms = link.broken_at_ms.max(now_ms + REDIAL_MS - CHECK_INTERVAL_MS);
             }
         }
         let mut broken: Vec<_> = self.links.iter().filter(|(_, link)| link.broken_at_ms <= now_ms).collect();

@@ -7,6 +7,7 @@ use tokio::runtime::Handle;
 use super::bootstrap::BootstrapRequest;
 use super::frame::Lane;
 use super::listener::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
+use super::quiet::QuietLinks;
 
 pub struct Lanes {
     pub group: Arc<dyn LinkHandler>,
@@ -43,5 +44,8 @@ impl LinkHandler for Lanes {
     }
     fn knocked(&self, request: BootstrapRequest) {
         self.group.knocked(request);
+    }
+    fn quiet_links(&self) -> QuietLinks {
+        self.group.quiet_links()
     }
 }

@@ -20,6 +20,7 @@ use super::inbound::{Inbound, InboundEvent};
 use super::metrics::metrics;
 use super::outbound::Limits;
 use super::peer::{READ_BYTES, WRITE_BYTES, write_all};
+use super::quiet::{QuietLinks, time_out};
 use super::transport::{Incoming, Transport};
 use crate::NodeId;
 
@@ -40,6 +41,11 @@ pub trait LinkHandler: Send + Sync + 'static {
     /// Handles a request from a peer that is not authenticated as a member. Dropping the request rejects it.
     fn knocked(&self, request: BootstrapRequest) {
         drop(request);
+    }
+    /// Decides which silent connections stay open. By default none does.
+    #[doc(hidden)]
+    fn quiet_links(&self) -> QuietLinks {
+        QuietLinks::default()
     }
 }
 
@@ -144,13 +150,14 @@ struct Acceptor<R> {
     local_node: NodeId,
     limits: Limits,
     handler: Arc<R>,
+    quiet_links: QuietLinks,
     /// Has an entry for each node and lane that has connected since this process started.
     peers: Mutex<HashMap<(NodeId, Lane), PeerEntry>>,
 }
 
 impl Listener {
     pub fn listen<T: Transport, R: LinkHandler>(transport: Arc<T>, local_node: NodeId, limits: Limits, handler: Arc<R>) -> Self {
-        let acceptor = Arc::new(Acceptor { local_node, limits, handler, peers: Mutex::default() });
+        let acceptor = Arc::new(Acceptor { local_node, limits, quiet_links: handler.quiet_links(), handler, peers: Mutex::default() });
         Self(tokio::spawn(async move {
             let (handshake_permits, mut connections) = (Arc::new(Semaphore::new(HANDSHAKES_MAX)), JoinSet::new());
             loop {
@@ -201,25 +208,33 @@ impl<R: LinkHandler> Acceptor<R> {
         let connection = Arc::new(Connection { core, wake: Notify::new() });
         let (read, write) = tokio::io::split(stream);
         tokio::select! {
-            error = self.read_loop(&connection, read, permit) => tracing::debug!(%error, node = remote_node.0, "peer disconnected"),
+            error = self.read_loop(remote_node, &connection, read, permit) => tracing::debug!(%error, node = remote_node.0, "peer disconnected"),
             error = write_loop(&connection, write) => tracing::debug!(%error, node = remote_node.0, "cannot reply to the peer"),
         }
     }
 
-    async fn read_loop<S: AsyncRead>(&self, conn: &Arc<Connection>, mut read: ReadHalf<S>, permit: OwnedSemaphorePermit) -> io::Error {
+    async fn read_loop<S: AsyncRead>(
+        &self,
+        remote_node: NodeId,
+        conn: &Arc<Connection>,
+        mut read: ReadHalf<S>,
+        permit: OwnedSemaphorePermit,
+    ) -> io::Error {
         let (mut decoder, mut bytes) = (Decoder::default(), vec![0; READ_BYTES]);
         let (mut handshake_permit, mut registration): (_, Option<Registration<'_, R>>) = (Some(permit), None);
         let idle_timeout = Duration::from_millis(self.limits.silence_ms);
+        let mut policy = self.quiet_links.subscribe(remote_node);
         loop {
             let count = tokio::select! {
-                count = tokio::time::timeout(idle_timeout, read.read(&mut bytes)) => count,
+                biased;
                 () = Registration::evicted(&registration) => return io::Error::other("replaced by a newer connection from the same node"),
+                count = read.read(&mut bytes) => count,
+                () = time_out(&mut policy, idle_timeout, registration.is_some()) => return io::ErrorKind::TimedOut.into(),
             };
             let count = match count {
-                Ok(Ok(0)) => return io::ErrorKind::UnexpectedEof.into(),
-                Ok(Ok(count)) => count,
-                Ok(Err(error)) => return error,
-                Err(_) => return io::ErrorKind::TimedOut.into(),
+                Ok(0) => return io::ErrorKind::UnexpectedEof.into(),
+                Ok(count) => count,
+                Err(error) => return error,
             };
             metrics().received_bytes.increment(count as u64);
             decoder.push(&bytes[..count]);

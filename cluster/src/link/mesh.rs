@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::frame::Lane;
 use super::outbound::{CallError, Limits, SendError};
 use super::peer::{ConnectionObserver, DialLock, DialTarget, Peer, Status};
+use super::quiet::QuietLinks;
 use super::transport::Transport;
 use crate::NodeId;
 
@@ -22,6 +23,7 @@ pub struct Mesh {
     /// A closure, so that `Mesh` need not be generic over the transport.
     dial: Box<dyn Fn(DialTarget, DialLock) -> Peer + Send + Sync>,
     runtime: Handle,
+    quiet_links: QuietLinks,
     inner: RwLock<MeshState>,
 }
 
@@ -41,9 +43,29 @@ struct DialledPeer {
 impl Mesh {
     /// Creates a mesh without peers. Its connections run on the current runtime, wherever its methods are called later.
     pub fn new<T: Transport>(transport: Arc<T>, local: NodeId, lane: Lane, limits: Limits, observer: Arc<dyn ConnectionObserver>) -> Self {
+        Self::with_quiet_links(transport, local, lane, limits, observer, QuietLinks::default())
+    }
+
+    /// Like [`Self::new`], but idle connections rest as `quiet_links` allows.
+    #[doc(hidden)]
+    pub fn with_quiet_links<T: Transport>(
+        transport: Arc<T>,
+        local: NodeId,
+        lane: Lane,
+        limits: Limits,
+        observer: Arc<dyn ConnectionObserver>,
+        quiet_links: QuietLinks,
+    ) -> Self {
         let started = Instant::now();
-        let dial = move |target, dial_lock| Peer::with_observer(transport.clone(), target, limits, observer.clone(), (dial_lock, started));
-        Self { local, lane, dial: Box::new(dial), runtime: Handle::current(), inner: RwLock::default() }
+        let links = quiet_links.clone();
+        let dial = move |target, dial_lock| {
+            Peer::with_observer(transport.clone(), target, limits, observer.clone(), links.clone(), (dial_lock, started))
+        };
+        Self { local, lane, dial: Box::new(dial), runtime: Handle::current(), quiet_links, inner: RwLock::default() }
+    }
+
+    pub(crate) fn quiet_links(&self) -> &QuietLinks {
+        &self.quiet_links
     }
 
     /// Dials nodes that are new or have a new address, except the local one, and drops unlisted nodes. Other connections stay open.

@@ -22,6 +22,7 @@ mod mesh;
 mod metrics;
 mod outbound;
 mod peer;
+mod quiet;
 mod sim;
 mod tcp;
 mod tls;
@@ -38,6 +39,8 @@ pub use listener::{LinkHandler, Listener, ReceivedMessage, ReceivedRequest, Send
 pub use mesh::Mesh;
 pub use outbound::{CallError, Limits, Outbound, SendError};
 pub use peer::{ConnectionObserver, DialTarget, Peer, Status};
+#[doc(hidden)]
+pub use quiet::QuietLinks;
 pub use sim::{SimNet, SimTransport};
 pub use tcp::TcpTransport;
 pub use transport::{Incoming, Transport, Trust};

@@ -82,6 +82,14 @@ pub struct Outbound<T> {
     overflowed: bool,
     /// Whether the I/O layer is ticking at the slower idle interval.
     idle: bool,
+    /// Whether the connection may go without pings while it has nothing to confirm.
+    may_rest: bool,
+    is_resting: bool,
+    /// Something was sent, or a probe was requested, after the last ping.
+    needs_ping: bool,
+    unanswered_pings: u32,
+    /// When the last ping becomes overdue, unless a frame arrives first.
+    overdue_at_ms: Option<u64>,
     /// The newest slot table version known to this node. Every message and request carries it.
     pub table: u64,
 }
@@ -100,6 +108,11 @@ impl<T> Outbound<T> {
             pinged: false,
             overflowed: false,
             idle: false,
+            may_rest: false,
+            is_resting: false,
+            needs_ping: false,
+            unanswered_pings: 0,
+            overdue_at_ms: None,
             table: 0,
         }
     }
@@ -132,6 +145,9 @@ impl<T> Outbound<T> {
     /// Discards the send queue and fails all pending requests with [`CallError::Lost`].
     pub fn on_disconnected(&mut self) -> Vec<Completion<T>> {
         self.phase = Phase::Disconnected;
+        self.is_resting = false;
+        self.unanswered_pings = 0;
+        self.overdue_at_ms = None;
         self.queue.clear();
         (self.queue_bytes, self.credit_bytes) = (0, 0);
         self.pending.drain().map(|(_, (waiter, _))| (waiter, Err(CallError::Lost))).collect()
@@ -194,6 +210,11 @@ impl<T> Outbound<T> {
             {
                 continue;
             }
+            if matches!(frame, Frame::Ping {}) {
+                self.needs_ping = false;
+                self.unanswered_pings += 1;
+            }
+            self.needs_ping |= frame.is_peer_message();
             self.credit_bytes -= body_bytes as i64;
             bytes += body_bytes + 64;
             frames.push(frame);
@@ -203,6 +224,7 @@ impl<T> Outbound<T> {
     /// Returns whether the frame completed the handshake, and the request that it completed, if any. An error ends the connection.
     pub fn handle_frame(&mut self, frame: Frame, now_ms: u64) -> Result<(bool, Option<Completion<T>>), FrameError> {
         (self.last_received_ms, self.pinged) = (now_ms, false);
+        self.overdue_at_ms = None;
         match (frame, &self.phase) {
             (Frame::Welcome(Welcome { window_bytes, .. }), Phase::Handshake) => {
                 (self.phase, self.credit_bytes) = (Phase::Connected, i64::from(window_bytes));
@@ -221,7 +243,10 @@ impl<T> Outbound<T> {
                 self.credit_bytes += i64::from(bytes);
                 Ok((false, None))
             }
-            (Frame::Pong {}, Phase::Connected) => Ok((false, None)),
+            (Frame::Pong {}, Phase::Connected) => {
+                self.unanswered_pings = self.unanswered_pings.saturating_sub(1);
+                Ok((false, None))
+            }
             _ => Err(FrameError::OutOfPlace("frame from the peer")),
         }
     }
@@ -231,23 +256,103 @@ impl<T> Outbound<T> {
         for (_, (waiter, _)) in self.pending.extract_if(|_, (_, deadline_ms)| *deadline_ms <= now_ms) {
             completed.push((waiter, Err(CallError::Late)));
         }
+        let was_resting = self.is_resting;
+        self.is_resting = self.can_rest();
+        if self.is_resting {
+            return true;
+        }
+        if was_resting {
+            // The silence of the rest is no evidence against the peer, but a ping is due.
+            self.last_received_ms = self.last_received_ms.max(now_ms.saturating_sub(self.limits.silence_ms / 3));
+        }
         let silence_ms = now_ms.saturating_sub(self.last_received_ms);
         if self.phase == Phase::Connected && !self.pinged && silence_ms >= self.limits.silence_ms / 3 {
             self.pinged = true;
+            self.overdue_at_ms = self.may_rest.then_some(now_ms + self.limits.silence_ms / 12);
             // A ping needs no credit, so it goes ahead of frames that wait for credit.
             self.queue.push_front(Frame::Ping {});
         }
         !self.overflowed && (self.phase == Phase::Disconnected || silence_ms < self.limits.silence_ms)
     }
 
+    fn can_rest(&self) -> bool {
+        let is_confirmed = !self.needs_ping && self.unanswered_pings == 0;
+        let has_work = !self.queue.is_empty() || !self.pending.is_empty() || self.overflowed;
+        self.may_rest && self.is_up() && is_confirmed && !has_work
+    }
+
+    /// Takes effect at the next tick. A probe makes a resting connection send one ping.
+    pub(super) fn set_policy(&mut self, may_rest: bool, is_probed: bool) {
+        self.may_rest = may_rest;
+        self.needs_ping |= is_probed;
+    }
+
+    /// A resting connection needs no tick until something is queued or the policy changes.
+    pub(super) fn is_resting(&self) -> bool {
+        self.is_resting
+    }
+
+    /// Returns `true` once for each ping that is overdue, on a connection that may rest.
+    pub(super) fn take_overdue(&mut self, now_ms: u64) -> bool {
+        self.overdue_at_ms.take_if(|at_ms| *at_ms <= now_ms).is_some()
+    }
+
     /// If no request is pending, returns the milliseconds that the next tick can wait, unless `leave_idle` returns `true` earlier.
     pub fn enter_idle(&mut self) -> Option<u64> {
-        self.idle = self.pending.is_empty() && !self.overflowed;
+        self.idle = self.pending.is_empty() && !self.overflowed && !(self.may_rest && self.pinged);
         self.idle.then_some((self.limits.silence_ms / 6).min(IDLE_TICK_MS_MAX))
     }
     /// Call this after queuing a request that may expire before the next idle tick.
     /// Returns `true` if the tick loop is idle and must be woken.
     pub fn leave_idle(&mut self) -> bool {
         std::mem::take(&mut self.idle)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::NodeId;
+    use crate::link::{Lane, VersionRange};
+
+    /// Returns the frames that are sent after a tick, or `None` if the connection has timed out.
+    fn tick(core: &mut Outbound<()>, now_ms: u64) -> Option<Vec<Frame>> {
+        let is_alive = core.tick(now_ms, &mut Vec::new());
+        let mut frames = Vec::new();
+        core.take_frames(usize::MAX, &mut frames);
+        is_alive.then_some(frames)
+    }
+
+    fn resting() -> Outbound<()> {
+        let mut core = Outbound::new(Limits::default());
+        core.on_connected(Hello { speaks: VersionRange::SUPPORTED, node: NodeId(1), lane: Lane::Chat, session: 1 }, 0);
+        tick(&mut core, 0);
+        core.handle_frame(Frame::Welcome(Welcome { version: 1, node: NodeId(2), window_bytes: 100 }), 0).unwrap();
+        core.set_policy(true, false);
+        assert_eq!(tick(&mut core, 60_000), Some(Vec::new()));
+        core
+    }
+
+    #[test]
+    fn connection_rests_again_only_when_a_pong_has_confirmed_every_message() {
+        let mut core = resting();
+        core.send(Bytes::from_static(b"body")).unwrap();
+        assert!(matches!(tick(&mut core, 70_000).unwrap()[..], [Frame::Ping {}, Frame::Say { .. }]));
+        core.handle_frame(Frame::Pong {}, 70_001).unwrap();
+        assert_eq!(tick(&mut core, 71_001), Some(vec![Frame::Ping {}]), "the first ping preceded the message");
+        core.handle_frame(Frame::Pong {}, 71_002).unwrap();
+        assert_eq!(tick(&mut core, 99_000), Some(Vec::new()));
+        assert!(core.is_resting() && !core.take_overdue(99_000));
+    }
+
+    #[test]
+    fn probe_or_end_of_the_rest_closes_a_dead_connection_after_two_seconds() {
+        for (may_rest, is_probed) in [(true, true), (false, false)] {
+            let mut core = resting();
+            core.set_policy(may_rest, is_probed);
+            assert_eq!(tick(&mut core, 70_000), Some(vec![Frame::Ping {}]));
+            assert_eq!([70_249, 70_250, 70_300].map(|now_ms| core.take_overdue(now_ms)), [false, may_rest, false]);
+            assert!(tick(&mut core, 71_999).is_some() && tick(&mut core, 72_000).is_none());
+        }
     }
 }

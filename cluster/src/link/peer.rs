@@ -15,6 +15,7 @@ use super::codec::{Decoder, encode};
 use super::frame::{Frame, Hello, Lane, VersionRange};
 use super::metrics::metrics;
 use super::outbound::{CallError, Completion, IDLE_TICK_MS_MAX, Limits, Outbound, SendError};
+use super::quiet::QuietLinks;
 use super::transport::Transport;
 use crate::NodeId;
 
@@ -59,6 +60,7 @@ struct Shared {
     redial: Notify,
     status: watch::Sender<Status>,
     observer: Arc<dyn ConnectionObserver>,
+    quiet_links: QuietLinks,
     started: Instant,
 }
 
@@ -84,7 +86,7 @@ pub struct DialTarget {
 
 impl Peer {
     pub fn dial<T: Transport>(transport: Arc<T>, target: DialTarget, limits: Limits) -> Self {
-        Self::with_observer(transport, target, limits, Arc::new(()), (DialLock::default(), Instant::now()))
+        Self::with_observer(transport, target, limits, Arc::new(()), QuietLinks::default(), (DialLock::default(), Instant::now()))
     }
 
     /// Starts dialling once `dial_lock` is free, which is after the node's previous peer has disconnected and notified the observer. Ticks
@@ -94,6 +96,7 @@ impl Peer {
         target: DialTarget,
         limits: Limits,
         observer: Arc<dyn ConnectionObserver>,
+        quiet_links: QuietLinks,
         (dial_lock, started): (DialLock, Instant),
     ) -> Self {
         let (core, status) = (Mutex::new(Outbound::new(limits)), watch::Sender::new(Status::Away));
@@ -106,6 +109,7 @@ impl Peer {
             redial: Notify::new(),
             status,
             observer,
+            quiet_links,
             started,
         });
         let connection_loop = run(shared.clone(), transport, target);
@@ -123,9 +127,12 @@ impl Peer {
 
     /// Queues a message behind earlier ones. After an error the message is never delivered.
     pub fn send(&self, body: Bytes) -> Result<(), SendError> {
-        let result = self.shared.core.lock().send(body);
+        let (result, is_resting) = {
+            let mut core = self.shared.core.lock();
+            (core.send(body), core.is_resting())
+        };
         self.shared.wake_writer.notify_one();
-        if result == Err(SendError::Full) {
+        if is_resting || result == Err(SendError::Full) {
             self.shared.wake_ticker.notify_one();
         }
         result
@@ -139,7 +146,7 @@ impl Peer {
         let is_urgent = u64::from(within_ms) <= IDLE_TICK_MS_MAX;
         let (queued, was_idle) = {
             let mut core = self.shared.core.lock();
-            (core.request(body, within_ms, waiter, self.shared.now_ms()), is_urgent && core.leave_idle())
+            (core.request(body, within_ms, waiter, self.shared.now_ms()), core.is_resting() || is_urgent && core.leave_idle())
         };
         self.shared.wake_writer.notify_one();
         if was_idle {
@@ -198,9 +205,11 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
             shared.status.send_if_modified(|status| std::mem::replace(status, Status::Away) != Status::Away);
             if was_up {
                 metrics().lost.increment(1);
+                shared.quiet_links.on_lost(shared.lane);
                 delay = REDIAL_DELAY_MIN;
             }
         }
+        shared.quiet_links.on_doubt(shared.remote_node, shared.lane);
         let backoff = tokio::time::timeout(delay.mul_f64(rand::random_range(0.5..=1.0)), shared.redial.notified());
         _ = backoff.await;
         delay = (delay * 2).min(REDIAL_DELAY_MAX);
@@ -300,12 +309,21 @@ pub(super) async fn write_all<S: tokio::io::AsyncWrite>(write: &mut WriteHalf<S>
 
 async fn tick_loop(shared: &Shared) -> io::Error {
     let mut gauge = QueueGaugeShare::default();
+    let mut policies = shared.quiet_links.subscribe(shared.remote_node);
+    let mut seen_probes = policies.borrow().probes(shared.lane);
     loop {
+        let policy = *policies.borrow_and_update();
+        let probes = policy.probes(shared.lane);
         let mut completed = Vec::new();
-        let (is_alive, queue_bytes, idle_ms) = {
+        let (is_alive, is_overdue, is_resting, queue_bytes, idle_ms) = {
             let mut core = shared.core.lock();
-            (core.tick(shared.now_ms(), &mut completed), core.queue_bytes(), core.enter_idle())
+            let now_ms = shared.now_ms();
+            core.set_policy(policy.may_rest(), std::mem::replace(&mut seen_probes, probes) != probes);
+            (core.tick(now_ms, &mut completed), core.take_overdue(now_ms), core.is_resting(), core.queue_bytes(), core.enter_idle())
         };
+        if is_overdue {
+            shared.quiet_links.on_doubt(shared.remote_node, shared.lane);
+        }
         // The gauge is updated here and not on dequeue, because it matters most for a peer that has stopped reading.
         gauge.set(queue_bytes);
         complete(completed);
@@ -318,6 +336,10 @@ async fn tick_loop(shared: &Shared) -> io::Error {
             return io::Error::other(if overflowed { "send queue is full" } else { "peer timed out" });
         }
         match idle_ms.map(Duration::from_millis) {
+            _ if is_resting => tokio::select! {
+                () = shared.wake_ticker.notified() => {}
+                Ok(()) = policies.changed() => {}
+            },
             Some(idle) => _ = tokio::time::timeout_at(shared.next_tick(idle.max(TICK_INTERVAL)), shared.wake_ticker.notified()).await,
             None => tokio::time::sleep_until(shared.next_tick(TICK_INTERVAL)).await,
         }

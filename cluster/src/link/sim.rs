@@ -31,6 +31,7 @@ struct Inner {
     names: Mutex<HashMap<String, Vec<String>>>,
     faults: watch::Sender<Faults>,
     delivered_bytes: AtomicU64,
+    writes: Mutex<HashMap<NodeId, u64>>,
 }
 
 #[derive(Clone)]
@@ -123,6 +124,12 @@ impl SimNet {
         self.0.delivered_bytes.load(Ordering::Relaxed)
     }
 
+    /// How often bytes from `node` were delivered so far, which approximates its packets with data.
+    #[doc(hidden)]
+    pub fn writes_by(&self, node: NodeId) -> u64 {
+        self.0.writes.lock().get(&node).copied().unwrap_or(0)
+    }
+
     fn endpoint(&self, address: &str) -> io::Result<Endpoint> {
         self.0.endpoints.lock().get(address).cloned().ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
     }
@@ -174,6 +181,7 @@ impl SimNet {
                     break;
                 }
                 self.0.delivered_bytes.fetch_add(count as u64, Ordering::Relaxed);
+                *self.0.writes.lock().entry(from).or_default() += 1;
                 bytes.clear();
             }
         };

@@ -28,8 +28,8 @@ use super::files::KeyFiles;
 use super::probe::{MembershipQuery, MembershipResponse};
 use super::token::Token;
 use crate::link::{
-    BootstrapRequest, CertificateRequest, Lane, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo, Transport, fingerprint,
-    send_bootstrap_request,
+    BootstrapRequest, CertificateRequest, Lane, LinkHandler, QuietLinks, ReceivedMessage, ReceivedRequest, SenderInfo, Transport,
+    fingerprint, send_bootstrap_request,
 };
 use crate::membership::{self, Identity, Membership};
 use crate::raft::{decode, encode};
@@ -159,6 +159,9 @@ impl LinkHandler for ClusterLaneHandler {
     }
     fn runtime(&self, lane: Lane) -> Option<Handle> {
         self.membership.runtime(lane)
+    }
+    fn quiet_links(&self) -> QuietLinks {
+        self.membership.quiet_links()
     }
     fn knocked(&self, BootstrapRequest { body, answer }: BootstrapRequest) {
         let (membership, files, lifetime) = (self.membership.clone(), self.files.clone(), self.certificate_lifetime);

@@ -235,7 +235,9 @@ impl Member {
         let renewer = CertificateRenewer { transport: dialler.clone(), membership: membership.clone(), files: files.clone(), lifetime };
         tasks.lock().push(tokio::spawn(renewer.run()));
         let ring = membership.ring();
-        let new_mesh = move |observer| Mesh::new(dialler.clone(), local_node, Lane::Chat, Limits::default(), observer);
+        let links = membership.quiet_links();
+        let new_mesh =
+            move |observer| Mesh::with_quiet_links(dialler.clone(), local_node, Lane::Chat, Limits::default(), observer, links.clone());
         Ok(Self { membership, ring, spec, files, new_mesh: Box::new(new_mesh), tasks, removed, listener: Mutex::new(Some(listener)) })
     }
 

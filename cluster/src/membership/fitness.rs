@@ -1,7 +1,7 @@
 //! Feeds the decisions in [`crate::fitness`] and publishes this node's fitness.
 
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::SystemTime;
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -9,7 +9,6 @@ use tokio::time::Instant;
 
 use super::Membership;
 use super::frame::Notice;
-use crate::detector::CHECK_INTERVAL_MS;
 use crate::fitness::{CLOCK_SKEW_MS_MAX, Environment, Fault, Findings, Judge, Monitor, Observation, Peer, Report, Standing};
 use crate::ring::NodeId;
 use crate::state::{State, Status};
@@ -55,7 +54,7 @@ impl Core {
 
     fn notice_for(&self, node: NodeId, now_ms: u64) -> Notice {
         let wall_ms = self.findings.clock_base_ms.map(|base_ms| now_ms.wrapping_add_signed(base_ms));
-        Notice { fault: self.findings.faults.get(&node).copied(), wall_ms }
+        Notice { fault: self.findings.faults.get(&node).copied(), wall_ms, is_quiet: false }
     }
 
     fn set_notice(&mut self, notice: Notice, now_ms: u64) {
@@ -70,7 +69,7 @@ impl Core {
     }
 
     fn current_notice(&self, now_ms: u64) -> Option<(Notice, u64)> {
-        self.notice.filter(|(_, at_ms)| now_ms.saturating_sub(*at_ms) <= NOTICE_LIFETIME_MS)
+        self.notice.filter(|(notice, at_ms)| now_ms.saturating_sub(*at_ms) <= NOTICE_LIFETIME_MS + notice.allowance_ms())
     }
 }
 
@@ -81,11 +80,6 @@ impl Fitness {
 
     fn now_ms(&self) -> u64 {
         self.started.elapsed().as_millis() as u64
-    }
-
-    pub fn report(&self) -> Report {
-        let core = self.core.lock();
-        Report { wall_ms: core.wall_ms(), ..core.report.clone() }
     }
 
     pub fn on_heartbeat(&self, node: NodeId, incarnation: u64, report: Option<Report>) {
@@ -103,6 +97,11 @@ impl Fitness {
 
     pub fn notice_for(&self, node: NodeId) -> Notice {
         self.core.lock().notice_for(node, self.now_ms())
+    }
+
+    /// The allowance of the last notice.
+    pub fn allowance_ms(&self) -> u64 {
+        self.core.lock().notice.map_or(0, |(notice, _)| notice.allowance_ms())
     }
 
     pub fn on_append_started(&self, notice: Notice) {
@@ -152,13 +151,11 @@ impl Membership {
 }
 
 impl Membership {
-    pub(super) async fn monitor_fitness(self) {
-        let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
-        loop {
-            ticks.tick().await;
-            self.update_findings(&self.state());
-            self.check_standing();
-        }
+    /// Runs before each heartbeat, so that its report is current. Returns that report.
+    pub(super) fn check_fitness(&self) -> Report {
+        self.update_findings(&self.state());
+        self.check_standing();
+        self.inner.fitness.core.lock().report.clone()
     }
 
     fn update_findings(&self, state: &State) {

@@ -27,12 +27,25 @@ pub struct Request {
     pub notice: Option<Notice>,
 }
 
+/// Covers the additional time between two appends to a quiet learner.
+pub const QUIET_ALLOWANCE_MS: u64 = 500;
+
 /// The leader's findings for one node.
 #[derive(Clone, Copy, Debug, Default, Serialize, Deserialize)]
 pub struct Notice {
     pub fault: Option<Fault>,
     /// The majority's Unix time in milliseconds.
     pub wall_ms: Option<u64>,
+    /// The node may be quiet, and the next append may come later than usual.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_quiet: bool,
+}
+
+impl Notice {
+    /// What the recipient must add to every timeout that waits for the next append.
+    pub fn allowance_ms(&self) -> u64 {
+        if self.is_quiet { QUIET_ALLOWANCE_MS } else { 0 }
+    }
 }
 
 #[derive(Serialize, Deserialize)]

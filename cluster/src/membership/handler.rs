@@ -8,7 +8,7 @@ use tokio::runtime::Handle;
 
 use super::Membership;
 use super::frame::{Heartbeat, Request, RequestBody, Response};
-use crate::link::{Lane, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
+use crate::link::{Lane, LinkHandler, QuietLinks, ReceivedMessage, ReceivedRequest, SenderInfo};
 use crate::raft::{decode, encode};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome, Refusal};
@@ -19,7 +19,10 @@ impl LinkHandler for Membership {
         self.inner.mesh.redial_now(from.node);
     }
     fn gone(&self, from: SenderInfo) {
-        self.inner.detector.lock().on_disconnected(from.node);
+        self.inner.detector.lock().on_disconnected(from.node, self.now_ms());
+    }
+    fn quiet_links(&self) -> QuietLinks {
+        self.inner.mesh.quiet_links().clone()
     }
     /// The membership runtime, which chat load does not affect.
     fn runtime(&self, _lane: Lane) -> Option<Handle> {
@@ -61,14 +64,17 @@ impl Membership {
         match body {
             RequestBody::Append(request) => {
                 let now_ms = self.now_ms();
+                let leader = NodeId(request.vote.leader_id.node_id);
+                let notice = notice.unwrap_or_default();
                 self.inner.election_backoff.lock().on_leader_contact(now_ms);
-                self.inner.heartbeat_target.lock().on_leader_contact(NodeId(request.vote.leader_id.node_id), now_ms);
+                self.inner.heartbeat_target.lock().on_leader_contact(leader, now_ms + notice.allowance_ms());
+                self.on_quiet_permit(leader, notice.is_quiet);
                 self.inner.leader_commit.fetch_max(request.leader_commit.map_or(0, |id| id.index), Ordering::Relaxed);
                 if let Some(silence_ms) = silence_ms {
                     self.inner.detector.lock().adopt_timeout(silence_ms, now_ms);
                 }
                 // Before the entries, so that this node knows its fault when it sees that it is marked down.
-                self.inner.fitness.on_append_started(notice.unwrap_or_default());
+                self.inner.fitness.on_append_started(notice);
                 let response = raft.append_entries(request).await;
                 self.inner.fitness.on_append_completed();
                 // Ignore the quorum age from a deposed leader, whose append is rejected.

@@ -11,7 +11,7 @@ use crate::raft::encode;
 use crate::ring::NodeId;
 
 /// Covers two of the leader's Raft heartbeats, which openraft sends on its 90 ms tick.
-const LEADER_TIMEOUT_MS: u64 = 200;
+pub const LEADER_TIMEOUT_MS: u64 = 200;
 
 /// Pure. Chooses the recipients of heartbeats. It does not use openraft's view of the leader, which changes only after a disk write.
 #[derive(Debug, Default)]
@@ -21,9 +21,9 @@ pub struct HeartbeatTarget {
 }
 
 impl HeartbeatTarget {
-    /// Records an append request from `leader`.
-    pub fn on_leader_contact(&mut self, leader: NodeId, now_ms: u64) {
-        self.leader = Some((leader, now_ms));
+    /// Records an append request from `leader`. The timeout starts at `from_ms`, which may be in the future.
+    pub fn on_leader_contact(&mut self, leader: NodeId, from_ms: u64) {
+        self.leader = Some((leader, from_ms));
     }
 
     /// Returns the recipient of the next heartbeat, or `None` for all voters. The first heartbeat after a leader change also goes to all
@@ -40,7 +40,7 @@ impl Membership {
         let mut ticks = self.ticks(Duration::from_millis(HEARTBEAT_MS));
         loop {
             ticks.tick().await;
-            let report = Some(self.inner.fitness.report());
+            let report = Some(self.check_fitness());
             let heartbeat = Heartbeat { cluster: self.inner.identity.cluster, node: self.node(), incarnation: self.incarnation(), report };
             let message = Bytes::from(encode(&heartbeat));
             let leader = self.inner.heartbeat_target.lock().next(self.now_ms());

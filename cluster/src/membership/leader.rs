@@ -33,6 +33,7 @@ impl Membership {
                 ticks.tick().await;
             }
             let state = self.state();
+            self.inner.detector.lock().allow_quiet(&self.inner.quiet.learners.lock(), self.now_ms());
             let suspects = self.inner.detector.lock().check(&state, self.leader(), self.now_ms());
             if !self.is_leader() {
                 continue;

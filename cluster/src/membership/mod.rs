@@ -18,6 +18,8 @@
 //! 8. **Quorum loss.** A node without a majority commits nothing. It keeps serving its slots unless a new owner fences them.
 //! 9. **Fitness.** The leader also commits `Down` for a running node that cannot serve, as [`crate::fitness`] decides. An unfit or
 //!    unreachable leader resigns.
+//! 10. **Quiet learners.** In a healthy cluster of four or more, a learner sends a heartbeat every 250 ms, and may be silent for 1 s while
+//!     its connection is open.
 
 mod activation;
 mod election;
@@ -31,6 +33,7 @@ mod network;
 mod pacer;
 mod peers;
 mod propose;
+mod quiet;
 mod quorum;
 mod resign;
 mod start;
@@ -60,6 +63,7 @@ use election::ElectionBackoff;
 use fitness::Fitness;
 use heartbeat::HeartbeatTarget;
 use peers::DiscoveredAddress;
+use quiet::Quiet;
 use quorum::Quorum;
 
 pub use crate::deprecated::membership::*;
@@ -104,6 +108,7 @@ struct Inner {
     heartbeat_target: Mutex<HeartbeatTarget>,
     quorum: Arc<Quorum>,
     fitness: Arc<Fitness>,
+    quiet: Arc<Quiet>,
     /// While set, this leader sends no appends.
     is_resigning: Arc<AtomicBool>,
     /// While set, this node does not stand for election.
@@ -124,6 +129,8 @@ struct Inner {
     started: Instant,
     /// Pauses the timers of the membership tasks, and openraft's ticker.
     is_dormant: watch::Sender<bool>,
+    /// Slows the timers down, and pauses openraft's ticker, which has no effect on a learner.
+    is_quiet: watch::Sender<bool>,
     /// This process's incarnation, or 0 until the cluster has registered it.
     incarnation: AtomicU64,
     tasks: Mutex<Vec<JoinHandle<()>>>,

@@ -13,9 +13,11 @@ use openraft::raft::{
 use openraft::{AnyError, BasicNode, LogId, Vote};
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 
 use super::fitness::Fitness;
-use super::frame::{Request, RequestBody, Response};
+use super::frame::{Notice, Request, RequestBody, Response};
+use super::quiet::Quiet;
 use super::quorum::Quorum;
 use crate::detector::Detector;
 use crate::link::{CallError, Mesh};
@@ -29,6 +31,8 @@ const RETRY_DELAY: Duration = Duration::from_millis(100);
 /// How long an append request stays pending across openraft's retries. A late response is credited to the last retry, so a quorum can
 /// appear up to this much more recent than it is.
 const APPEND_TIMEOUT: Duration = Duration::from_millis(1_000);
+/// How long a quiet learner's acknowledgement stands for repeats of the same empty append. openraft repeats it every 90 ms.
+const QUIET_APPEND_INTERVAL: Duration = Duration::from_millis(400);
 
 #[derive(Clone)]
 pub struct Network {
@@ -37,6 +41,7 @@ pub struct Network {
     pub quorum: Arc<Quorum>,
     pub detector: Arc<Mutex<Detector>>,
     pub fitness: Arc<Fitness>,
+    pub quiet: Arc<Quiet>,
     pub is_resigning: Arc<AtomicBool>,
 }
 
@@ -44,7 +49,7 @@ impl RaftNetworkFactory<TypeConfig> for Network {
     type Network = Client;
 
     async fn new_client(&mut self, id: u64, _node: &BasicNode) -> Client {
-        Client { network: self.clone(), to: NodeId(id), pending: None }
+        Client { network: self.clone(), to: NodeId(id), pending: None, acknowledged: None }
     }
 }
 
@@ -55,10 +60,28 @@ pub struct Client {
     /// An append that openraft has timed out on. If openraft resends the same entries, the original response is used. Otherwise a cluster
     /// whose disk or network latency exceeds the heartbeat interval could never commit.
     pending: Option<PendingAppend>,
+    /// The last append, if it succeeded.
+    acknowledged: Option<SentAppend>,
+}
+
+struct SentAppend {
+    key: AppendKey,
+    commit: Option<LogId<u64>>,
+    /// The recipient may be quiet.
+    is_quiet: bool,
+    at: Instant,
+}
+
+impl SentAppend {
+    /// Whether `next` would tell a quiet learner nothing new, and is not due yet. A learner's responses do not count towards a quorum.
+    fn stands_for(&self, next: &Self) -> bool {
+        let is_repeat = next.key.last.is_none() && self.key == next.key && self.commit == next.commit;
+        is_repeat && self.is_quiet && next.is_quiet && next.at - self.at < QUIET_APPEND_INTERVAL
+    }
 }
 
 struct PendingAppend {
-    key: AppendKey,
+    sent: SentAppend,
     response: JoinHandle<Result<Bytes, CallError>>,
 }
 
@@ -77,6 +100,10 @@ impl AppendKey {
 }
 
 impl Client {
+    fn is_quiet(&self) -> bool {
+        self.network.quiet.learners.lock().contains(&self.to)
+    }
+
     /// The request is queued before the future is polled.
     fn send(&self, body: RequestBody, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
         // Only a leader appends. It shares its quorum age, failure timeout and findings with its followers.
@@ -84,7 +111,7 @@ impl Client {
         let is_leader = matches!(body, RequestBody::Append(_));
         let quorum_ago_ms = is_leader.then(|| quorum.age_ms());
         let silence_ms = is_leader.then(|| detector.lock().timeout_ms());
-        let notice = is_leader.then(|| fitness.notice_for(self.to));
+        let notice = is_leader.then(|| Notice { is_quiet: self.is_quiet(), ..fitness.notice_for(self.to) });
         let request = Request { cluster: *cluster, to: self.to, ask: body, quorum_ago_ms, silence_ms, notice };
         mesh.request(self.to, encode(&request).into(), timeout)
     }
@@ -97,14 +124,23 @@ impl Client {
         if self.network.is_resigning.load(Ordering::Relaxed) {
             return Err(Unreachable::new(&CallError::Away).into());
         }
-        let key = AppendKey::of(&request);
-        if self.pending.as_ref().is_none_or(|pending| pending.key != key) {
-            self.pending = Some(PendingAppend { key, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });
+        let sent =
+            SentAppend { key: AppendKey::of(&request), commit: request.leader_commit, is_quiet: self.is_quiet(), at: Instant::now() };
+        if self.acknowledged.as_ref().is_some_and(|last| last.stands_for(&sent)) {
+            return Ok(Response::Append(Ok(AppendEntriesResponse::Success)));
+        }
+        self.acknowledged = None;
+        if self.pending.as_ref().is_none_or(|pending| pending.sent.key != sent.key) {
+            self.pending = Some(PendingAppend { sent, response: tokio::spawn(self.send(RequestBody::Append(request), APPEND_TIMEOUT)) });
         }
         let pending = self.pending.as_mut().expect("a pending append was just set");
         let response = (&mut pending.response).await.unwrap_or(Err(CallError::Away));
-        self.pending = None;
-        decode_response(std::future::ready(response)).await
+        let answered = self.pending.take().map(|pending| pending.sent);
+        let response = decode_response(std::future::ready(response)).await;
+        if matches!(response, Ok(Response::Append(Ok(AppendEntriesResponse::Success)))) {
+            self.acknowledged = answered;
+        }
+        response
     }
 
     fn remote_error<E: std::error::Error + 'static>(&self, error: RaftError<u64, E>) -> Failure<E> {

@@ -15,8 +15,9 @@ impl Membership {
     pub(super) async fn track_cluster(self) {
         let (mut metrics, mut state, mut quorum) = (self.inner.raft.metrics(), self.watch(), self.watch_quorum());
         let (mut seen, mut had_leader) = (None, None);
+        let mut quiet_inputs = None;
         loop {
-            let (configured, has_leader) = {
+            let (configured, has_leader, has_quorum) = {
                 let (raft, no_quorum) = (metrics.borrow_and_update(), quorum.borrow_and_update());
                 if raft.running_state.is_err() {
                     return;
@@ -24,7 +25,7 @@ impl Membership {
                 let (leader, applied) = (raft.current_leader.map(NodeId), raft.last_applied.map_or(0, |entry| entry.index));
                 self.inner.leader.send_if_modified(|current| std::mem::replace(current, leader) != leader);
                 super::metrics::metrics().record_raft(leader == Some(self.node()), raft.current_term, applied);
-                (*raft.membership_config.log_id(), leader.is_some() && no_quorum.is_none())
+                (*raft.membership_config.log_id(), leader.is_some() && no_quorum.is_none(), no_quorum.is_none())
             };
             let version = state.borrow_and_update().version;
             if had_leader != Some(has_leader) || seen != Some((version, configured)) {
@@ -35,6 +36,10 @@ impl Membership {
                 seen = Some((version, configured));
                 self.inner.mesh.set_peers(&self.addresses());
                 self.inner.mesh.set_table_version(version);
+            }
+            let inputs = (version, configured, has_quorum);
+            if quiet_inputs.replace(inputs) != Some(inputs) {
+                self.update_quiet_nodes();
             }
             tokio::select! {
                 changed = metrics.changed() => if changed.is_err() { return },

@@ -63,7 +63,8 @@ impl Membership {
             }
             self.record_own_quorum();
             let ago_ms = self.inner.quorum.age_ms();
-            let is_lost = ago_ms > QUORUM_TIMEOUT_MS && now_ms - running_since_ms > QUORUM_TIMEOUT_MS;
+            let timeout_ms = QUORUM_TIMEOUT_MS + self.inner.fitness.allowance_ms();
+            let is_lost = ago_ms > timeout_ms && now_ms - running_since_ms > QUORUM_TIMEOUT_MS;
             match (is_lost, self.no_quorum_since()) {
                 (true, None) => {
                     let since = SystemTime::now() - Duration::from_millis(ago_ms);

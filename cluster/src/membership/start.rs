@@ -14,6 +14,7 @@ use tokio::time::Instant;
 use super::election::ElectionBackoff;
 use super::fitness::Fitness;
 use super::network::Network;
+use super::quiet::Quiet;
 use super::quorum::Quorum;
 use super::{Error, Membership};
 use crate::detector::Detector;
@@ -87,6 +88,7 @@ impl Membership {
         let quorum = Arc::new(Quorum::new());
         let detector = Arc::new(Mutex::new(Detector::new(identity.node, 0)));
         let fitness = Arc::new(Fitness::new());
+        let quiet = Arc::new(Quiet::default());
         let is_resigning = Arc::new(AtomicBool::new(false));
         let network = Network {
             cluster: identity.cluster,
@@ -94,11 +96,14 @@ impl Membership {
             quorum: quorum.clone(),
             detector: detector.clone(),
             fitness: fitness.clone(),
+            quiet: quiet.clone(),
             is_resigning: is_resigning.clone(),
         };
         let raft = Raft::<TypeConfig>::new(identity.node.0, Arc::new(raft_config()), network, log, machine);
         let is_dormant = watch::Sender::new(false);
-        let raft = raft::with_pausable_ticker(is_dormant.subscribe(), raft).await.map_err(|error| Error::Stopped(error.to_string()))?;
+        let is_quiet = watch::Sender::new(false);
+        let pause_signals = [is_dormant.subscribe(), is_quiet.subscribe()];
+        let raft = raft::with_pausable_ticker(pause_signals, raft).await.map_err(|error| Error::Stopped(error.to_string()))?;
         let inner = super::Inner {
             identity,
             spec: Mutex::new(config.spec),
@@ -111,6 +116,7 @@ impl Membership {
             heartbeat_target: Mutex::default(),
             quorum,
             fitness,
+            quiet,
             is_resigning,
             is_abstaining: false.into(),
             drains,
@@ -123,6 +129,7 @@ impl Membership {
             discovered_addresses: Mutex::default(),
             started: Instant::now(),
             is_dormant,
+            is_quiet,
             incarnation: 0.into(),
             tasks: Mutex::default(),
             writer_task: Mutex::new(Some(writer_task)),
@@ -173,7 +180,7 @@ impl Membership {
             tokio::spawn(self.clone().maintain_voters()),
             tokio::spawn(self.clone().monitor_quorum()),
             tokio::spawn(self.clone().gate_elections()),
-            tokio::spawn(self.clone().monitor_fitness()),
+            tokio::spawn(self.clone().regulate_pace()),
             tokio::spawn(self.clone().resign_when_unfit()),
         ];
         self.inner.tasks.lock().extend(tasks);

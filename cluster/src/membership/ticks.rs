@@ -1,4 +1,5 @@
-//! The timers of the membership tasks. They pause while this node is the cluster's only member and has nothing to do.
+//! The timers of the membership tasks. They pause while this node is the cluster's only member and has nothing to do, and slow
+//! down while it is a quiet learner.
 
 use std::time::Duration;
 
@@ -6,18 +7,25 @@ use tokio::sync::watch;
 use tokio::time::{Interval, MissedTickBehavior, interval_at};
 
 use super::Membership;
-use crate::detector::TIMEOUT_MS;
+use crate::detector::{QUIET_HEARTBEAT_MS, TIMEOUT_MS};
 use crate::state::{State, Status};
 
 pub struct Ticks {
     interval: Interval,
+    quiet_interval: Interval,
     is_dormant: watch::Receiver<bool>,
+    is_quiet: watch::Receiver<bool>,
 }
 
 impl Ticks {
     pub async fn tick(&mut self) {
         // The caller's `Membership` holds the sender.
         _ = self.is_dormant.wait_for(|is_dormant| !is_dormant).await;
+        tokio::select! {
+            biased;
+            _ = self.is_quiet.wait_for(|is_quiet| !is_quiet) => {}
+            _ = self.quiet_interval.tick() => return,
+        }
         self.interval.tick().await;
     }
 }
@@ -25,9 +33,17 @@ impl Ticks {
 impl Membership {
     /// Returns a timer aligned with all others, so that the thread wakes once for everything that is due.
     pub(super) fn ticks(&self, period: Duration) -> Ticks {
-        let mut interval = interval_at(self.inner.started, period);
-        interval.set_missed_tick_behavior(MissedTickBehavior::Skip);
-        Ticks { interval, is_dormant: self.inner.is_dormant.subscribe() }
+        let aligned = |period| {
+            let mut interval = interval_at(self.inner.started, period);
+            interval.set_missed_tick_behavior(MissedTickBehavior::Skip);
+            interval
+        };
+        Ticks {
+            interval: aligned(period),
+            quiet_interval: aligned(Duration::from_millis(QUIET_HEARTBEAT_MS)),
+            is_dormant: self.inner.is_dormant.subscribe(),
+            is_quiet: self.inner.is_quiet.subscribe(),
+        }
     }
 
     /// If no timer can have any effect, pauses them all until the state or this node's role in Raft changes.

@@ -10,23 +10,26 @@ use openraft::{AsyncRuntime, OptionalSend, TokioRuntime};
 use tokio::sync::watch;
 use tokio::time::Instant;
 
+/// The ticker is paused while either is true.
+type PauseSignals = [watch::Receiver<bool>; 2];
+
 tokio::task_local! {
     /// Pauses the ticker of the Raft instance that spawned this task.
-    static IS_PAUSED: Option<watch::Receiver<bool>>;
+    static IS_PAUSED: Option<PauseSignals>;
 }
 
-/// Runs `create`. The Raft instance that it creates does not tick while `is_paused` is true.
-pub async fn with_pausable_ticker<F: Future>(is_paused: watch::Receiver<bool>, create: F) -> F::Output {
+/// Runs `create`. The Raft instance that it creates does not tick while either signal is true.
+pub async fn with_pausable_ticker<F: Future>(is_paused: PauseSignals, create: F) -> F::Output {
     IS_PAUSED.scope(Some(is_paused), create).await
 }
 
-fn pause_signal() -> Option<watch::Receiver<bool>> {
+fn pause_signal() -> Option<PauseSignals> {
     IS_PAUSED.try_with(Clone::clone).ok().flatten()
 }
 
-async fn next_tick(is_paused: Option<watch::Receiver<bool>>, deadline: Instant) {
+async fn next_tick(signals: Option<PauseSignals>, deadline: Instant) {
     tokio::time::sleep_until(deadline).await;
-    if let Some(mut is_paused) = is_paused {
+    for mut is_paused in signals.into_iter().flatten() {
         // An error means that membership has been dropped. The ticker then runs until openraft cancels it.
         _ = is_paused.wait_for(|is_paused| !is_paused).await;
     }

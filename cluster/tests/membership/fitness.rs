@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
 
 use cluster::Status;
 use cluster::fitness::{Environment, Fault};
+use cluster::link::{Lane, Limits, LinkHandler, Mesh};
 use tokio::time::Instant;
 
 use crate::membership::fixture::TestCluster;
@@ -54,6 +55,11 @@ impl Fleet {
 
     fn node(&self, index: usize) -> &cluster::Membership {
         &self.cluster.nodes[&self.names[index]]
+    }
+
+    fn learners(&self) -> Vec<usize> {
+        let learners = self.node(0).status().learners;
+        (0..self.names.len()).filter(|index| learners.contains(&self.node(*index).node())).collect()
     }
 
     fn unfit(&self, index: usize) -> Option<Fault> {
@@ -237,4 +243,48 @@ async fn drain_outlasts_being_marked_down_until_the_node_is_activated() {
     fleet.cluster.wait_until("the node is draining again", has_returned).await;
     fleet.node(1).activate().await.unwrap();
     fleet.cluster.wait_until("slots move to it", |_| leader.state().slots.iter().any(|slot| slot.moving == Some(drained))).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn quiet_learner_gives_way_for_its_store_clock_or_port() {
+    for fault in [Some(Fault::Store), Some(Fault::Clock), None] {
+        let fleet = Fleet::of(4).await;
+        let sick = fleet.learners()[0];
+        match fault {
+            Some(Fault::Store) => fleet.set_store(sick, false),
+            Some(_) => fleet.machines[sick].skew_ms.store(3_600_000, Ordering::Relaxed),
+            // No notice reaches the node, so it does not learn of this fault.
+            None => fleet.close_port(sick),
+        }
+        fleet.assert_costs_only(sick).await;
+        assert_eq!(fleet.unfit(sick), fault);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn broken_pair_of_quiet_learners_is_found_by_a_message_or_in_turn() {
+    for has_message in [true, false] {
+        let fleet = Fleet::of(7).await;
+        let (one, other) = (fleet.learners()[0], fleet.learners()[1]);
+        let (from, to) = (fleet.node(one).node(), fleet.node(other).node());
+        let transport = Arc::new(fleet.cluster.net.join(from, "chat"));
+        let chat = Mesh::with_quiet_links(transport, from, Lane::Chat, Limits::default(), Arc::new(()), fleet.node(one).quiet_links());
+        chat.set_peers(&[(to, fleet.names[other].clone())].into());
+        fleet.cluster.advance(1_000).await;
+        let mut status = chat.status(to).unwrap();
+        status.mark_unchanged();
+        fleet.cluster.advance(20_000).await;
+        assert!(!status.has_changed().unwrap(), "a resting connection stays open");
+
+        fleet.cluster.partition_pair(&fleet.names[one], &fleet.names[other]);
+        let started = Instant::now();
+        if has_message {
+            chat.send(to, "lost".into()).unwrap();
+        }
+        fleet.cluster.wait_until("one is down", |_| fleet.is_only_loss(0, one) || fleet.is_only_loss(0, other)).await;
+        // One round of probes takes 3 s for each of the six peers.
+        let limit_ms = FAILOVER_MS_MAX + if has_message { 0 } else { 18_000 };
+        assert!(started.elapsed().as_millis() <= limit_ms, "{:?}", started.elapsed());
+        fleet.assert_costs_only(if fleet.is_only_loss(0, one) { one } else { other }).await;
+    }
 }

@@ -8,4 +8,5 @@ mod fixture;
 mod growth;
 mod lost_contact;
 mod member;
+mod quiet;
 mod single_node;
