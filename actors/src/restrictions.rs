@@ -50,7 +50,7 @@ pub enum Concealed {
     Rooms(Vec<RoomId>),
 }
 
-/// Runs in room actors and under the presence lock, so no method may block.
+/// Runs in room actors and under a presence lock, so no method may block.
 pub trait RestrictionSource: Send + Sync {
     fn restrictions(&self, subject: &Subject<'_>) -> Result<Restrictions, Load>;
 

@@ -7,10 +7,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::{Counter, counter};
-use parking_lot::Mutex;
 use schema::record::{EngagementRow, Record};
 use schema::rest::{EngagementDay, EngagementSummary};
 use schema::{Event, EventBody, SlotId, UserId};
+use store::locks::NodeMutex;
 use store::{Range, RecordsExt, Write};
 use tokio::sync::Notify;
 use tokio::time::Instant;
@@ -44,7 +44,7 @@ pub struct Engagement {
     users: Box<dyn ActiveUsers>,
     process: u64,
     /// Each day's totals, and how many of its messages are stored.
-    days: Mutex<BTreeMap<u32, (EngagementRow, u64)>>,
+    days: NodeMutex<BTreeMap<u32, (EngagementRow, u64)>>,
     /// Notified when a day gets unsaved messages.
     changed: Notify,
     messages: Counter,
@@ -58,7 +58,7 @@ impl Engagement {
             host,
             users: Box::new(users),
             process: Uuid::new_v4().as_u64_pair().0,
-            days: Mutex::default(),
+            days: NodeMutex::default(),
             changed: Notify::new(),
             messages: counter!(description: "Messages posted, without imported and canary messages.", "hubbub_engagement_messages_total"),
             media: counter!(description: "Files attached to posted messages.", "hubbub_engagement_media_total"),

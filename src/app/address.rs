@@ -3,9 +3,8 @@
 use std::io;
 use std::net::SocketAddr;
 
+use hubbub_edge::Listener;
 use tokio::net::{TcpListener, TcpSocket};
-
-const BACKLOG: u32 = 1_024;
 
 /// `key` is the configuration key or flag to name in an error.
 pub async fn bind(address: SocketAddr, key: &str) -> anyhow::Result<TcpListener> {
@@ -24,7 +23,7 @@ pub fn reserve(address: SocketAddr, key: &str) -> anyhow::Result<TcpSocket> {
 }
 
 pub fn listen(socket: TcpSocket, address: SocketAddr, key: &str) -> anyhow::Result<TcpListener> {
-    socket.listen(BACKLOG).map_err(|error| bind_error(address, key, &error))
+    socket.listen(Listener::backlog()).map_err(|error| bind_error(address, key, &error))
 }
 
 fn bind_error(address: SocketAddr, key: &str, error: &io::Error) -> anyhow::Error {

@@ -77,7 +77,8 @@ pub fn event_sink(
     queues: Vec<WorkerQueue>,
     runtime: Handle,
 ) -> (WorkerEventSink, Arc<HelloQueue>) {
-    let (hellos, tenants) = (Arc::new(HelloQueue::new()), features::tenants::Tenants::new(features::Host::new(node.clone())));
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    let (hellos, tenants) = (Arc::new(HelloQueue::new(cores)), features::tenants::Tenants::new(features::Host::new(node.clone())));
     let known = tenants.clone();
     let tenant_of: Arc<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync> = Arc::new(move |room| known.peek_room(room));
     node.set_tenant_lookup(Arc::downgrade(&tenant_of));

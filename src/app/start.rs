@@ -66,6 +66,9 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
         tracing::warn!("{description}");
         health.add_limitation("trial", description);
     }
+    if additions.trace.lock_times {
+        store::locks::start_timing();
+    }
     config.outbound.install_roots()?;
     features::outbound::describe_proxies().iter().for_each(|line| tracing::info!("{line}"));
     let admin = operators::open_port(config, &health, &observer).await?;

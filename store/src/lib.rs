@@ -19,6 +19,8 @@ pub mod journal;
 pub mod ledger;
 pub mod level;
 pub mod limited;
+#[doc(hidden)]
+pub mod locks;
 mod metrics;
 pub mod op;
 pub mod records;

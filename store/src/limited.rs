@@ -13,13 +13,13 @@ use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use metrics::{Counter, Gauge, counter, gauge};
-use parking_lot::Mutex;
 use schema::record::{Installation, Key};
 use tokio::sync::Semaphore;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::breaker::Breaker;
+use crate::locks::NodeMutex;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
 pub use crate::deprecated::limited::*;
@@ -35,7 +35,7 @@ pub struct LimitedRecords {
     timeout: Duration,
     circuit: Arc<Circuit>,
     /// Holds the latest probing task, which ends when it is replaced or dropped.
-    prober: Mutex<JoinSet<()>>,
+    prober: NodeMutex<JoinSet<()>>,
     timed_out: Counter,
     rejected: Counter,
 }
@@ -52,11 +52,11 @@ impl LimitedRecords {
             ),
             timeout,
             circuit: Arc::new(Circuit {
-                breaker: Mutex::default(),
+                breaker: NodeMutex::default(),
                 started: Instant::now(),
                 open: gauge!(description: "1 while the store's circuit breaker is open.", "hubbub_store_calls_stopped"),
             }),
-            prober: Mutex::default(),
+            prober: NodeMutex::default(),
             timed_out: counter!(description: "Store calls that timed out.", "hubbub_store_calls_late_total"),
             rejected: counter!(description: "Store calls rejected by the circuit breaker.", "hubbub_store_calls_refused_total"),
         }
@@ -105,7 +105,7 @@ impl LimitedRecords {
 
 /// The breaker and what reports its state. Callers and the prober share it.
 struct Circuit {
-    breaker: Mutex<Breaker>,
+    breaker: NodeMutex<Breaker>,
     started: Instant,
     open: Gauge,
 }

@@ -1,5 +1,10 @@
 //! The listener: one port for HTTP and WebSockets, origin checks and malformed requests.
 
+use std::sync::Arc;
+
+use axum::Router;
+use hubbub::config::limits::Limits;
+use hubbub::edge::{IoWorkers, Listener, Origins};
 use schema::wire::Format;
 
 use crate::support::edge::{TestEdge, user};
@@ -75,4 +80,25 @@ fn bytes_sent_with_the_handshake_are_not_lost() {
     client.write(&bytes);
     assert!(client.read_head().starts_with("HTTP/1.1 101 "));
     assert!(matches!(edge.next_worker_event(), hubbub::edge::WorkerEvent::Hello { format: Format::Json, .. }));
+}
+
+#[test]
+fn a_backlog_is_served_by_several_threads_and_closing_releases_the_port() {
+    let limits = Limits { unauthenticated_per_address_max: 1_000, connections_per_address_max: 1_000, ..Limits::default() };
+    let workers = IoWorkers::prepare(&limits, 1).unwrap().start(Arc::new(|events| events.clear())).unwrap();
+    let listener = Listener::new(Arc::new(workers), Router::new(), Origins::default(), Vec::new(), None);
+    let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(4).enable_all().build().unwrap();
+    let socket = runtime.block_on(tokio::net::TcpListener::bind("127.0.0.1:0")).unwrap();
+    let address = socket.local_addr().unwrap();
+    let mut clients: Vec<Client> = (0..100).map(|_| Client::open(address)).collect();
+    clients.iter_mut().for_each(|client| client.write(request(address, "/nothing", &[]).as_bytes()));
+    let serving = listener.clone();
+    let served = runtime.spawn(async move { serving.serve(socket).await });
+    for client in &mut clients {
+        assert!(client.read_head().starts_with("HTTP/1.1 404 "));
+    }
+    assert!(std::net::TcpListener::bind(address).is_err());
+    listener.close();
+    runtime.block_on(served).unwrap();
+    assert!(std::net::TcpStream::connect(address).is_err());
 }

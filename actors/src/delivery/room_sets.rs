@@ -5,6 +5,7 @@ use std::ops::Deref;
 
 use schema::RoomId;
 use schema::hash::FastMap;
+use store::locks::{SHARDS, Sharded, shard_of};
 
 /// One user's sorted room numbers and an optional payload, in one allocation because there is one set per user. The first word holds the
 /// room count (lower half) and the payload's length in bytes (upper half). The room numbers, the payload's tag and the payload follow.
@@ -54,57 +55,64 @@ impl Deref for RoomSet {
     }
 }
 
-/// Assigns reference-counted numbers to the rooms of the users in the presence table.
+/// Assigns reference-counted numbers to the rooms of the users in the presence table. A number is its index in the room's shard times
+/// `SHARDS`, plus that shard's index. It may stand for another room as soon as its last reference is released.
 #[derive(Debug, Default)]
-pub struct RoomInterner {
+pub struct RoomInterner(Sharded<Shard>);
+
+#[derive(Debug, Default)]
+struct Shard {
     by_room: FastMap<RoomId, u32>,
-    /// Indexed by number: the room and its reference count.
+    /// Each room with its reference count.
     rooms: Vec<(RoomId, u32)>,
     free: Vec<u32>,
 }
 
 impl RoomInterner {
     /// Interns the rooms and increments their reference counts.
-    pub fn acquire(&mut self, rooms: impl IntoIterator<Item = RoomId>) -> RoomSet {
-        let mut numbers: Vec<u32> = rooms.into_iter().map(|room| self.intern(room)).collect();
+    pub fn acquire(&self, rooms: impl IntoIterator<Item = RoomId>) -> RoomSet {
+        let mut rooms: Vec<RoomId> = rooms.into_iter().collect();
+        rooms.sort_unstable();
+        rooms.dedup();
+        let mut numbers: Vec<u32> = rooms.into_iter().map(|room| self.0.lock(room.as_bytes()).acquire(room)).collect();
         numbers.sort_unstable();
-        numbers.dedup();
-        numbers.iter().for_each(|number| self.rooms[*number as usize].1 += 1);
         RoomSet::new(&numbers)
     }
 
-    pub fn release(&mut self, numbers: &[u32]) {
+    pub fn release(&self, numbers: &[u32]) {
         for number in numbers {
-            let (room, references) = &mut self.rooms[*number as usize];
+            let shard = &mut *self.0.lock_at(*number as usize);
+            let (room, references) = &mut shard.rooms[*number as usize / SHARDS];
             *references -= 1;
             if *references == 0 {
-                self.by_room.remove(room);
-                self.free.push(*number);
+                shard.by_room.remove(room);
+                shard.free.push(*number);
             }
         }
     }
 
     pub fn resolve(&self, numbers: &[u32]) -> impl Iterator<Item = RoomId> {
-        numbers.iter().map(|number| self.rooms[*number as usize].0)
+        numbers.iter().map(|number| self.0.lock_at(*number as usize).rooms[*number as usize / SHARDS].0)
     }
 
-    /// Returns the sorted numbers of those rooms that are interned.
+    /// Returns the sorted numbers of those rooms that are interned. Compare them only with a set that was acquired before this call.
     pub fn lookup(&self, rooms: impl IntoIterator<Item = RoomId>) -> Vec<u32> {
-        let mut numbers: Vec<u32> = rooms.into_iter().filter_map(|room| self.by_room.get(&room).copied()).collect();
+        let mut numbers: Vec<u32> = rooms.into_iter().filter_map(|room| self.0.lock(room.as_bytes()).by_room.get(&room).copied()).collect();
         numbers.sort_unstable();
         numbers
     }
+}
 
-    fn intern(&mut self, room: RoomId) -> u32 {
-        if let Some(number) = self.by_room.get(&room) {
-            return *number;
-        }
-        let number = self.free.pop().unwrap_or(self.rooms.len() as u32);
-        if number as usize == self.rooms.len() {
-            self.rooms.push((room, 0));
-        }
-        self.rooms[number as usize] = (room, 0);
-        self.by_room.insert(room, number);
+impl Shard {
+    fn acquire(&mut self, room: RoomId) -> u32 {
+        let number = *self.by_room.entry(room).or_insert_with(|| {
+            self.free.pop().unwrap_or_else(|| {
+                self.rooms.push((room, 0));
+                ((self.rooms.len() - 1) * SHARDS + shard_of(room.as_bytes())) as u32
+            })
+        });
+        let entry = &mut self.rooms[number as usize / SHARDS];
+        *entry = (room, entry.1 + 1);
         number
     }
 }
@@ -120,12 +128,13 @@ mod tests {
     use super::*;
 
     fn room(n: u8) -> RoomId {
-        RoomId::from_bytes([n; 16])
+        // All in the first shard.
+        RoomId::from_bytes((u128::from(n) << 8).to_be_bytes())
     }
 
     #[test]
     fn sets_intersect_only_if_they_share_a_room() {
-        let mut interner = RoomInterner::default();
+        let interner = RoomInterner::default();
         let (ada, bob, eve) = (interner.acquire([1, 2].map(room)), interner.acquire([3, 2].map(room)), interner.acquire([4].map(room)));
         assert!(intersects(&ada, &bob) && intersects(&bob, &ada));
         assert!(!intersects(&ada, &eve) && !intersects(&eve, &[]) && !intersects(&[], &[]));
@@ -138,21 +147,30 @@ mod tests {
         for len in 1..=9 {
             let bytes: Vec<u8> = (1..=len).collect();
             assert!(rooms.set_payload(7, &bytes));
-            assert_eq!((rooms.payload(), &rooms[..]), (Some((7, bytes)), &[0, 1][..]));
+            assert_eq!((rooms.payload(), &rooms[..]), (Some((7, bytes)), &[0, SHARDS as u32][..]));
         }
         assert!(!rooms.set_payload(7, &[1; 65_536]) && !RoomSet::default().set_payload(7, &[1]), "the payload is rejected");
-        assert_eq!((rooms.payload(), &rooms[..], rooms.0.len()), (None, &[0, 1][..], 3));
+        assert_eq!((rooms.payload(), &rooms[..], rooms.0.len()), (None, &[0, SHARDS as u32][..], 3));
+    }
+
+    #[test]
+    fn rooms_of_all_shards_resolve_to_themselves_once() {
+        let (interner, rooms) = (RoomInterner::default(), Vec::from_iter((0..200_u128).map(|n| RoomId::from_bytes(n.to_be_bytes()))));
+        let set = interner.acquire(rooms.iter().chain(&rooms).copied());
+        assert_eq!(interner.resolve(&set).collect::<Vec<_>>(), rooms);
+        interner.release(&set);
+        assert!(interner.lookup(rooms).is_empty());
     }
 
     #[test]
     fn number_is_reused_only_after_its_last_release() {
-        let mut interner = RoomInterner::default();
+        let interner = RoomInterner::default();
         let (ada, bob) = (interner.acquire([room(1)]), interner.acquire([room(1)]));
         interner.release(&ada);
         assert!(!intersects(&interner.acquire([room(2)]), &bob));
         interner.release(&bob);
         assert!(interner.lookup([room(1)]).is_empty());
         assert_eq!(interner.acquire([room(3)])[..], bob[..], "the released number is reused");
-        assert_eq!(interner.rooms.len(), 2);
+        assert_eq!(interner.0.lock_at(0).rooms.len(), 2);
     }
 }

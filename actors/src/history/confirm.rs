@@ -11,11 +11,11 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use futures_util::future::join_all;
-use parking_lot::Mutex;
 use schema::Event;
 use schema::peer::{ExtraRequest, ExtraResponse};
 use schema::record::{Key, Record, Table};
 use serde::{Deserialize, Serialize};
+use store::locks::NodeMutex;
 use store::{Error, Expect, Put, RecordsExt};
 use uuid::Uuid;
 
@@ -30,7 +30,7 @@ const FAILED_MARKS_MAX: usize = 8;
 
 #[derive(Default)]
 pub(super) struct Outbox {
-    changes: Mutex<UnconfirmedChanges>,
+    changes: NodeMutex<UnconfirmedChanges>,
     /// The store may hold a mark of this process. Changed only under `last_mark`.
     is_marked: AtomicBool,
     /// Held while the marks are written.

@@ -75,7 +75,7 @@ impl Reader {
 
     /// The changes in all tails of the slot's owner. `None` if it does not serve the slot.
     async fn memberships_in(&self, slot: SlotId, user: UserId) -> Option<Vec<MembershipChange>> {
-        let (changes, served) = self.memberships_at(self.ring.placement(slot).owner, user, None).await?;
+        let (changes, served) = self.memberships_at(self.ring.placement(slot).owner, user).await?;
         served.is_none_or(|served| served.contains(slot)).then_some(changes)
     }
 

@@ -5,12 +5,12 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use cluster::{Kind, NodeId};
+use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomListEntry;
-use schema::{Role, RoomId, SlotId, UserId};
+use schema::{Role, RoomId, UserId};
 use store::records::decode;
 use store::{Range, Records, Row};
 use tokio::sync::oneshot;
@@ -49,33 +49,39 @@ impl Reader {
             return (changes.pop().unwrap_or_default(), true);
         }
         let (mut recent, deadline, mut delay) = (Vec::new(), Instant::now() + MEMBERSHIPS_TIMEOUT, RETRY_DELAY_MIN);
-        let mut slots: Vec<SlotId> = (0..self.slots()).map(SlotId).collect();
+        let mut missing = self.peers.owners.get(&self.ring).all_slots.clone();
         loop {
-            let table = self.ring.table();
-            let owner = |slot: &SlotId| table.slots[usize::from(slot.0)].owner;
-            let is_session_owner = owner(&self.ring.slot(Kind::User, user.as_bytes())) == self.ring.node();
-            let owner_table = (is_notified && is_session_owner).then_some(table.version);
-            // There are far fewer nodes than slots, so a search costs less than hashing each owner.
-            let mut nodes: Vec<NodeId> = Vec::new();
-            for node in slots.iter().map(owner) {
-                if !nodes.contains(&node) {
-                    nodes.push(node);
-                }
+            let owners = self.peers.owners.get(&self.ring);
+            let is_session_owner = owners.table.slots[usize::from(self.session_slot(user).0)].owner == self.ring.node();
+            let mut nodes: Vec<NodeId> =
+                owners.slots.iter().filter(|(_, slots)| slots.intersects(&missing)).map(|(node, _)| *node).collect();
+            if is_notified && is_session_owner {
+                let tail_users = self.peers.tail_users.lock();
+                nodes.retain(|node| {
+                    let must_ask = *node == self.ring.node() || tail_users.may_have_changes(*node, user, owners.table.version);
+                    if !must_ask {
+                        missing.remove_all(&owners.slots[node]);
+                    }
+                    must_ask
+                });
             }
-            let calls = nodes.iter().map(async |node| (*node, timeout_at(deadline, self.memberships_at(*node, user, owner_table)).await));
+            let calls: Vec<_> = nodes.iter().map(|node| timeout_at(deadline, self.memberships_at(*node, user))).collect();
             let responses = join_all(calls).await;
-            for (node, response) in responses {
-                let Ok(Some((changes, served))) = response else { continue };
-                nodes.retain(|other| *other != node);
+            let mut silent = Vec::new();
+            for (node, response) in nodes.into_iter().zip(responses) {
+                let Ok(Some((changes, served))) = response else {
+                    silent.push(node);
+                    continue;
+                };
                 recent.extend(changes);
-                slots.retain(|slot| !served.as_ref().map_or(owner(slot) == node, |served| served.contains(*slot)));
+                missing.remove_all(served.as_ref().unwrap_or(&owners.slots[&node]));
             }
-            if slots.is_empty() {
+            if missing.is_empty() {
                 return (recent, true);
             }
             if Instant::now() + delay > deadline {
                 if is_session_owner {
-                    self.peers.notifications.lock().record_incomplete(user, nodes);
+                    self.peers.notifications.lock().record_incomplete(user, silent);
                 }
                 return (recent, false);
             }
@@ -84,14 +90,10 @@ impl Reader {
         }
     }
 
-    /// `owner_table` is the table version under which this node owns the user's session and receives its notifications.
-    pub(super) async fn memberships_at(&self, node: NodeId, user: UserId, owner_table: Option<u64>) -> Option<RecentMemberships> {
+    pub(super) async fn memberships_at(&self, node: NodeId, user: UserId) -> Option<RecentMemberships> {
         if node == self.ring.node() {
             let (mut changes, served) = self.memberships().for_users([user]);
             return Some((changes.pop()?, Some(served)));
-        }
-        if owner_table.is_some_and(|table| !self.peers.tail_users.lock().may_have_changes(node, user, table)) {
-            return Some((Vec::new(), None));
         }
         let (reply, response) = oneshot::channel();
         if self.peers.lookup_batches.lock().add(node, user, reply) {

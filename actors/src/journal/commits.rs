@@ -6,8 +6,9 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use parking_lot::{Mutex, RwLock};
+use parking_lot::RwLock;
 use schema::{Event, RoomId, SlotId, UserId};
+use store::locks::NodeMutex;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
@@ -40,9 +41,9 @@ pub trait BatchListener: Send + Sync {
 #[derive(Default)]
 pub struct Commits {
     listeners: RwLock<Vec<Weak<dyn CommitListener>>>,
-    queue: Mutex<Queue>,
+    queue: NodeMutex<Queue>,
     /// Held for a whole drain, so that batches arrive in order.
-    drainer: Mutex<Drainer>,
+    drainer: NodeMutex<Drainer>,
     queued: Notify,
     activity: Notify,
 }

@@ -2,8 +2,8 @@
 
 use std::collections::HashMap;
 
-use parking_lot::Mutex;
 use schema::{Event, EventBody, Role, RoomId, SlotId, UserId};
+use store::locks::NodeMutex;
 
 /// The room, the new role (`None` after a removal) and the event's seq.
 pub type MembershipChange = (RoomId, Option<Role>, u64);
@@ -12,7 +12,7 @@ pub type MembershipChange = (RoomId, Option<Role>, u64);
 pub const LISTED_USERS_MAX: usize = 1_024;
 
 #[derive(Debug, Default)]
-pub struct Memberships(Mutex<Index>);
+pub struct Memberships(NodeMutex<Index>);
 
 #[derive(Debug, Default)]
 struct Index {
@@ -33,7 +33,16 @@ impl SlotSet {
         let (word, bit) = Self::position(slot);
         self.0.get(word).is_some_and(|bits| bits & bit != 0)
     }
-    fn set(&mut self, slot: SlotId, is_present: bool) {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.iter().all(|bits| *bits == 0)
+    }
+    pub(crate) fn intersects(&self, other: &Self) -> bool {
+        self.0.iter().zip(&other.0).any(|(bits, other_bits)| bits & other_bits != 0)
+    }
+    pub(crate) fn remove_all(&mut self, other: &Self) {
+        self.0.iter_mut().zip(&other.0).for_each(|(bits, other_bits)| *bits &= !other_bits);
+    }
+    pub(crate) fn set(&mut self, slot: SlotId, is_present: bool) {
         let (word, bit) = Self::position(slot);
         if self.0.len() <= word {
             self.0.resize(word + 1, 0);

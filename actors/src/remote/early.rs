@@ -3,12 +3,13 @@
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cluster::link::ReceivedMessage;
-use parking_lot::Mutex;
 use schema::SlotId;
 use schema::peer::PeerMessage;
+use store::locks::NodeMutex;
 use tokio::time::Instant;
 
 use super::messages::handle_message;
@@ -28,14 +29,22 @@ struct HeldMessage {
 }
 
 #[derive(Default)]
-pub struct EarlyMessages(Mutex<VecDeque<HeldMessage>>);
+pub struct EarlyMessages {
+    held: NodeMutex<VecDeque<HeldMessage>>,
+    /// Spares messages the lock. It is cleared only after the held messages have been handled.
+    has_held: AtomicBool,
+}
 
 impl EarlyMessages {
     pub fn handle_or_hold(&self, ctx: &Arc<Inbound>, slot: SlotId, received: ReceivedMessage, message: PeerMessage) {
-        let mut held = self.0.lock();
+        if !is_early(ctx, slot, &received) && !self.has_held.load(Ordering::Acquire) {
+            return handle_message(ctx, received.from.node, received.table, message);
+        }
+        let mut held = self.held.lock();
         let is_early = is_early(ctx, slot, &received) && held.len() < HELD_MAX;
         // A message must not overtake held messages of the same slot.
         if is_early || held.iter().any(|entry| entry.slot == slot) {
+            self.has_held.store(true, Ordering::Release);
             return held.push_back(HeldMessage { since: Instant::now(), slot, received, message });
         }
         drop(held);
@@ -44,7 +53,7 @@ impl EarlyMessages {
 
     /// Handles the messages whose table has arrived or whose wait has expired. Holds the lock so that new messages stay behind them.
     pub fn release_ready(&self, ctx: &Arc<Inbound>) {
-        let mut held = self.0.lock();
+        let mut held = self.held.lock();
         for entry in std::mem::take(&mut *held) {
             if entry.since.elapsed() < HOLD_TIMEOUT && is_early(ctx, entry.slot, &entry.received) {
                 held.push_back(entry);
@@ -52,6 +61,7 @@ impl EarlyMessages {
                 handle_message(ctx, entry.received.from.node, entry.received.table, entry.message);
             }
         }
+        self.has_held.store(!held.is_empty(), Ordering::Release);
     }
 }
 

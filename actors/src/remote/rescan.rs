@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use futures_util::{StreamExt, stream};
-use parking_lot::Mutex;
 use schema::{RoomId, UserId};
+use store::locks::NodeMutex;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 
@@ -25,7 +25,7 @@ const MARK_DELAY: Duration = Duration::from_secs(3);
 
 /// The work of one background task, which runs only while there is any. Concurrent passes would slow down a slow peer even more.
 #[derive(Default)]
-pub struct Rescans(Mutex<Pending>);
+pub struct Rescans(NodeMutex<Pending>);
 
 #[derive(Default)]
 struct Pending {

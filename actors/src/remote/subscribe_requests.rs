@@ -4,14 +4,14 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use cluster::NodeId;
-use parking_lot::Mutex;
 use schema::RoomId;
+use store::locks::NodeMutex;
 
 /// The room, the subscribing node and its request ID.
 type SubscribeKey = (RoomId, NodeId, u64);
 
 #[derive(Clone, Default)]
-pub struct InFlightSubscribes(Arc<Mutex<HashSet<SubscribeKey>>>);
+pub struct InFlightSubscribes(Arc<NodeMutex<HashSet<SubscribeKey>>>);
 
 /// The request counts as in flight until this is dropped.
 pub struct InFlightGuard {

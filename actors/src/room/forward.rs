@@ -5,10 +5,11 @@
 //! entry node receives their outcomes in `handle_outcomes`. The task in `remote/maintenance.rs` performs resends and timeouts.
 
 use cluster::NodeId;
-use parking_lot::Mutex;
+use parking_lot::MutexGuard;
 use schema::peer::PeerMessage;
 use schema::peer::trace::Step;
 use schema::{ErrorCode, RoomId, SlotId};
+use store::locks::Sharded;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -20,11 +21,15 @@ use crate::room::reply::Responder;
 use crate::routing::{Due, FORWARD_TIMEOUT_MS, Pending};
 use crate::telemetry::metrics::metrics;
 
+/// The bits of a token above these hold the index of its shard.
+const TOKEN_COUNTER_BITS: u32 = 55;
+
 /// The forwarded requests in flight. The admission permits limit their number.
 pub struct Forwards {
     /// The origin of the deadlines, on a monotonic clock.
     started: Instant,
-    pending: Mutex<Pending<Responder>>,
+    /// By room, whose requests therefore stay in order.
+    pending: Sharded<Pending<Responder>>,
     /// Notified when requests must be resent immediately.
     pub(crate) resend_now: Notify,
     /// Notified when requests must be resent after a short delay.
@@ -34,10 +39,10 @@ pub struct Forwards {
 impl Default for Forwards {
     fn default() -> Self {
         // Random, because a counter or a clock could collide with the previous process's tokens.
-        let last_token = Uuid::new_v4().as_u128() as u64 >> 3;
+        let counter = Uuid::new_v4().as_u128() as u64 % (1 << (TOKEN_COUNTER_BITS - 1));
         Self {
             started: Instant::now(),
-            pending: Mutex::new(Pending::new(last_token)),
+            pending: Sharded::new(|shard| Pending::new(((shard as u64) << TOKEN_COUNTER_BITS) + counter)),
             resend_now: Notify::new(),
             resend_soon: Notify::new(),
         }
@@ -52,7 +57,7 @@ impl Forwards {
 
     pub fn forward(&self, ctx: &Rooms, room: RoomId, requests: Vec<Request>) {
         let (slot, deadline_ms) = (ctx.reader.slot(room), self.now_ms() + FORWARD_TIMEOUT_MS);
-        let mut pending = self.pending.lock();
+        let mut pending = self.pending.lock(room.as_bytes());
         for Request { user, order, act, answering: responder } in requests {
             ctx.peers.record_forward(slot, user, &act);
             pending.add(slot, (user, order, act), responder, deadline_ms);
@@ -65,31 +70,39 @@ impl Forwards {
 
     /// Takes the responder of a request whose outcome arrived. `None`: the request already has a response.
     pub fn complete(&self, token: u64) -> Option<Responder> {
-        self.pending.lock().complete(token)
+        self.shard(token).complete(token)
     }
     /// Node `from` does not own the room or could not resolve the request. The request is resent to the owner in the latest table.
     pub fn handle_moved(&self, token: u64, from: NodeId) {
-        self.pending.lock().handle_moved(token, from);
+        self.shard(token).handle_moved(token, from);
         self.resend_soon.notify_one();
     }
     /// Schedules a resend of the requests that match by destination and slot.
     pub fn mark_for_resend(&self, filter: impl Fn(NodeId, SlotId) -> bool) {
-        self.pending.lock().mark_for_resend(filter);
+        self.pending.each().for_each(|mut pending| pending.mark_for_resend(&filter));
         self.resend_now.notify_one();
     }
 
     /// Rejects the expired requests and sends the unsent ones. Returns whether any request is still unsent.
     pub(crate) fn resend(&self, ctx: &Rooms) -> bool {
         self.expire();
-        let mut pending = self.pending.lock();
-        self.send_due(&mut pending, ctx);
-        pending.has_unsent()
+        let mut has_unsent = false;
+        for mut pending in self.pending.each().filter(|pending| pending.has_unsent()) {
+            self.send_due(&mut pending, ctx);
+            has_unsent |= pending.has_unsent();
+        }
+        has_unsent
     }
 
     pub(crate) fn expire(&self) {
-        let expired = self.pending.lock().expired(self.now_ms());
+        let now_ms = self.now_ms();
+        let expired: Vec<Responder> = self.pending.each().flat_map(|mut pending| pending.expired(now_ms)).collect();
         metrics().forwards_lost.increment(expired.len() as u64);
         expired.into_iter().for_each(|responder| responder.refuse(ErrorCode::Unavailable, Some(RETRY_MS)));
+    }
+
+    fn shard(&self, token: u64) -> MutexGuard<'_, Pending<Responder>> {
+        self.pending.lock_at((token >> TOKEN_COUNTER_BITS) as usize)
     }
 
     /// Sends the unsent requests in order, batched by room. After a failed send, the room's later requests stay unsent too.

@@ -14,7 +14,7 @@ const SHARDS: usize = 64;
 
 /// Releases the memory of a map that has mostly emptied after a burst.
 pub fn shrink_if_sparse<K: Eq + Hash, V>(map: &mut HashMap<K, V, impl BuildHasher>) {
-    if map.capacity() > 64 && map.len() * 4 < map.capacity() {
+    if map.capacity() > 16 && map.len() * 4 < map.capacity() {
         map.shrink_to(map.len() * 2);
     }
 }

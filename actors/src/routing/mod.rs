@@ -11,6 +11,7 @@ mod handovers;
 mod lookup_batches;
 mod notifications;
 mod outages;
+mod owners;
 mod peers;
 mod pending;
 mod remote_connections;

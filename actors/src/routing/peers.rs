@@ -7,12 +7,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use cluster::NodeId;
 use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
-use parking_lot::Mutex;
 use schema::client::RoomCommand;
 use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 use serde::de::DeserializeOwned;
+use store::locks::NodeMutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -22,6 +22,7 @@ use super::handovers::{HandoverBudget, RoomHandovers};
 use super::lookup_batches::LookupBatches;
 use super::notifications::NotificationTracker;
 use super::outages::{PeerOutages, UnreachableOwners};
+use super::owners::OwnerCache;
 use super::remote_connections::RemoteConnections;
 use super::session_requests::PendingSessionRequests;
 use super::tail_users::TailUsers;
@@ -42,23 +43,27 @@ const RPC_TIMEOUT: Duration = Duration::from_secs(2);
 #[derive(Default)]
 pub struct Peers {
     transport: OnceLock<Arc<dyn PeerTransport>>,
-    receiver: Mutex<ReceiverState>,
+    /// Set once `buffered` has been handled.
+    receiver: OnceLock<Weak<dyn PeerReceiver>>,
+    /// Events that arrived before start-up. The link's flow control limits their size.
+    buffered: NodeMutex<Vec<LinkEvent>>,
+    pub(crate) owners: OwnerCache,
     remote_connections: RemoteConnections,
     pub(crate) uptime: Uptime,
-    pub(crate) session_requests: Mutex<PendingSessionRequests>,
-    pub(crate) forwarded_markers: Mutex<ForwardedMarkers>,
-    pub(crate) outages: Mutex<PeerOutages>,
-    pub(crate) unreachable_owners: Mutex<UnreachableOwners>,
+    pub(crate) session_requests: NodeMutex<PendingSessionRequests>,
+    pub(crate) forwarded_markers: NodeMutex<ForwardedMarkers>,
+    pub(crate) outages: NodeMutex<PeerOutages>,
+    pub(crate) unreachable_owners: NodeMutex<UnreachableOwners>,
     /// The slots that the last probe for a deferred room found unserved, with their grants at that time.
-    pub(crate) unserved_slots: Mutex<HashMap<SlotId, u64>>,
-    pub(crate) notifications: Mutex<NotificationTracker>,
-    pub(crate) received_changes: Mutex<ReceivedChanges>,
-    pub(crate) tail_users: Mutex<TailUsers>,
-    forwarded_changes: Mutex<ForwardedChanges>,
-    pub(crate) handovers: Mutex<RoomHandovers>,
-    handover_budget: Mutex<Option<HandoverBudget>>,
+    pub(crate) unserved_slots: NodeMutex<HashMap<SlotId, u64>>,
+    pub(crate) notifications: NodeMutex<NotificationTracker>,
+    pub(crate) received_changes: NodeMutex<ReceivedChanges>,
+    pub(crate) tail_users: NodeMutex<TailUsers>,
+    forwarded_changes: NodeMutex<ForwardedChanges>,
+    pub(crate) handovers: NodeMutex<RoomHandovers>,
+    handover_budget: NodeMutex<Option<HandoverBudget>>,
     /// Membership lookups that wait for an RPC to a peer.
-    pub(crate) lookup_batches: Mutex<LookupBatches<oneshot::Sender<RecentMemberships>>>,
+    pub(crate) lookup_batches: NodeMutex<LookupBatches<oneshot::Sender<RecentMemberships>>>,
 }
 
 /// A user's membership changes in one node's tails, and the slots that were consulted. `None`: all of that node's slots.
@@ -73,23 +78,11 @@ pub(crate) trait PeerReceiver: Send + Sync {
     fn owns_slots(&self, node: NodeId) -> bool;
 }
 
-enum ReceiverState {
-    /// Events that arrived before start-up. The link's flow control limits their size.
-    Starting(Vec<LinkEvent>),
-    Running(Weak<dyn PeerReceiver>),
-}
-
 pub(crate) enum LinkEvent {
     Message(ReceivedMessage),
     Request(ReceivedRequest),
     OutboundUp(NodeId),
     InboundEnded(NodeId),
-}
-
-impl Default for ReceiverState {
-    fn default() -> Self {
-        Self::Starting(Vec::new())
-    }
 }
 
 impl Peers {
@@ -99,11 +92,10 @@ impl Peers {
     }
 
     pub(crate) fn start(&self, handler: &Arc<dyn PeerReceiver>) {
-        let mut receiver = self.receiver.lock();
-        let ReceiverState::Starting(buffered) = std::mem::take(&mut *receiver) else { panic!("node was started twice") };
         // The lock is held so that new events stay behind these.
-        buffered.into_iter().for_each(|event| handler.clone().handle(event));
-        *receiver = ReceiverState::Running(Arc::downgrade(handler));
+        let mut buffered = self.buffered.lock();
+        std::mem::take(&mut *buffered).into_iter().for_each(|event| handler.clone().handle(event));
+        assert!(self.receiver.set(Arc::downgrade(handler)).is_ok(), "node was started twice");
     }
 
     /// Sends a message, ordered after earlier ones to the same node. `false`: it was not sent and will never arrive.
@@ -204,11 +196,13 @@ impl Peers {
 
     /// Handles the event, or buffers it until the node has started.
     fn dispatch(&self, event: LinkEvent) {
-        let handler = match &mut *self.receiver.lock() {
-            ReceiverState::Starting(buffered) => return buffered.push(event),
-            ReceiverState::Running(handler) => handler.upgrade(),
-        };
-        if let Some(handler) = handler {
+        if self.receiver.get().is_none() {
+            let mut buffered = self.buffered.lock();
+            if self.receiver.get().is_none() {
+                return buffered.push(event);
+            }
+        }
+        if let Some(handler) = self.receiver.get().and_then(Weak::upgrade) {
             handler.handle(event);
         }
     }
@@ -236,10 +230,9 @@ impl ConnectionObserver for Peers {
         self.dispatch(LinkEvent::OutboundUp(node));
     }
     fn away(&self, node: NodeId) {
-        let handler = match &*self.receiver.lock() {
-            ReceiverState::Starting(_) => None,
-            ReceiverState::Running(handler) => handler.upgrade(),
-        };
+        // Waits for a start that is in progress.
+        drop(self.buffered.lock());
+        let handler = self.receiver.get().and_then(Weak::upgrade);
         if let Some(handler) = &handler {
             handler.unreachable(node);
         }

@@ -4,13 +4,18 @@
 //! received every notification. One that arrives while the session is passive, or may have been lost, invalidates them.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
+use std::sync::Arc;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
+use std::sync::atomic::{AtomicU32, AtomicUsize};
 use std::time::Duration;
 
+use arc_swap::ArcSwapOption;
 use bytes::Bytes;
-use parking_lot::Mutex;
+use parking_lot::MutexGuard;
 use schema::UserId;
 use schema::peer::SessionSnapshot;
 use schema::wire::{from_msgpack, to_msgpack};
+use store::locks::{SHARDS, Sharded};
 use tokio::time::Instant;
 
 pub use crate::delivery::presence::CacheGeneration;
@@ -20,27 +25,32 @@ use crate::telemetry::metrics::metrics;
 const TTL: Duration = Duration::from_secs(300);
 /// How long cached memberships stay valid while a slot owner's notifications are not being received. Its link may be just starting.
 const COVERAGE_GRACE: Duration = Duration::from_secs(1);
-/// Above this total, the oldest entries are evicted.
+/// Above this total, the shards take turns to evict their oldest entry.
 const BYTES_MAX: usize = 16 << 20;
 /// Longer than a session takes to activate, passivate or move here.
 const MEMBERSHIP_NOTICE_TTL: Duration = Duration::from_secs(1);
 /// Longer than a mention takes to be projected. Membership changes need no such wait, because lookups read the tails.
 const MENTION_NOTICE_TTL: Duration = Duration::from_secs(60);
-/// Maximum users in `notices`. On overflow, no cached memberships are trusted for `MENTION_NOTICE_TTL`.
+/// Maximum users in `notices`, divided among the shards. On overflow, a shard trusts no cached memberships for `MENTION_NOTICE_TTL`.
 const NOTICES_MAX: usize = 65_536;
 
 #[derive(Default)]
-pub struct SessionCache(Mutex<Inner>);
+pub struct SessionCache {
+    /// By user.
+    shards: Sharded<Shard>,
+    /// The size of all shards' entries. It changes under the lock of the shard concerned.
+    bytes: AtomicUsize,
+    next_to_evict: AtomicUsize,
+    generation: AtomicU32,
+    /// Since when notifications from some slot owner have not been received.
+    uncovered_since: ArcSwapOption<Instant>,
+}
 
 #[derive(Default)]
-struct Inner {
+struct Shard {
     users: HashMap<UserId, CacheEntry>,
     /// Invariant: holds the same users as `users`, oldest first.
     order: BTreeSet<(Instant, UserId)>,
-    bytes: usize,
-    generation: CacheGeneration,
-    /// Since when notifications from some slot owner have not been received.
-    uncovered_since: Option<Instant>,
     /// The users with a recent notification that no session handled.
     notices: HashMap<UserId, Notice>,
     /// When `notices` last overflowed.
@@ -73,132 +83,136 @@ struct CacheEntry {
 impl SessionCache {
     /// The current notification generation. It rises whenever notifications may have been lost.
     pub fn generation(&self) -> CacheGeneration {
-        self.0.lock().generation
+        CacheGeneration(self.generation.load(SeqCst))
     }
     /// The generation for an activating session, taken before it reads anything. `None`: the store may still lack a recent mention.
     pub fn generation_for(&self, user: UserId) -> Option<CacheGeneration> {
-        let inner = self.0.lock();
-        Some(inner.generation).filter(|_| inner.has_no_recent_notice(user, |notice| notice.is_mention))
+        let shard = self.shard(user);
+        Some(self.generation()).filter(|_| shard.has_no_recent_notice(user, |notice| notice.is_mention))
     }
     /// Must be called before the session passivates, so that any later message activates it from this snapshot.
     pub fn put(&self, user: UserId, grant: u64, generation: Option<CacheGeneration>, snapshot: &SessionSnapshot, now: Instant) {
-        self.0.lock().put(user, CacheEntry { since: now, grant, generation, snapshot: to_msgpack(snapshot) });
+        let snapshot = to_msgpack(snapshot);
+        let mut shard = self.shard(user);
+        self.remove(&mut shard, user);
+        let generation = generation.filter(|_| shard.has_no_recent_notice(user, |_| true));
+        self.bytes.fetch_add(bytes_of(&snapshot), Relaxed);
+        shard.order.insert((now, user));
+        shard.users.insert(user, CacheEntry { since: now, grant, generation, snapshot });
+        drop(shard);
+        while self.bytes.load(Relaxed) > BYTES_MAX {
+            let mut shard = self.shards.lock_at(self.next_to_evict.fetch_add(1, Relaxed));
+            if let Some((_, oldest)) = shard.order.first().copied() {
+                self.remove(&mut shard, oldest);
+            }
+        }
     }
 
     /// Removes the memberships and mentions from the snapshot unless `generation` is still current.
     pub fn drop_stale_updates(&self, snapshot: SessionSnapshot, generation: CacheGeneration) -> SessionSnapshot {
-        let inner = self.0.lock();
-        SessionSnapshot { told: snapshot.told.filter(|_| inner.is_current(generation)), ..snapshot }
+        SessionSnapshot { told: snapshot.told.filter(|_| self.is_current(generation)), ..snapshot }
     }
 
     /// Removes and returns the snapshot, for an activating session.
     pub fn take(&self, user: UserId, grant: u64) -> Option<SessionSnapshot> {
-        let mut inner = self.0.lock();
-        let entry = inner.remove(user)?;
-        inner.decode(&entry, grant)
+        let entry = self.remove(&mut self.shard(user), user)?;
+        self.decode(&entry, grant)
     }
     /// Returns the snapshot, for a connect that leaves the session passive.
     pub fn get(&self, user: UserId, grant: u64) -> Option<SessionSnapshot> {
-        let inner = self.0.lock();
-        inner.decode(inner.users.get(&user)?, grant)
+        self.decode(self.shard(user).users.get(&user)?, grant)
     }
 
     /// Records a notification that the user's session may not handle.
     pub fn record_notification(&self, user: UserId, is_mention: bool, now: Instant) {
-        let inner = &mut *self.0.lock();
-        if let Some(entry) = inner.users.get_mut(&user) {
+        let shard = &mut *self.shard(user);
+        if let Some(entry) = shard.users.get_mut(&user) {
             entry.generation = None;
         }
-        if inner.notices.len() < NOTICES_MAX {
-            let notice = inner.notices.entry(user).or_insert(Notice { at: now, is_mention });
+        if shard.notices.len() < NOTICES_MAX / SHARDS {
+            let notice = shard.notices.entry(user).or_insert(Notice { at: now, is_mention });
             *notice = Notice { at: now, is_mention: is_mention || notice.is_mention };
         } else {
-            inner.overflowed_at = Some(now);
-            inner.generation.0 += 1;
+            shard.overflowed_at = Some(now);
+            self.invalidate_updates();
         }
     }
     /// Returns false if a retry of the session's load is already scheduled.
     pub fn start_retry(&self, user: UserId) -> bool {
-        self.0.lock().retrying.insert(user)
+        self.shard(user).retrying.insert(user)
     }
     pub fn finish_retry(&self, user: UserId) {
-        self.0.lock().retrying.remove(&user);
+        self.shard(user).retrying.remove(&user);
     }
     /// Invalidates all cached memberships and mentions, because notifications may have been lost.
     pub fn invalidate_updates(&self) {
-        self.0.lock().generation.0 += 1;
+        self.generation.fetch_add(1, SeqCst);
     }
     /// Records whether notifications are being received from all slot owners.
     pub fn set_coverage(&self, is_complete: bool, now: Instant) {
-        let mut inner = self.0.lock();
-        inner.uncovered_since = inner.uncovered_since.or(Some(now)).filter(|_| !is_complete);
+        self.uncovered_since.rcu(|since| (!is_complete).then(|| since.clone().unwrap_or_else(|| Arc::new(now))));
     }
 
     /// Removes the matching snapshots of `grant`, and returns as many as fit in `bytes_max` for the new owner.
     pub fn take_for_handover(&self, filter: impl Fn(UserId) -> bool, grant: u64, bytes_max: usize) -> Vec<(UserId, SessionSnapshot)> {
-        let mut inner = self.0.lock();
-        let users = inner.users.iter().filter(|(user, entry)| entry.grant == grant && filter(**user));
-        let users: Vec<UserId> = users.map(|(user, _)| *user).collect();
+        let mut removed: Vec<(UserId, CacheEntry)> = Vec::new();
+        for mut shard in self.shards.each() {
+            let users = shard.users.iter().filter(|(user, entry)| entry.grant == grant && filter(**user));
+            let users: Vec<UserId> = users.map(|(user, _)| *user).collect();
+            removed.extend(users.into_iter().filter_map(|user| Some((user, self.remove(&mut shard, user)?))));
+        }
         let mut bytes = 0;
-        let removed = users.into_iter().filter_map(|user| Some((user, inner.remove(user)?)));
-        let removed: Vec<(UserId, CacheEntry)> = removed.collect();
         let fitting = removed.into_iter().take_while(|(_, entry)| {
             bytes += bytes_of(&entry.snapshot);
             bytes <= bytes_max
         });
-        fitting.filter_map(|(user, entry)| Some((user, inner.decode(&entry, grant)?))).collect()
+        fitting.filter_map(|(user, entry)| Some((user, self.decode(&entry, grant)?))).collect()
     }
     /// Stores the previous owner's snapshots. `generation` is from when they were requested.
     pub fn put_handed_over(&self, sessions: Vec<(UserId, SessionSnapshot)>, grant: u64, generation: CacheGeneration, now: Instant) {
-        let mut inner = self.0.lock();
         for (user, snapshot) in sessions {
-            let generation = snapshot.told.is_some().then_some(generation);
-            inner.put(user, CacheEntry { since: now, grant, generation, snapshot: to_msgpack(&snapshot) });
+            self.put(user, grant, snapshot.told.is_some().then_some(generation), &snapshot, now);
         }
     }
 
     pub fn expire(&self, now: Instant) {
-        let mut inner = self.0.lock();
-        inner.evict_while(|_, since| now.duration_since(since) >= TTL);
-        inner.notices.retain(|_, notice| notice.is_recent(now));
-        shrink_if_sparse(&mut inner.notices);
-        inner.overflowed_at = inner.overflowed_at.filter(|since| now.duration_since(*since) < MENTION_NOTICE_TTL);
-        metrics().session_cache_bytes.set(inner.bytes as f64);
+        for mut shard in self.shards.each() {
+            while let Some((since, user)) = shard.order.first().copied()
+                && now.duration_since(since) >= TTL
+            {
+                self.remove(&mut shard, user);
+            }
+            shard.notices.retain(|_, notice| notice.is_recent(now));
+            shrink_if_sparse(&mut shard.notices);
+            shard.overflowed_at = shard.overflowed_at.filter(|since| now.duration_since(*since) < MENTION_NOTICE_TTL);
+        }
+        metrics().session_cache_bytes.set(self.bytes.load(Relaxed) as f64);
     }
-}
 
-impl Inner {
+    fn shard(&self, user: UserId) -> MutexGuard<'_, Shard> {
+        self.shards.lock(user.as_bytes())
+    }
     fn decode(&self, entry: &CacheEntry, grant: u64) -> Option<SessionSnapshot> {
         let snapshot: SessionSnapshot = from_msgpack(&entry.snapshot).ok().filter(|_| entry.grant == grant)?;
         Some(SessionSnapshot { told: snapshot.told.filter(|_| entry.generation.is_some_and(|seen| self.is_current(seen))), ..snapshot })
     }
     fn is_current(&self, generation: CacheGeneration) -> bool {
-        generation == self.generation && self.uncovered_since.is_none_or(|since| since.elapsed() < COVERAGE_GRACE)
+        // Read first, so that a generation that rose before coverage returned is seen.
+        let is_covered = self.uncovered_since.load_full().is_none_or(|since| since.elapsed() < COVERAGE_GRACE);
+        is_covered && generation == self.generation()
     }
-    fn has_no_recent_notice(&self, user: UserId, filter: impl Fn(&Notice) -> bool) -> bool {
-        self.overflowed_at.is_none() && !self.notices.get(&user).is_some_and(|notice| filter(notice) && notice.is_recent(Instant::now()))
-    }
-    fn put(&mut self, user: UserId, entry: CacheEntry) {
-        self.remove(user);
-        let entry = CacheEntry { generation: entry.generation.filter(|_| self.has_no_recent_notice(user, |_| true)), ..entry };
-        self.bytes += bytes_of(&entry.snapshot);
-        self.order.insert((entry.since, user));
-        self.users.insert(user, entry);
-        self.evict_while(|inner, _| inner.bytes > BYTES_MAX);
-    }
-    fn remove(&mut self, user: UserId) -> Option<CacheEntry> {
-        let entry = self.users.remove(&user)?;
-        self.order.remove(&(entry.since, user));
-        self.bytes -= bytes_of(&entry.snapshot);
-        shrink_if_sparse(&mut self.users);
+    fn remove(&self, shard: &mut Shard, user: UserId) -> Option<CacheEntry> {
+        let entry = shard.users.remove(&user)?;
+        shard.order.remove(&(entry.since, user));
+        self.bytes.fetch_sub(bytes_of(&entry.snapshot), Relaxed);
+        shrink_if_sparse(&mut shard.users);
         Some(entry)
     }
-    fn evict_while(&mut self, is_due: impl Fn(&Self, Instant) -> bool) {
-        while let Some((since, user)) = self.order.first().copied()
-            && is_due(self, since)
-        {
-            self.remove(user);
-        }
+}
+
+impl Shard {
+    fn has_no_recent_notice(&self, user: UserId, filter: impl Fn(&Notice) -> bool) -> bool {
+        self.overflowed_at.is_none() && !self.notices.get(&user).is_some_and(|notice| filter(notice) && notice.is_recent(Instant::now()))
     }
 }
 

@@ -39,8 +39,8 @@ fn snapshot_expires_and_is_valid_only_under_its_grant() {
     cache.expire(now + TTL);
     assert!(cache.get(user(2), 7).is_none() && cache.get(user(3), 7).is_some());
     cache.take(user(3), 7);
-    let inner = cache.0.lock();
-    assert!(inner.users.is_empty() && inner.order.is_empty() && inner.bytes == 0);
+    assert!(cache.shards.each().all(|shard| shard.users.is_empty() && shard.order.is_empty()));
+    assert_eq!(cache.bytes.load(Relaxed), 0);
 }
 
 #[test]
@@ -83,10 +83,13 @@ fn unhandled_mention_bypasses_the_cache_until_it_is_projected() {
     assert_eq!(cache.generation_for(user(1)), None);
     cache.expire(now + MENTION_NOTICE_TTL);
     assert_eq!((cache.generation_for(user(1)), cache.generation_for(user(2))), (before, before));
-    (0..=NOTICES_MAX).for_each(|n| cache.record_notification(user(n + 10), false, now));
+    (0..NOTICES_MAX + SHARDS).for_each(|n| cache.record_notification(user(n + 10), false, now));
     assert_eq!(cache.generation_for(user(1)), None, "after an overflow the notified users are unknown");
     cache.expire(now + MENTION_NOTICE_TTL);
-    assert!(cache.generation_for(user(1)).is_some_and(|generation| Some(generation) != before) && cache.0.lock().notices.is_empty());
+    assert!(
+        cache.generation_for(user(1)).is_some_and(|generation| Some(generation) != before)
+            && cache.shards.each().all(|shard| shard.notices.is_empty())
+    );
 }
 
 #[test]
@@ -139,7 +142,7 @@ fn oldest_snapshots_are_evicted_above_the_byte_limit() {
     let large = SessionSnapshot { personal, told: None };
     for n in 0..100 {
         cache.put(user(n), 7, Some(cache.generation()), &large, now + Duration::from_millis(n as u64));
-        assert!(cache.0.lock().bytes <= BYTES_MAX);
+        assert!(cache.bytes.load(Relaxed) <= BYTES_MAX);
     }
     assert!(cache.get(user(0), 7).is_none() && (50..100).all(|n| cache.get(user(n), 7).is_some()));
 }

@@ -5,12 +5,13 @@
 
 use std::collections::HashMap;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use cluster::{Placement, Ring};
-use parking_lot::Mutex;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{SlotId, UserId};
+use store::locks::NodeMutex;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
@@ -26,11 +27,14 @@ const REATTACH_TIME: Duration = Duration::from_secs(5);
 
 #[derive(Default)]
 pub struct SessionOwnership {
-    initialised: Mutex<InitialisedGrants>,
+    /// The grants that were initialised, by slot number; 0 for another node's slot.
+    initialised: NodeMutex<Vec<u64>>,
+    /// The last table version that was handled. It is written under the lock, after the initialisation.
+    initialised_version: AtomicU64,
     /// Each channel closes when the slot's snapshots have arrived or the request has failed.
-    handovers: Mutex<HashMap<SlotId, watch::Receiver<()>>>,
+    handovers: NodeMutex<HashMap<SlotId, watch::Receiver<()>>>,
     /// The slots whose users may not have reattached or reconnected yet.
-    reconnect_windows: Mutex<HashMap<SlotId, ReconnectWindow>>,
+    reconnect_windows: NodeMutex<HashMap<SlotId, ReconnectWindow>>,
 }
 
 struct ReconnectWindow {
@@ -41,32 +45,25 @@ struct ReconnectWindow {
     was_lost: bool,
 }
 
-#[derive(Default)]
-struct InitialisedGrants {
-    /// The last table version that was handled.
-    version: u64,
-    /// By slot number; 0 for another node's slot.
-    grants: Vec<u64>,
-}
-
 impl SessionOwnership {
     /// Calls `init` with the slots that this node owns under a new grant, if any. Concurrent callers block until it returns.
     fn init_new_grants(&self, ring: &Ring, init: impl FnOnce(&HashMap<SlotId, Placement>)) {
-        let mut initialised = self.initialised.lock();
-        if initialised.version == ring.version() {
+        if self.initialised_version.load(Ordering::Acquire) == ring.version() {
             return;
         }
+        let mut initialised = self.initialised.lock();
         let table = ring.table();
         let grants: Vec<u64> = table.slots.iter().map(|slot| if slot.owner == ring.node() { slot.grant } else { 0 }).collect();
         let is_new = |(slot, _): &(SlotId, Placement)| {
             let number = usize::from(slot.0);
-            grants[number] != 0 && initialised.grants.get(number) != Some(&grants[number])
+            grants[number] != 0 && initialised.get(number) != Some(&grants[number])
         };
         let new: HashMap<SlotId, Placement> = (0..).map(SlotId).zip(table.slots.iter().copied()).filter(is_new).collect();
         if !new.is_empty() {
             init(&new);
         }
-        *initialised = InitialisedGrants { version: table.version, grants };
+        *initialised = grants;
+        self.initialised_version.store(table.version, Ordering::Release);
     }
 
     /// Waits until the slot's snapshots have arrived or their request has failed.

@@ -1,21 +1,44 @@
 //! Pure. Finds the busiest rooms without a counter per room (J. Misra, D. Gries, "Finding repeated elements", 1982). A room with more than
-//! 1/256 of a window's events is always found, and is undercounted by at most that much.
+//! 1/15 of its shard's events in a window is always found, and is undercounted by at most that much.
 
 use schema::RoomId;
 use schema::hash::FastMap;
+use store::locks::Sharded;
 
 const WINDOW_MS: u64 = 10_000;
-const ROOMS_MAX: usize = 256;
+/// Per shard.
+const ROOMS_MAX: usize = 14;
 
 #[derive(Debug, Default)]
-pub struct HotRooms {
+pub struct HotRooms(Sharded<Shard>);
+
+#[derive(Debug, Default)]
+struct Shard {
     window: u64,
     counts: FastMap<RoomId, u32>,
     previous_counts: FastMap<RoomId, u32>,
 }
 
 impl HotRooms {
-    pub fn count(&mut self, room: RoomId, events: u32, now_ms: u64) {
+    pub fn count(&self, room: RoomId, events: u32, now_ms: u64) {
+        self.0.lock(room.as_bytes()).count(room, events, now_ms);
+    }
+
+    /// Returns the `max` busiest rooms of the last complete ten-second window, with their event counts.
+    pub fn top(&self, max: usize, now_ms: u64) -> Vec<(RoomId, u32)> {
+        let mut top: Vec<(RoomId, u32)> = Vec::new();
+        for mut shard in self.0.each() {
+            shard.advance_window(now_ms);
+            top.extend(shard.previous_counts.iter().map(|(room, count)| (*room, *count)));
+        }
+        top.sort_by_key(|(room, count)| (std::cmp::Reverse(*count), *room));
+        top.truncate(max);
+        top
+    }
+}
+
+impl Shard {
+    fn count(&mut self, room: RoomId, events: u32, now_ms: u64) {
         self.advance_window(now_ms);
         if self.counts.len() < ROOMS_MAX || self.counts.contains_key(&room) {
             *self.counts.entry(room).or_default() += events;
@@ -25,15 +48,6 @@ impl HotRooms {
             *count = count.saturating_sub(events);
             *count > 0
         });
-    }
-
-    /// Returns the `max` busiest rooms of the last complete ten-second window, with their event counts.
-    pub fn top(&mut self, max: usize, now_ms: u64) -> Vec<(RoomId, u32)> {
-        self.advance_window(now_ms);
-        let mut top: Vec<(RoomId, u32)> = self.previous_counts.iter().map(|(room, count)| (*room, *count)).collect();
-        top.sort_by_key(|(room, count)| (std::cmp::Reverse(*count), *room));
-        top.truncate(max);
-        top
     }
 
     fn advance_window(&mut self, now_ms: u64) {
@@ -54,7 +68,7 @@ mod tests {
 
     #[test]
     fn a_busy_room_is_found_among_any_number_of_quiet_ones() {
-        let (mut hot, room) = (HotRooms::default(), |n| RoomId(Uuid::from_u128(n)));
+        let (hot, room) = (HotRooms::default(), |n| RoomId(Uuid::from_u128(n)));
         for n in 1..=10_000 {
             hot.count(room(n), 1, 5);
             hot.count(room(0), 1, 6);

@@ -5,6 +5,7 @@ use anyhow::{Context, Result};
 use super::build_report::{api_version, build_report, write_faults};
 use super::clock::RunClock;
 use super::fleet::{Fleet, WorkerOptions};
+use super::lock_times::LockTimes;
 use super::nodes::{self, MonitoredNode, ResourceMonitor};
 use super::prepare::Prepared;
 use super::{LoadResults, Options, RunEvent, RunEventSink, converge, run_phases, wait_until_connected, worker_count};
@@ -61,7 +62,9 @@ impl<'a> Connected<'a> {
     /// Runs all phases and waits for the responses.
     pub async fn load(self) -> Result<Loaded<'a>> {
         let Self { setup, mut fleet, monitor } = self;
+        let lock_times = LockTimes::start(&setup.options.nodes).await;
         let results = run_phases(setup.scenario, setup.options, &mut fleet, monitor, setup.clock, setup.on_event).await?;
+        lock_times.print().await;
         Ok(Loaded { setup, fleet, results })
     }
 }

@@ -55,12 +55,12 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
 use features::platform::attempts::SharedAttempts;
-use parking_lot::Mutex;
 use schema::level::FeatureLevel;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use serde::{Deserialize, Serialize};
 use store::Records;
 use store::ephemeral::{Budget, Clock, Ephemeral, Memory};
+use store::locks::NodeMutex;
 
 pub use account_data::{DeviceData, ProfileData};
 pub use directory::{UserOrder, UserPage, UserQuery};
@@ -187,7 +187,7 @@ struct Inner {
     accounts: Budget,
     addresses: Budget,
     sign_ups: Budget,
-    revoked: Mutex<Revoked>,
+    revoked: NodeMutex<Revoked>,
     /// When the latest successful reload began. The load at start-up does not count, because the node receives no notifications yet.
     revocations_loaded_at: AtomicU64,
     on_revoked: OnceLock<OnRevoked>,
@@ -200,7 +200,7 @@ struct Inner {
     shared_attempts: OnceLock<Arc<SharedAttempts>>,
     policy: OnceLock<SignInPolicy>,
     /// When `require_two_factor` was last read, and its value.
-    requires_totp: Mutex<Option<(u64, bool)>>,
+    requires_totp: NodeMutex<Option<(u64, bool)>>,
     feature_level: OnceLock<Box<dyn Fn() -> FeatureLevel + Send + Sync>>,
 }
 
@@ -229,7 +229,7 @@ impl Auth {
             sign_ups: Budget { name: "signup", burst: config.signup_burst, interval_ms: config.signup_interval_ms },
             keys: ArcSwap::from_pointee(keyring),
             verified: VerifiedTokens::new()?,
-            revoked: Mutex::default(),
+            revoked: NodeMutex::default(),
             revocations_loaded_at: AtomicU64::new(0),
             on_revoked: OnceLock::new(),
             on_signed_out: OnceLock::new(),
@@ -240,7 +240,7 @@ impl Auth {
             creations: rows::StripedLock::default(),
             shared_attempts: OnceLock::new(),
             policy: OnceLock::new(),
-            requires_totp: Mutex::default(),
+            requires_totp: NodeMutex::default(),
             feature_level: OnceLock::new(),
             records,
             ephemeral,

@@ -11,6 +11,7 @@ use super::Config;
 #[serde(default, deny_unknown_fields)]
 pub struct Additions {
     pub cluster: ClusterAdditions,
+    pub trace: TraceAdditions,
 }
 
 #[doc(hidden)]
@@ -32,6 +33,16 @@ impl Default for ClusterAdditions {
     fn default() -> Self {
         Self { balance_connections: true, slots: 1_024 }
     }
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct TraceAdditions {
+    /// Measure the CPU time under node-wide locks, as `hubbub_lock_held_nanoseconds_total`.
+    ///
+    /// Adds a system call to each use of such a lock. Turn it on to find out why a node cannot use all its cores.
+    pub lock_times: bool,
 }
 
 pub(super) fn table(settings: &impl Serialize) -> Table {

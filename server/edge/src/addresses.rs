@@ -7,11 +7,12 @@ use std::net::{IpAddr, Ipv6Addr};
 use std::sync::Arc;
 
 use hubbub_config::limits::Limits;
-use parking_lot::Mutex;
+use parking_lot::MutexGuard;
+use store::locks::Sharded;
 
 #[derive(Debug)]
 pub struct Addresses {
-    counts: Mutex<HashMap<Ipv6Addr, [u32; 4]>>,
+    counts: Sharded<HashMap<Ipv6Addr, [u32; 4]>>,
     maximums: [u32; 4],
 }
 
@@ -39,12 +40,17 @@ impl Addresses {
     pub fn new(limits: &Limits) -> Arc<Self> {
         let connections_max = limits.connections_per_address_max;
         let maximums = [limits.unauthenticated_per_address_max, connections_max, connections_max, limits.anonymous_per_address_max];
-        Arc::new(Self { counts: Mutex::default(), maximums })
+        Arc::new(Self { counts: Sharded::default(), maximums })
+    }
+
+    /// Locks the shard that counts the address.
+    fn shard(&self, address: IpAddr) -> MutexGuard<'_, HashMap<Ipv6Addr, [u32; 4]>> {
+        self.counts.lock_at(network_key(address).octets().into_iter().map(usize::from).sum())
     }
 
     /// Returns `None` if the address is at its limit for this kind of socket.
     pub fn try_acquire(self: &Arc<Self>, address: IpAddr, kind: SocketKind) -> Option<AddressPermit> {
-        let mut counts = self.counts.lock();
+        let mut counts = self.shard(address);
         let count = &mut counts.entry(network_key(address)).or_default()[kind as usize];
         if *count >= self.maximums[kind as usize] {
             return None;
@@ -54,12 +60,12 @@ impl Addresses {
     }
 
     pub(super) fn is_half_used(&self, address: IpAddr, kind: SocketKind) -> bool {
-        self.counts.lock().get(&network_key(address)).is_some_and(|count| count[kind as usize] >= self.maximums[kind as usize].div_ceil(2))
+        self.shard(address).get(&network_key(address)).is_some_and(|count| count[kind as usize] >= self.maximums[kind as usize].div_ceil(2))
     }
 
     /// Releases a permit that was given up with `AddressPermit::forget`.
     pub fn release(&self, address: IpAddr, kind: SocketKind) {
-        let mut counts = self.counts.lock();
+        let mut counts = self.shard(address);
         let Some(count) = counts.get_mut(&network_key(address)) else { return };
         count[kind as usize] = count[kind as usize].saturating_sub(1);
         if *count == [0; 4] {

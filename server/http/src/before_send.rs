@@ -13,7 +13,6 @@ use actors::{Destination, Node, Reply, Submission};
 use features::platform::shares::{Share, Shares};
 use features::tenants::Tenants;
 use features::webhooks::{BeforeSend, Verdict};
-use parking_lot::Mutex;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::record::RequestKey;
 use schema::refusal::RequestError;
@@ -21,6 +20,7 @@ use schema::rest::Committed;
 use schema::server::Done;
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId, limits};
 use store::RecordsExt;
+use store::locks::NodeMutex;
 use tokio::sync::oneshot;
 
 /// One tenant's commands that wait for the hook on one node.
@@ -36,7 +36,7 @@ pub struct Gate {
     worker_queues: Vec<WorkerQueue>,
     tenants: Tenants,
     shares: Shares,
-    queues: Mutex<HashMap<(UserId, RoomId), Queue>>,
+    queues: NodeMutex<HashMap<(UserId, RoomId), Queue>>,
 }
 
 #[derive(Default)]
@@ -68,7 +68,7 @@ impl Drop for Position {
 impl Gate {
     pub fn new(node: Node, hook: BeforeSend, worker_queues: Vec<WorkerQueue>) -> Self {
         let tenants = Tenants::new(features::Host::new(node.clone()));
-        Self { node, hook, worker_queues, tenants, shares: Shares::new("before_send", WAITING_MAX), queues: Mutex::default() }
+        Self { node, hook, worker_queues, tenants, shares: Shares::new("before_send", WAITING_MAX), queues: NodeMutex::default() }
     }
 
     /// Like [`Node::submit`], it never blocks and answers each submission once.

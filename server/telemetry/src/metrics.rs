@@ -40,9 +40,10 @@ pub fn install() -> Result<PrometheusHandle, BuildError> {
     Ok(handle)
 }
 
-/// Updates the metrics that are sampled at scrape time: process statistics and the clock.
+/// Updates the metrics that are sampled at scrape time: process statistics, lock times and the clock.
 pub fn refresh() {
     Collector::default().collect();
+    store::locks::publish_times();
     let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
     gauge!(description: "The node's clock as Unix time. Compare nodes to detect skew.", "hubbub_clock_seconds").set(now.as_secs_f64());
 }

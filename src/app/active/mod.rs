@@ -13,10 +13,10 @@ use std::time::Duration;
 
 use actors::{Node, now_ms};
 use metrics::{Gauge, gauge};
-use parking_lot::Mutex;
 use schema::UserId;
 use schema::record::ActiveDay;
 use sha2::{Digest, Sha256};
+use store::locks::NodeMutex;
 use store::{Put, Range, Records, RecordsExt};
 
 use crate::admin::canary::is_canary;
@@ -36,7 +36,7 @@ pub struct ActiveUserTracker(Arc<Inner>);
 struct Inner {
     key: [u8; 32],
     records: Arc<dyn Records>,
-    seen: Mutex<Seen>,
+    seen: NodeMutex<Seen>,
     gauges: [Gauge; WINDOWS.len()],
 }
 
@@ -49,7 +49,7 @@ impl ActiveUserTracker {
                 "hubbub_users_active", "window" => window
             )
         });
-        Self(Arc::new(Inner { key, records, seen: Mutex::default(), gauges }))
+        Self(Arc::new(Inner { key, records, seen: NodeMutex::default(), gauges }))
     }
 
     /// Costs one short hash and one register update per user, so callers need not deduplicate.

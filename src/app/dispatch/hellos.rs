@@ -3,12 +3,14 @@
 use std::collections::HashSet;
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use schema::ConnectionId;
+use store::locks::NodeMutex;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::{Instant, timeout};
 
-const SYNCS_MAX: usize = 256;
+const SYNCS_PER_CORE: usize = 128;
+/// A sync mostly waits for the store or for other nodes, so a single core gets this many too.
+const SYNCS_MIN: usize = 256;
 const WAIT_MAX: Duration = Duration::from_secs(2);
 /// How long the queue counts as full after a `hello` has waited in vain.
 const FULL_AFTER_TIMEOUT: Duration = Duration::from_millis(500);
@@ -16,8 +18,9 @@ const FULL_AFTER_TIMEOUT: Duration = Duration::from_millis(500);
 const SMOOTHING: u32 = 32;
 
 pub struct HelloQueue {
+    syncs_max: usize,
     permits: Semaphore,
-    state: Mutex<State>,
+    state: NodeMutex<State>,
 }
 
 #[derive(Default)]
@@ -43,8 +46,9 @@ pub struct Permit<'a> {
 }
 
 impl HelloQueue {
-    pub fn new() -> Self {
-        Self { permits: Semaphore::new(SYNCS_MAX), state: Mutex::default() }
+    pub fn new(cores: usize) -> Self {
+        let syncs_max = (SYNCS_PER_CORE * cores).max(SYNCS_MIN);
+        Self { syncs_max, permits: Semaphore::new(syncs_max), state: NodeMutex::default() }
     }
 
     pub fn add(&self, connection: ConnectionId) {
@@ -56,7 +60,7 @@ impl HelloQueue {
         let waiting = &mut self.state.lock().waiting;
         let was_waiting = waiting.remove(&connection);
         if waiting.is_empty() {
-            waiting.shrink_to(SYNCS_MAX);
+            waiting.shrink_to(self.syncs_max);
         }
         was_waiting
     }
@@ -77,7 +81,7 @@ impl HelloQueue {
     /// Whether a new `hello` would probably wait too long.
     pub fn is_full(&self) -> bool {
         let state = self.state.lock();
-        let expected_wait = state.mean_sync.mul_f64(state.waiting.len() as f64 / SYNCS_MAX as f64);
+        let expected_wait = state.mean_sync.mul_f64(state.waiting.len() as f64 / self.syncs_max as f64);
         let has_timed_out = state.timed_out_at.is_some_and(|at| at.elapsed() < FULL_AFTER_TIMEOUT);
         expected_wait > WAIT_MAX || (has_timed_out && self.permits.available_permits() == 0)
     }
@@ -94,6 +98,11 @@ impl Drop for Permit<'_> {
 mod tests {
     use super::*;
 
+    #[test]
+    fn concurrent_syncs_grow_with_the_cores() {
+        assert_eq!([1, 2, 32].map(|cores| HelloQueue::new(cores).permits.available_permits()), [256, 256, 4_096]);
+    }
+
     fn add(queue: &HelloQueue, index: usize) -> ConnectionId {
         let connection = ConnectionId { lot: 0, generation: 0, index: index as u32 };
         queue.add(connection);
@@ -102,7 +111,7 @@ mod tests {
 
     async fn fill(queue: &HelloQueue) -> Vec<Permit<'_>> {
         let mut permits = Vec::new();
-        for index in 0..SYNCS_MAX {
+        for index in 0..queue.syncs_max {
             permits.push(queue.acquire(add(queue, index)).await.unwrap());
         }
         permits
@@ -110,7 +119,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn a_hello_waits_for_two_seconds_and_later_ones_are_refused_until_there_is_room() {
-        let (queue, started) = (HelloQueue::new(), Instant::now());
+        let (queue, started) = (HelloQueue::new(2), Instant::now());
         let permits = fill(&queue).await;
         assert!(!queue.is_full());
         assert_eq!(queue.acquire(add(&queue, 0)).await.err(), Some(Missed::TimedOut));
@@ -121,7 +130,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn the_queue_is_full_when_its_length_predicts_a_long_wait() {
-        let queue = HelloQueue::new();
+        let queue = HelloQueue::new(2);
         let permits = fill(&queue).await;
         tokio::time::advance(Duration::from_secs(1)).await;
         drop(permits);

@@ -8,13 +8,13 @@ use std::future::Future;
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::time::Duration;
 
-use parking_lot::Mutex;
 use schema::record::Key;
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
 use super::metrics::Metrics;
 use crate::Error;
+use crate::locks::NodeMutex;
 
 const LIMIT_INITIAL: usize = 32;
 const LIMIT_MIN: usize = 4;
@@ -74,7 +74,7 @@ pub struct Gate {
     /// The callers of each lane that may wait for a permit.
     heads: [Semaphore; 2],
     partitions: Box<[tokio::sync::Mutex<()>]>,
-    state: Mutex<State>,
+    state: NodeMutex<State>,
     metrics: Metrics,
 }
 
@@ -183,7 +183,7 @@ mod tests {
 
     /// Queues the statements in order at a gate with one free permit, and returns the order in which they start.
     async fn start_order(lanes: Vec<Lane>) -> Vec<Lane> {
-        let (gate, started) = (Gate::new(Metrics::new()), Mutex::new(Vec::new()));
+        let (gate, started) = (Gate::new(Metrics::new()), NodeMutex::new(Vec::new()));
         let mut held = gate.permits.acquire_many(LIMIT_INITIAL as u32).await.unwrap();
         let statement = |lane| {
             let started = &started;

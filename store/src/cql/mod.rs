@@ -38,7 +38,6 @@ mod tombstones;
 use std::collections::HashMap;
 use std::sync::atomic::AtomicBool;
 
-use parking_lot::Mutex;
 use schema::SlotId;
 use schema::record::Table;
 
@@ -47,6 +46,7 @@ pub use self::deep::{CheckResult, verify_deep};
 pub use self::migrate::{SchemaState, migrate, schema_state};
 use crate::Error;
 use crate::grant::take_grant;
+use crate::locks::NodeMutex;
 use gate::Gate;
 use journal::{Position, Segment};
 use link::Link;
@@ -77,9 +77,9 @@ pub struct Cql {
     link: Link,
     statements: Statements,
     /// The cached append position of each slot. It may be out of date.
-    positions: Mutex<HashMap<SlotId, Position>>,
+    positions: NodeMutex<HashMap<SlotId, Position>>,
     /// The first segment of each slot after the last trim.
-    oldest: Mutex<HashMap<SlotId, Segment>>,
+    oldest: NodeMutex<HashMap<SlotId, Segment>>,
     gate: Gate,
     metrics: Metrics,
     config: CqlConfig,

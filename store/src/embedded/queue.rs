@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
-use parking_lot::{Condvar, Mutex};
+use parking_lot::Condvar;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, oneshot};
 
 use super::replies::{self, Reply};
+use crate::locks::NodeMutex;
 use crate::op::{Done, Op};
 use crate::{Append, AppendCallback, Error, requeue};
 
@@ -16,7 +17,7 @@ pub struct Job {
 }
 
 pub struct Queue {
-    state: Mutex<State>,
+    state: NodeMutex<State>,
     ready: Condvar,
     /// Half of the capacity is reserved for urgent writes and half for plain ones, so neither starves the other.
     urgent: Arc<Semaphore>,
@@ -48,7 +49,7 @@ impl Queue {
     pub fn new(bytes_max: usize) -> Self {
         let units_max = u32::try_from((bytes_max / UNIT_BYTES / 2).max(64)).unwrap_or(1 << 28);
         let new_semaphore = || Arc::new(Semaphore::new(units_max as usize));
-        Self { state: Mutex::default(), ready: Condvar::new(), urgent: new_semaphore(), plain: new_semaphore(), units_max }
+        Self { state: NodeMutex::default(), ready: Condvar::new(), urgent: new_semaphore(), plain: new_semaphore(), units_max }
     }
 
     pub async fn submit(self: &Arc<Self>, op: Op) -> Result<Done, Error> {
@@ -105,7 +106,7 @@ impl Queue {
         let mut state = self.state.lock();
         while state.jobs.is_empty() && !state.is_closed && !is_busy {
             state.needs_wake = true;
-            self.ready.wait(&mut state);
+            state.wait(&self.ready);
         }
         state.needs_wake = false;
         std::mem::swap(&mut state.jobs, jobs);

@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::thread::{JoinHandle, Thread};
 use std::time::Instant;
 
-use parking_lot::Mutex;
 use tokio::sync::{Semaphore, oneshot};
 
 use super::open::Tables;
 use crate::Error;
+use crate::locks::NodeMutex;
 use crate::metrics::Metrics;
 
 type Read = Box<dyn FnOnce(&Tables) + Send>;
@@ -23,7 +23,7 @@ pub struct Readers {
 }
 
 struct Queue {
-    state: Mutex<State>,
+    state: NodeMutex<State>,
     permits: Semaphore,
 }
 
@@ -37,7 +37,7 @@ struct State {
 
 impl Readers {
     pub fn start(threads: usize, tables: &Tables, metrics: &Metrics) -> std::io::Result<Self> {
-        let queue = Arc::new(Queue { state: Mutex::default(), permits: Semaphore::new(QUEUE_MAX) });
+        let queue = Arc::new(Queue { state: NodeMutex::default(), permits: Semaphore::new(QUEUE_MAX) });
         let spawn = |number| {
             let (queue, tables, metrics) = (queue.clone(), tables.clone(), metrics.clone());
             std::thread::Builder::new().name(format!("store-read-{number}")).spawn(move || queue.run(&tables, &metrics))

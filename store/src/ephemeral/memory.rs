@@ -5,12 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use parking_lot::Mutex;
 
 use super::throttle::Throttle;
 use super::ttl_cache::TtlCache;
 use super::{Budget, CACHED_BYTES_MAX, Digest, Ephemeral, Taken, VALUE_BYTES_MAX};
 use crate::clock::now_ms;
+use crate::locks::NodeMutex;
 use crate::{Error, StoreFuture};
 
 /// The limit on unexpired single-use values, whether consumed or not.
@@ -23,9 +23,9 @@ pub struct Memory {
     clock: Clock,
     /// The throttles' hash seed. It is random, so that an attacker cannot choose which keys share a budget.
     seed: u64,
-    tickets: Mutex<Tickets>,
-    cache: Mutex<TtlCache>,
-    throttles: Mutex<HashMap<&'static str, Throttle>>,
+    tickets: NodeMutex<Tickets>,
+    cache: NodeMutex<TtlCache>,
+    throttles: NodeMutex<HashMap<&'static str, Throttle>>,
 }
 
 #[derive(Default)]
@@ -42,7 +42,7 @@ impl Memory {
     }
 
     pub fn with_clock(clock: Clock) -> Self {
-        Self { clock, seed: rand::random(), tickets: Mutex::default(), cache: Mutex::default(), throttles: Mutex::default() }
+        Self { clock, seed: rand::random(), tickets: NodeMutex::default(), cache: NodeMutex::default(), throttles: NodeMutex::default() }
     }
 
     fn with_throttle<T>(&self, budget: Budget, action: impl FnOnce(&mut Throttle, u64) -> T) -> T {

@@ -19,6 +19,7 @@ use super::metrics::metrics;
 use super::secret::Secret;
 use super::tls::Dialer;
 use crate::grant::take_grant;
+use crate::locks::NodeMutex;
 use crate::op::{Done, Op, fits};
 use crate::{Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
 
@@ -67,7 +68,7 @@ impl Remote {
         let dialer = Dialer::new(&address, authority.as_deref())?;
         let status = watch::Sender::new(Status::Unreachable(String::new()));
         let connection = Arc::new(Connection {
-            core: Core::new(limits).into(),
+            core: NodeMutex::new(Core::new(limits)),
             wake_writer: Notify::new(),
             wake_timer: Notify::new(),
             status,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::select_all;
-use parking_lot::Mutex;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
@@ -17,6 +16,7 @@ use super::handshake::{HandshakeError, Stream, client_handshake};
 use super::metrics::metrics;
 use super::secret::Secret;
 use super::tls::Dialer;
+use crate::locks::NodeMutex;
 
 pub type Waiter = oneshot::Sender<Result<Response, RequestError>>;
 
@@ -42,7 +42,7 @@ pub enum Status {
 }
 
 pub struct Connection {
-    pub core: Mutex<Core<Waiter>>,
+    pub core: NodeMutex<Core<Waiter>>,
     pub wake_writer: Notify,
     /// Wakes the suspended expiry timer.
     pub wake_timer: Notify,

@@ -3,47 +3,52 @@
 use schema::server::UserStatus;
 use schema::{ConnectionId, UserId};
 
-use super::{Inner, Presence};
+use super::watch::WatchingUser;
+use super::{Presence, Shard};
 use crate::delivery::room_sets::intersects;
 use crate::delivery::subscribers::Subscribers;
 use crate::restrictions::{Concealed, SharedSource};
 
 impl Presence {
     pub(crate) fn set_source(&self, source: SharedSource) {
-        self.0.lock().source = source;
+        self.shards.each().for_each(|mut shard| shard.source = source.clone());
     }
 
     pub(crate) fn refresh(&self, subscribers: &Subscribers, user: UserId) {
-        self.0.lock().recheck_visibility(subscribers, user);
+        self.change_visibility(subscribers, user, |shard| shard.recheck_visibility(subscribers, user));
     }
 
     /// Completes a deferred watch, and returns the known statuses of the users whom the connection watches.
     pub(crate) fn reveal(&self, connection: ConnectionId, viewer: UserId) -> Vec<UserStatus> {
-        let mut inner = self.0.lock();
+        let watched = self.shard(viewer).watched_by(viewer, connection);
         let mut statuses = Vec::new();
-        for user in &inner.watched.get(&connection).cloned().unwrap_or_default() {
-            let can_see = inner.can_see(viewer, user, false);
-            let Some(watcher) = inner.watchers.get_mut(user).into_iter().flatten().find(|each| each.connection == connection) else {
-                continue;
-            };
-            watcher.can_see = can_see;
-            if watcher.is_notified {
-                statuses.push(inner.visible_status(*user, can_see));
+        for user in watched {
+            let mut shard = self.shard(user);
+            let Some(mut watchers) = shard.watchers.remove(&user) else { continue };
+            if let Some(watcher) = watchers.iter_mut().find(|watcher| watcher.connection == connection) {
+                watcher.can_see = shard.can_see(&watcher.user, user, false);
+                if watcher.is_notified {
+                    statuses.push(shard.visible_status(user, watcher.can_see));
+                }
             }
+            shard.watchers.insert(user, watchers);
         }
         statuses
     }
 }
 
-impl Inner {
+impl Shard {
     /// Returns `previous` while the user's concealment is not in memory.
-    pub(super) fn can_see(&self, viewer: UserId, user: &UserId, previous: bool) -> bool {
-        let (viewer_rooms, user_rooms) = (self.rooms(&viewer), self.rooms(user));
-        if viewer == *user || !intersects(viewer_rooms, user_rooms) {
-            return viewer == *user;
+    pub(super) fn can_see(&self, viewer: &WatchingUser, user: UserId, previous: bool) -> bool {
+        if viewer.id == user {
+            return true;
+        }
+        let (viewer_rooms, user_rooms) = (viewer.rooms.lock(), self.rooms(&user));
+        if !intersects(&viewer_rooms, user_rooms) {
+            return false;
         }
         let Some(source) = self.source.get() else { return true };
-        match source.concealed(*user, viewer) {
+        match source.concealed(user, viewer.id) {
             None => previous,
             Some(Concealed::Everything) => false,
             Some(Concealed::Rooms(rooms)) => {

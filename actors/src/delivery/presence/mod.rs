@@ -2,16 +2,20 @@
 //!
 //! Sessions decide statuses; this table stores and distributes the latest one. A status is visible only to users who share a room. To all
 //! others, the user is indistinguishable from one who does not exist.
+//!
+//! The table is sharded by user, and a user's status and watchers change under one lock. Locks are taken in this order: `batches`, a shard,
+//! a `WatchingUser`'s rooms, a shard of the interner. Only a holder of `batches` may hold two shards.
 
 use std::collections::HashSet;
 use std::sync::Arc;
 
 use cluster::NodeId;
-use parking_lot::Mutex;
+use parking_lot::MutexGuard;
 use schema::client::Status;
 use schema::hash::FastMap;
 use schema::server::UserStatus;
 use schema::{ConnectionId, RoomId, UserId};
+use store::locks::{NodeMutex, Sharded};
 use tokio::sync::Notify;
 
 use crate::delivery::room_sets::{RoomInterner, RoomSet, intersects};
@@ -20,26 +24,33 @@ use crate::restrictions::SharedSource;
 use crate::routing::directory::shrink_if_sparse;
 pub use attachment::{Attachment, CacheGeneration};
 use disconnected::DisconnectedUsers;
-use watch::Watcher;
+use outbox::Outbox;
+use watch::{Watcher, Watches};
 
-#[derive(Default)]
-pub struct Presence(Mutex<Inner>);
+pub struct Presence {
+    shards: Sharded<Shard>,
+    /// Held while statuses from several shards are collected and sent together.
+    batches: NodeMutex<()>,
+    interner: Arc<RoomInterner>,
+    outbox_signal: Arc<Notify>,
+    disconnect_signal: Arc<Notify>,
+}
 
-#[derive(Default)]
-struct Inner {
+struct Shard {
     /// Users who have a connection or a status other than offline.
     users: FastMap<UserId, UserEntry>,
+    /// By watched user.
     watchers: FastMap<UserId, Vec<Watcher>>,
-    watched: FastMap<ConnectionId, Vec<UserId>>,
+    /// By watching user.
+    watches: FastMap<UserId, Watches>,
     /// Watched users who may be online, but whose status has not been reported since this node subscribed to it or took over their session.
     unreported: HashSet<UserId>,
     /// For each locally owned session, the nodes that have watchers of its user.
     watching_nodes: FastMap<UserId, Vec<NodeId>>,
-    outbox: outbox::Outbox,
-    interner: RoomInterner,
+    outbox: Outbox,
+    interner: Arc<RoomInterner>,
     /// Covers only locally owned sessions.
     disconnected: DisconnectedUsers,
-    disconnect_signal: Arc<Notify>,
     source: SharedSource,
 }
 
@@ -98,14 +109,55 @@ impl Attachments {
     }
 }
 
+impl Default for Presence {
+    fn default() -> Self {
+        let interner = Arc::<RoomInterner>::default();
+        let outbox_signal = Arc::<Notify>::default();
+        let source = SharedSource::default();
+        let shards = Sharded::new(|_| Shard {
+            users: FastMap::default(),
+            watchers: FastMap::default(),
+            watches: FastMap::default(),
+            unreported: HashSet::new(),
+            watching_nodes: FastMap::default(),
+            outbox: Outbox::new(outbox_signal.clone()),
+            interner: interner.clone(),
+            disconnected: DisconnectedUsers::default(),
+            source: source.clone(),
+        });
+        Self { shards, batches: NodeMutex::default(), interner, outbox_signal, disconnect_signal: Arc::default() }
+    }
+}
+
 impl Presence {
+    fn shard(&self, user: UserId) -> MutexGuard<'_, Shard> {
+        self.shards.lock(user.as_bytes())
+    }
+
+    /// Runs a change that may alter the user's rooms or concealment, and then completes it outside the user's shard.
+    fn change_visibility<T>(&self, subscribers: &Subscribers, user: UserId, change: impl FnOnce(&mut Shard) -> T) -> T {
+        let mut shard = self.shard(user);
+        let result = change(&mut shard);
+        let watched = shard.take_stale_watches(user);
+        let is_being_sent = shard.outbox.is_sending(user);
+        drop(shard);
+        for other in watched {
+            self.shard(other).recheck_watchers(subscribers, other, |watching| watching == user);
+        }
+        if is_being_sent {
+            // The caller may announce the change next, which must not overtake the previous rooms.
+            drop(self.batches.lock());
+        }
+        result
+    }
+
     pub fn is_attached(&self, user: UserId) -> bool {
-        self.0.lock().users.get(&user).is_some_and(|entry| !entry.attachments.is_empty())
+        self.shard(user).users.get(&user).is_some_and(|entry| !entry.attachments.is_empty())
     }
     pub fn attach(&self, user: UserId, attachment: Attachment) {
-        let mut inner = self.0.lock();
-        inner.disconnected.remove(user);
-        let entry = inner.users.entry(user).or_default();
+        let mut shard = self.shard(user);
+        shard.disconnected.remove(user);
+        let entry = shard.users.entry(user).or_default();
         let mut attachments = entry.attachments.take();
         // An attachment may be repeated, for example after a node was unreachable.
         attachments.retain(|existing| existing.connection != attachment.connection);
@@ -113,43 +165,43 @@ impl Presence {
         entry.attachments = Attachments::from_vec(attachments);
     }
     pub fn has(&self, user: UserId, connection: ConnectionId) -> bool {
-        self.0.lock().users.get(&user).is_some_and(|entry| entry.attachments.has(connection))
+        self.shard(user).users.get(&user).is_some_and(|entry| entry.attachments.has(connection))
     }
     pub fn attachments(&self, user: UserId) -> Vec<Attachment> {
-        self.0.lock().users.get(&user).map(|entry| entry.attachments.clone().take()).unwrap_or_default()
+        self.shard(user).users.get(&user).map(|entry| entry.attachments.clone().take()).unwrap_or_default()
     }
     /// Removes the connection and its watches. Returns the users who no longer have a local watcher.
     pub fn detach(&self, user: UserId, connection: ConnectionId) -> Vec<UserId> {
-        let mut inner = self.0.lock();
-        let unwatched = inner.unwatch(connection);
-        inner.clear_unreported(&unwatched);
-        let Some(entry) = inner.users.get_mut(&user) else { return unwatched };
-        let mut attachments = entry.attachments.take();
-        attachments.retain(|attachment| attachment.connection != connection);
-        entry.attachments = Attachments::from_vec(attachments);
-        inner.remove_if_unused(user);
-        unwatched
+        let mut shard = self.shard(user);
+        let watched = shard.remove_watches(user, connection);
+        if let Some(entry) = shard.users.get_mut(&user) {
+            let mut attachments = entry.attachments.take();
+            attachments.retain(|attachment| attachment.connection != connection);
+            entry.attachments = Attachments::from_vec(attachments);
+            shard.remove_if_unused(user);
+        }
+        drop(shard);
+        self.remove_watchers(connection, watched)
     }
 
     /// Starts the offline delay if the user is in the table and has no connection left.
     pub fn mark_disconnected(&self, user: UserId, elapsed_ms: u64) {
-        let mut inner = self.0.lock();
-        if inner.users.get(&user).is_some_and(|entry| entry.attachments.is_empty()) {
-            inner.disconnected.insert(user, elapsed_ms);
-            inner.disconnect_signal.notify_one();
+        let mut shard = self.shard(user);
+        if shard.users.get(&user).is_some_and(|entry| entry.attachments.is_empty()) {
+            shard.disconnected.insert(user, elapsed_ms);
+            self.disconnect_signal.notify_one();
         }
     }
     /// If no offline delay is running, returns a signal that is notified when one starts.
     pub fn signal_if_none_disconnected(&self) -> Option<Arc<Notify>> {
-        let inner = self.0.lock();
-        inner.disconnected.is_empty().then(|| inner.disconnect_signal.clone())
+        self.shards.each().all(|shard| shard.disconnected.is_empty()).then(|| self.disconnect_signal.clone())
     }
     pub fn disconnected_since(&self, user: UserId) -> Option<u64> {
-        self.0.lock().disconnected.since(user)
+        self.shard(user).disconnected.since(user)
     }
     /// Returns the users who have been disconnected for at least `after_ms`.
     pub fn due_offline(&self, elapsed_ms: u64, after_ms: u64) -> Vec<UserId> {
-        self.0.lock().disconnected.due(elapsed_ms, after_ms)
+        self.shards.each().flat_map(|shard| shard.disconnected.due(elapsed_ms, after_ms)).collect()
     }
     /// Sets a user from `due_offline` offline, unless the user has reconnected meanwhile.
     pub fn set_offline_if_due(
@@ -159,50 +211,44 @@ impl Presence {
         (elapsed_ms, after_ms): (u64, u64),
         last_seen: Option<u64>,
     ) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        if inner.disconnected.since(user).is_none_or(|since| since + after_ms > elapsed_ms) {
+        let mut shard = self.shard(user);
+        if shard.disconnected.since(user).is_none_or(|since| since + after_ms > elapsed_ms) {
             return Vec::new();
         }
-        inner.set_owned_status(subscribers, user, Status::Offline, last_seen)
+        shard.set_owned_status(subscribers, user, Status::Offline, last_seen)
     }
 
     /// Whether setting this status would send an update to a watcher on any node.
     pub fn would_announce(&self, user: UserId, status: Status) -> bool {
-        let inner = self.0.lock();
-        inner.status(user) != status && (inner.watchers.contains_key(&user) || inner.watching_nodes.contains_key(&user))
+        let shard = self.shard(user);
+        shard.status(user) != status && (shard.watchers.contains_key(&user) || shard.watching_nodes.contains_key(&user))
     }
 
     pub fn status(&self, user: UserId) -> Status {
-        self.0.lock().status(user)
+        self.shard(user).status(user)
     }
 
     /// Whether the user's session has reported the room. A removal reaches this table later than it reaches the room's subscribers.
     pub fn lists_room(&self, user: UserId, room: RoomId) -> bool {
-        let inner = self.0.lock();
-        intersects(&inner.interner.lookup([room]), inner.rooms(&user))
+        let shard = self.shard(user);
+        intersects(&shard.interner.lookup([room]), shard.rooms(&user))
     }
 
     pub fn set_rooms(&self, subscribers: &Subscribers, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        if !inner.users.contains_key(&user) {
-            return Vec::new();
-        }
-        let rooms = inner.interner.acquire(rooms);
-        inner.replace_rooms(subscribers, user, rooms)
+        let rooms = self.interner.acquire(rooms);
+        self.change_visibility(subscribers, user, |shard| shard.replace_rooms(subscribers, user, rooms))
     }
     pub fn add_room(&self, subscribers: &Subscribers, user: UserId, room: RoomId) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        let Some(entry) = inner.users.get(&user) else { return Vec::new() };
-        let rooms = inner.interner.resolve(&entry.rooms).chain([room]).collect::<Vec<_>>();
-        let rooms = inner.interner.acquire(rooms);
-        inner.replace_rooms(subscribers, user, rooms)
+        self.change_visibility(subscribers, user, |shard| {
+            let rooms = self.interner.acquire(shard.rooms_of(user).into_iter().chain([room]));
+            shard.replace_rooms(subscribers, user, rooms)
+        })
     }
     pub fn remove_room(&self, subscribers: &Subscribers, user: UserId, room: RoomId) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        let Some(entry) = inner.users.get(&user) else { return Vec::new() };
-        let rooms = inner.interner.resolve(&entry.rooms).filter(|other| *other != room).collect::<Vec<_>>();
-        let rooms = inner.interner.acquire(rooms);
-        inner.replace_rooms(subscribers, user, rooms)
+        self.change_visibility(subscribers, user, |shard| {
+            let rooms = self.interner.acquire(shard.rooms_of(user).into_iter().filter(|other| *other != room));
+            shard.replace_rooms(subscribers, user, rooms)
+        })
     }
 
     /// Sets the status of a user whose session this node owns, and notifies watchers if it changed. `is_session_owner` is checked under the
@@ -215,8 +261,8 @@ impl Presence {
         last_seen: Option<u64>,
         is_session_owner: impl FnOnce() -> bool,
     ) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        if is_session_owner() { inner.set_owned_status(subscribers, user, status, last_seen) } else { Vec::new() }
+        let mut shard = self.shard(user);
+        if is_session_owner() { shard.set_owned_status(subscribers, user, status, last_seen) } else { Vec::new() }
     }
 
     /// Like `set_status`, for a newly connected user whose session is passive. Does nothing if the connection has closed again.
@@ -228,24 +274,29 @@ impl Presence {
         status: Status,
         is_session_owner: impl FnOnce() -> bool,
     ) -> OnlineDeltas {
-        let mut inner = self.0.lock();
+        let mut shard = self.shard(user);
         let is_new = |entry: &UserEntry| entry.status.is_none() && entry.attachments.has(connection);
         let status = if status == Status::Invisible { Status::Offline } else { status };
-        if inner.users.get(&user).is_some_and(is_new) && is_session_owner() {
-            return inner.set_owned_status(subscribers, user, status, None);
+        if shard.users.get(&user).is_some_and(is_new) && is_session_owner() {
+            return shard.set_owned_status(subscribers, user, status, None);
         }
         Vec::new()
     }
 
     /// Returns the statuses of `users` as seen by `user`, who is in `rooms` and need not be connected.
     pub fn statuses_for(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>, users: &[UserId]) -> Vec<UserStatus> {
-        let inner = self.0.lock();
-        let rooms = inner.interner.lookup(rooms);
-        users.iter().map(|other| inner.visible_status(*other, *other == user || intersects(&rooms, inner.rooms(other)))).collect()
+        let rooms = self.interner.acquire(rooms);
+        let status_of = |other: &UserId| {
+            let shard = self.shard(*other);
+            shard.visible_status(*other, *other == user || intersects(&rooms, shard.rooms(other)))
+        };
+        let statuses = users.iter().map(status_of).collect();
+        self.interner.release(&rooms);
+        statuses
     }
 }
 
-impl Inner {
+impl Shard {
     /// Sets the status as the session owner, and returns the resulting changes in online counts.
     fn set_owned_status(&mut self, subscribers: &Subscribers, user: UserId, status: Status, last_seen: Option<u64>) -> OnlineDeltas {
         let is_online = status != Status::Offline;
@@ -290,6 +341,7 @@ impl Inner {
         if self.users.get(&user).is_some_and(|entry| entry.status.is_none() && entry.attachments.is_empty() && !entry.is_counted)
             && let Some(removed) = self.users.remove(&user)
         {
+            self.copy_rooms_to_watchers(user);
             self.interner.release(&removed.rooms);
             self.disconnected.remove(user);
             shrink_if_sparse(&mut self.users);
@@ -310,14 +362,15 @@ impl Inner {
             deltas.extend(self.interner.resolve(&difference(&rooms, &before)).map(|room| (room, true)));
             deltas.extend(self.interner.resolve(&difference(&before, &rooms)).map(|room| (room, false)));
         }
-        self.interner.release(&before);
         if changed {
+            self.copy_rooms_to_watchers(user);
             // Other nodes receive the rooms together with the status, so an offline user needs no update.
             if is_online {
                 self.notify_nodes(user, None);
             }
             self.recheck_visibility(subscribers, user);
         }
+        self.interner.release(&before);
         deltas
     }
 }
@@ -332,70 +385,4 @@ mod snapshots;
 mod watch;
 
 #[cfg(test)]
-mod tests {
-    use futures_util::FutureExt;
-    use schema::LoginId;
-
-    use super::*;
-
-    const USER: UserId = UserId::from_bytes([1; 16]);
-
-    fn attachment(index: u32) -> Attachment {
-        Attachment { connection: ConnectionId { lot: 0, generation: 0, index }, login: LoginId::default() }
-    }
-
-    fn changes_status(presence: &Presence, index: u32) -> bool {
-        let (before, subscribers) = (presence.status(USER), Subscribers::new(Vec::new(), Default::default()));
-        presence.set_initial_status(&subscribers, USER, attachment(index).connection, Status::Online, || true);
-        presence.status(USER) != before
-    }
-
-    #[test]
-    fn connection_closed_before_its_initial_sync_leaves_the_user_offline() {
-        let presence = Presence::default();
-        presence.attach(USER, attachment(1));
-        presence.detach(USER, attachment(1).connection);
-        assert!(!changes_status(&presence, 1));
-        assert_eq!(presence.status(USER), Status::Offline);
-        assert!(presence.0.lock().users.is_empty());
-    }
-
-    #[test]
-    fn only_the_first_connection_sets_the_user_online() {
-        let presence = Presence::default();
-        [1, 2, 3].into_iter().for_each(|n| presence.attach(USER, attachment(n)));
-        assert!(changes_status(&presence, 1) && !changes_status(&presence, 2));
-        presence.detach(USER, attachment(1).connection);
-        assert_eq!((presence.status(USER), presence.attachments(USER)), (Status::Online, vec![attachment(2), attachment(3)]));
-    }
-
-    #[test]
-    fn losing_a_session_cancels_its_offline_delay_and_decrements_counts_once() {
-        let (presence, subscribers) = (Presence::default(), Subscribers::new(Vec::new(), Default::default()));
-        let room = RoomId::from_bytes([2; 16]);
-        presence.attach(USER, attachment(1));
-        presence.set_rooms(&subscribers, USER, [room]);
-        assert_eq!(presence.set_initial_status(&subscribers, USER, attachment(1).connection, Status::Online, || true), [(room, true)]);
-        presence.watch(attachment(2).connection, UserId::from_bytes([3; 16]), vec![USER], false, |_| false);
-        presence.detach(USER, attachment(1).connection);
-        presence.mark_disconnected(USER, 1_000);
-        assert_eq!(presence.release_sessions(|_| true, |_| true), [(room, false)]);
-        assert_eq!((presence.due_offline(u64::MAX, 0), presence.status(USER)), (vec![], Status::Online));
-    }
-
-    #[test]
-    fn starting_an_offline_delay_notifies_the_signal() {
-        let presence = Presence::default();
-        presence.attach(USER, attachment(1));
-        assert!(changes_status(&presence, 1));
-        let signal = presence.signal_if_none_disconnected().expect("no user has disconnected");
-        presence.detach(USER, attachment(1).connection);
-        presence.mark_disconnected(USER, 1_000);
-        assert!(signal.notified().now_or_never().is_some() && presence.signal_if_none_disconnected().is_none());
-    }
-
-    #[test]
-    fn user_entry_takes_72_bytes() {
-        assert_eq!(size_of::<(UserId, UserEntry)>(), 72);
-    }
-}
+mod tests;

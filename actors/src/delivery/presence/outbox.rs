@@ -1,7 +1,7 @@
 //! Batches the statuses that a session owner sends to the nodes that watch them.
 //!
-//! The outbox holds who has changed, not the change. Each message is built and sent under the table's lock, so its rooms are never older
-//! than an `Enter` or `Exit` that the node has already received.
+//! The outbox holds who has changed, not the change. A change of a user's rooms waits for a message that was built before it, so a
+//! message's rooms are never older than an `Enter` or `Exit` that the node has already received.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -13,7 +13,7 @@ use schema::client::Status;
 use schema::peer::PeerMessage;
 use tokio::sync::Notify;
 
-use super::Inner;
+use super::{Presence, Shard};
 use crate::delivery::Delivery;
 use crate::routing::MessageBatches;
 
@@ -22,14 +22,22 @@ const BATCH_INTERVAL: Duration = Duration::from_millis(25);
 /// How long the task may outlive its node.
 const SLEEP_MAX: Duration = Duration::from_secs(60);
 
-#[derive(Default)]
+/// One per shard.
 pub(super) struct Outbox {
     /// The value is the user's last-seen time.
     unsent: BTreeMap<(NodeId, UserId), Option<u64>>,
+    /// The users whose messages are built but not sent yet.
+    sending: Vec<UserId>,
     signal: Arc<Notify>,
 }
 
 impl Outbox {
+    pub(super) fn new(signal: Arc<Notify>) -> Self {
+        Self { unsent: BTreeMap::new(), sending: Vec::new(), signal }
+    }
+    pub(super) fn is_sending(&self, user: UserId) -> bool {
+        self.sending.contains(&user)
+    }
     pub(super) fn add(&mut self, to: NodeId, user: UserId, last_seen: Option<u64>) {
         if self.unsent.is_empty() {
             self.signal.notify_one();
@@ -44,35 +52,52 @@ impl Outbox {
     }
 }
 
-impl Inner {
-    fn take_status_messages(&mut self) -> MessageBatches {
-        let mut batches = MessageBatches::default();
+impl Shard {
+    fn take_status_messages(&mut self, batches: &mut MessageBatches) {
         for ((node, user), last_seen) in std::mem::take(&mut self.outbox.unsent) {
             // If the session has moved, this node no longer knows the status.
             if self.watching_nodes.get(&user).is_some_and(|nodes| nodes.contains(&node)) {
                 let status = self.status(user);
                 let last_seen = last_seen.filter(|_| status == Status::Offline);
                 batches.add(node, PeerMessage::Seen { user, status, last_seen, rooms: self.rooms_of(user) });
+                self.outbox.sending.push(user);
             }
         }
-        batches
+    }
+}
+
+impl Presence {
+    /// Passes the messages of all shards to `send`. Returns false if there are none.
+    pub(super) fn send_statuses(&self, send: impl FnOnce(MessageBatches)) -> bool {
+        let _batches = self.batches.lock();
+        let mut batches = MessageBatches::default();
+        let mut senders = Vec::new();
+        for (index, mut shard) in self.shards.each().enumerate() {
+            shard.take_status_messages(&mut batches);
+            if !shard.outbox.sending.is_empty() {
+                senders.push(index);
+            }
+        }
+        send(batches);
+        for index in &senders {
+            self.shards.lock_at(*index).outbox.sending = Vec::new();
+        }
+        !senders.is_empty()
     }
 }
 
 pub(crate) async fn run(ctx: Weak<Delivery>) {
-    let Some(signal) = ctx.upgrade().map(|ctx| ctx.presence.0.lock().outbox.signal.clone()) else { return };
+    let Some(signal) = ctx.upgrade().map(|ctx| ctx.presence.outbox_signal.clone()) else { return };
     loop {
         let has_changes = tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), signal.notified()).await.is_ok();
         let Some(delivery) = ctx.upgrade() else { return };
-        if has_changes {
-            send(&delivery);
+        if has_changes && send(&delivery) {
             drop(delivery);
             tokio::time::sleep(BATCH_INTERVAL).await;
         }
     }
 }
 
-fn send(ctx: &Delivery) {
-    let mut inner = ctx.presence.0.lock();
-    inner.take_status_messages().send(&ctx.peers, |node| ctx.ring.understands_extra(node));
+fn send(ctx: &Delivery) -> bool {
+    ctx.presence.send_statuses(|batches| batches.send(&ctx.peers, |node| ctx.ring.understands_extra(node)))
 }

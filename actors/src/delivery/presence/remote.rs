@@ -10,9 +10,10 @@ use schema::client::Status;
 use schema::peer::PeerMessage;
 use schema::server::{Presence as PresenceEvent, UserStatus};
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+use store::locks::shard_of;
 
 use super::Attachment;
-use super::{Attachments, Inner, OnlineDeltas, Presence};
+use super::{Attachments, OnlineDeltas, Presence, Shard};
 use crate::delivery::Delivery;
 use crate::delivery::subscribers::Subscribers;
 
@@ -24,71 +25,81 @@ pub const WATCH_BATCH_DELAY: Duration = Duration::from_millis(50);
 impl Presence {
     /// Registers `node` as a watcher of `users` and sends it their statuses, except for offline users who `may_connect` soon.
     pub fn add_watching_node(&self, _: &Subscribers, node: NodeId, users: Vec<UserId>, may_connect: impl Fn(UserId) -> bool) {
-        let mut inner = self.0.lock();
         for user in users {
-            let nodes = inner.watching_nodes.entry(user).or_default();
+            let mut shard = self.shard(user);
+            let nodes = shard.watching_nodes.entry(user).or_default();
             if !nodes.contains(&node) {
                 nodes.push(node);
             }
-            if inner.status(user) != Status::Offline || !may_connect(user) {
-                inner.outbox.add(node, user, None);
+            if shard.status(user) != Status::Offline || !may_connect(user) {
+                shard.outbox.add(node, user, None);
             }
         }
     }
     pub fn remove_watching_node(&self, node: NodeId, users: &[UserId]) {
-        let mut inner = self.0.lock();
-        users.iter().for_each(|user| inner.remove_watch(*user, node));
+        users.iter().for_each(|user| self.shard(*user).remove_watch(*user, node));
     }
     pub fn remove_node_watches(&self, node: NodeId) {
-        let mut inner = self.0.lock();
-        inner.watching_nodes.retain(|_, nodes| {
-            nodes.retain(|other| *other != node);
-            !nodes.is_empty()
-        });
+        for mut shard in self.shards.each() {
+            shard.watching_nodes.retain(|_, nodes| {
+                nodes.retain(|other| *other != node);
+                !nodes.is_empty()
+            });
+        }
     }
 
     pub fn attachments_matching(&self, filter: impl Fn(ConnectionId) -> bool) -> Vec<(UserId, Attachment)> {
-        let inner = self.0.lock();
-        let attachments = inner.users.iter().flat_map(|(user, entry)| entry.attachments.clone().take().into_iter().map(|a| (*user, a)));
-        attachments.filter(|(_, attachment)| filter(attachment.connection)).collect()
+        let mut matching = Vec::new();
+        for shard in self.shards.each() {
+            let attachments = shard.users.iter().flat_map(|(user, entry)| entry.attachments.clone().take().into_iter().map(|a| (*user, a)));
+            matching.extend(attachments.filter(|(_, attachment)| filter(attachment.connection)));
+        }
+        matching
     }
 
     /// Makes this node the session owner of the matching users. Their statuses are unknown until reported.
     pub fn acquire_sessions(&self, filter: impl Fn(UserId) -> bool, is_local: impl Fn(ConnectionId) -> bool) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        let were_online = inner.watchers.keys().copied().filter(|user| inner.status(*user) != Status::Offline && filter(*user));
-        let were_online: Vec<UserId> = were_online.collect();
-        were_online.iter().for_each(|user| inner.reset_notified(*user));
-        inner.unreported.extend(were_online);
-        inner.outbox.discard(&filter);
-        inner.reset_ownership(filter, is_local, |_, _| false)
+        let mut deltas = OnlineDeltas::new();
+        for mut shard in self.shards.each() {
+            let were_online = shard.watchers.keys().copied().filter(|user| shard.status(*user) != Status::Offline && filter(*user));
+            let were_online: Vec<UserId> = were_online.collect();
+            were_online.iter().for_each(|user| shard.reset_notified(*user));
+            shard.unreported.extend(were_online);
+            deltas.extend(shard.reset_ownership(&filter, &is_local, |_, _| false));
+        }
+        deltas
     }
     /// Gives up session ownership of the matching users. Local watchers keep the last status until the new owner reports one.
     pub fn release_sessions(&self, filter: impl Fn(UserId) -> bool, is_local: impl Fn(ConnectionId) -> bool) -> OnlineDeltas {
-        let mut inner = self.0.lock();
-        inner.watching_nodes.retain(|user, _| !filter(*user));
-        inner.reset_ownership(filter, is_local, |inner, user| inner.watchers.contains_key(&user))
+        let mut deltas = OnlineDeltas::new();
+        for mut shard in self.shards.each() {
+            shard.watching_nodes.retain(|user, _| !filter(*user));
+            deltas.extend(shard.reset_ownership(&filter, &is_local, |shard, user| shard.watchers.contains_key(&user)));
+        }
+        deltas
     }
 
     /// Returns the matching users whose local or remote watchers may still be waiting for a status.
     pub fn awaiting_status(&self, filter: impl Fn(UserId) -> bool) -> HashSet<UserId> {
-        let inner = self.0.lock();
-        inner
-            .unreported
-            .iter()
-            .chain(inner.watching_nodes.keys())
-            .copied()
-            .filter(|user| filter(*user) && inner.status(*user) == Status::Offline)
-            .collect()
+        let mut awaited = HashSet::new();
+        for shard in self.shards.each() {
+            let watched = shard.unreported.iter().chain(shard.watching_nodes.keys()).copied();
+            awaited.extend(watched.filter(|user| filter(*user) && shard.status(*user) == Status::Offline));
+        }
+        awaited
     }
     /// Reports as offline those `users` who did not reconnect to this session owner in time. Each watching connection gets one event.
     pub fn report_offline(&self, subscribers: &Subscribers, users: &[UserId]) {
-        let (mut inner, mut updates) = (self.0.lock(), HashMap::<ConnectionId, Vec<UserStatus>>::new());
+        let _batches = self.batches.lock();
+        // Held until the events are queued, so that no later status overtakes them.
+        let mut shards: Vec<_> = self.shards.each().collect();
+        let mut updates = HashMap::<ConnectionId, Vec<UserStatus>>::new();
         for user in users.iter().copied() {
-            if inner.status(user) == Status::Offline {
-                inner.notify_nodes(user, None);
-                if inner.unreported.remove(&user) {
-                    inner
+            let shard = &mut *shards[shard_of(user.as_bytes())];
+            if shard.status(user) == Status::Offline {
+                shard.notify_nodes(user, None);
+                if shard.unreported.remove(&user) {
+                    shard
                         .first_status_updates(user)
                         .into_iter()
                         .for_each(|(connection, status)| updates.entry(connection).or_default().push(status));
@@ -110,49 +121,45 @@ impl Presence {
         is_from_session_owner: impl FnOnce() -> bool,
     ) -> OnlineDeltas {
         let UserStatus { user, status, last_seen } = update;
-        let mut inner = self.0.lock();
-        if !inner.watchers.contains_key(&user) || !is_from_session_owner() {
-            return OnlineDeltas::new();
-        }
-        let rooms = inner.interner.acquire(rooms);
-        if status == Status::Offline {
-            // A user who has left comes without rooms, so the watchers are told while they may still see that user.
-            inner.store_status(subscribers, user, status, last_seen);
-            let deltas = inner.replace_rooms(subscribers, user, rooms);
-            inner.recheck_visibility(subscribers, user);
-            return deltas;
-        }
-        inner.users.entry(user).or_default();
-        let deltas = inner.replace_rooms(subscribers, user, rooms);
-        inner.store_status(subscribers, user, status, last_seen);
-        deltas
+        self.change_visibility(subscribers, user, |shard| {
+            if !shard.watchers.contains_key(&user) || !is_from_session_owner() {
+                return OnlineDeltas::new();
+            }
+            shard.users.entry(user).or_default();
+            let deltas = shard.replace_rooms(subscribers, user, self.interner.acquire(rooms));
+            shard.store_status(subscribers, user, status, last_seen);
+            deltas
+        })
     }
     /// Returns the matching users who have a local watcher.
     pub fn watched(&self, filter: impl Fn(UserId) -> bool) -> Vec<UserId> {
-        self.0.lock().watchers.keys().copied().filter(|user| filter(*user)).collect()
+        let mut watched = Vec::new();
+        for shard in self.shards.each() {
+            watched.extend(shard.watchers.keys().copied().filter(|user| filter(*user)));
+        }
+        watched
     }
     fn still_watched(&self, users: &[UserId]) -> Vec<UserId> {
-        let inner = self.0.lock();
-        users.iter().copied().filter(|user| inner.watchers.contains_key(user)).collect()
+        users.iter().copied().filter(|user| self.shard(*user).watchers.contains_key(user)).collect()
     }
     pub fn rooms_of(&self, user: UserId) -> Vec<RoomId> {
-        self.0.lock().rooms_of(user)
+        self.shard(user).rooms_of(user)
     }
     /// Clears the remote statuses of users who have no local watcher, because they are no longer updated.
     fn clear_remote_statuses(&self, users: &[UserId]) {
-        let mut inner = self.0.lock();
         for user in users {
-            if !inner.watchers.contains_key(user)
-                && let Some(entry) = inner.users.get_mut(user)
+            let mut shard = self.shard(*user);
+            if !shard.watchers.contains_key(user)
+                && let Some(entry) = shard.users.get_mut(user)
             {
                 entry.status = None;
-                inner.remove_if_unused(*user);
+                shard.remove_if_unused(*user);
             }
         }
     }
 }
 
-impl Inner {
+impl Shard {
     /// Drops the matching users' remote connections, offline delays and, unless `keeps_status` holds, statuses.
     fn reset_ownership(
         &mut self,
@@ -210,8 +217,7 @@ impl Delivery {
         tokio::spawn(async move {
             tokio::time::sleep(WATCH_BATCH_DELAY).await;
             let Some(ctx) = ctx.upgrade() else { return };
-            let later: HashSet<UserId> = later.into_iter().collect();
-            ctx.watch(ctx.presence.watched(|user| later.contains(&user)));
+            ctx.watch(ctx.presence.still_watched(&later));
         });
     }
     pub(crate) fn unwatch(&self, users: Vec<UserId>) {

@@ -1,5 +1,8 @@
 //! Pure. Coalesces each room's read receipts between ticks.
 
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::Relaxed;
+
 use schema::hash::FastMap;
 use schema::server::{Read, ReadMark};
 use schema::{RoomId, ServerEvent, UserId};
@@ -14,7 +17,7 @@ const MARKERS_MIN: usize = 10;
 
 /// The longest that a session takes to save a marker, in ticks.
 const SAVE_DELAY_TICKS: usize = 60;
-/// Maximum entries in `recent`. Further markers are visible only once they are saved.
+/// Maximum entries in `recent`, in all shards together. Further markers are visible only once they are saved.
 const RECENT_MAX: usize = 65_536;
 
 /// The newest (seq, delivered) of each reader.
@@ -23,11 +26,11 @@ pub struct Receipts {
     due: FastMap<RoomId, FastMap<UserId, (u64, u64)>>,
     /// Markers that may not be saved yet, each with the tick in which it arrived.
     recent: FastMap<RoomId, FastMap<UserId, ((u64, u64), usize)>>,
-    recent_count: usize,
 }
 
 impl Receipts {
-    pub fn record(&mut self, room: RoomId, user: UserId, marker: (u64, u64), tick: usize) {
+    /// `recent_count` is shared by all shards, so that one large room can use the whole limit.
+    pub fn record(&mut self, room: RoomId, user: UserId, marker: (u64, u64), tick: usize, recent_count: &AtomicUsize) {
         raise(self.due.entry(room).or_default().entry(user).or_default(), marker);
         let recent = self.recent.entry(room).or_default();
         match recent.get_mut(&user) {
@@ -35,9 +38,9 @@ impl Receipts {
                 raise(current, marker);
                 *received_at = tick;
             }
-            None if self.recent_count < RECENT_MAX => {
+            None if recent_count.load(Relaxed) < RECENT_MAX => {
                 recent.insert(user, (marker, tick));
-                self.recent_count += 1;
+                recent_count.fetch_add(1, Relaxed);
             }
             None => {}
         }
@@ -48,12 +51,13 @@ impl Receipts {
     pub fn is_empty(&self) -> bool {
         self.due.is_empty() && self.recent.is_empty()
     }
-    pub fn prune(&mut self, tick: usize) {
+    pub fn prune(&mut self, tick: usize, recent_count: &AtomicUsize) {
         self.recent.retain(|_, markers| {
+            let before = markers.len();
             markers.retain(|_, (_, received_at)| *received_at + SAVE_DELAY_TICKS > tick);
+            recent_count.fetch_sub(before - markers.len(), Relaxed);
             !markers.is_empty()
         });
-        self.recent_count = self.recent.values().map(FastMap::len).sum();
     }
 
     /// `online_count` returns the number of recipients in a room.

@@ -5,10 +5,10 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use cluster::NodeId;
-use parking_lot::Mutex;
 use schema::RoomId;
 use schema::hash::FastMap;
 use schema::peer::PeerMessage;
+use store::locks::NodeMutex;
 use tokio::time::Instant;
 
 use super::{Entry, Subscribers};
@@ -24,7 +24,7 @@ const ROOMS_MAX: usize = 65_536;
 
 /// Idle rooms in order of expiry.
 #[derive(Default)]
-pub(super) struct IdleRooms(Mutex<VecDeque<(Instant, RoomId)>>);
+pub(super) struct IdleRooms(NodeMutex<VecDeque<(Instant, RoomId)>>);
 
 impl IdleRooms {
     /// Returns false if the queue is full.
@@ -91,6 +91,7 @@ impl Subscribers {
         {
             let request_id = self.next_request_id();
             remote.subscriptions.reset(Some(owner), request_id);
+            self.retries.add(room, remote);
             self.peers.send(owner, &entry.subscribe_message(room, request_id));
         }
     }

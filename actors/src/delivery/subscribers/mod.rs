@@ -19,6 +19,7 @@ mod receipts;
 mod remote;
 pub mod remote_state;
 mod replay;
+mod retry;
 mod subscribe;
 mod window;
 
@@ -32,6 +33,7 @@ use schema::peer::trace::Step;
 use schema::peer::{Outcome, PeerMessage};
 use schema::refusal::RequestError;
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
+use store::locks::NodeMutex;
 
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 pub use crate::deprecated::subscribers::*;
@@ -51,6 +53,7 @@ use receipts::Receipts;
 use remote::RemoteEntry;
 pub use remote::SubscribeRequest;
 pub(crate) use replay::ReplayBudget;
+use retry::Retries;
 pub use subscribe::ViewerRequest;
 
 const SHARDS: usize = 64;
@@ -64,10 +67,11 @@ pub struct Subscribers {
     shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
+    retries: Retries,
     /// The remote rooms that have received an online count in the current second.
-    counted_rooms: Mutex<Vec<RoomId>>,
+    counted_rooms: NodeMutex<Vec<RoomId>>,
     pub(crate) pressure: Pressure,
-    pub(crate) deferred: Mutex<DeferredJoins>,
+    pub(crate) deferred: NodeMutex<DeferredJoins>,
 }
 
 /// A response, addressed to a local connection or to the node that forwarded the request.
@@ -162,9 +166,10 @@ impl Subscribers {
             shards: (0..SHARDS).map(|_| Mutex::default()).collect(),
             buffered: Arc::default(),
             idle: IdleRooms::default(),
-            counted_rooms: Mutex::default(),
+            retries: Retries::default(),
+            counted_rooms: NodeMutex::default(),
             pressure: Pressure::default(),
-            deferred: Mutex::default(),
+            deferred: NodeMutex::default(),
         }
     }
     pub fn with_tracer(self, tracer: Tracer) -> Self {

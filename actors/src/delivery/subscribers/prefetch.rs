@@ -122,6 +122,7 @@ impl PendingJoin<'_> {
             let remote = entry.remote.get_or_insert_default();
             let request_id = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id())?;
             remote.skips_next_retry = true;
+            self.subscribers.retries.add(self.room, remote);
             Some(AwaitedView { request_id, broadcasts: entry.broadcasts })
         })
     }

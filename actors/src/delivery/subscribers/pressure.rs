@@ -7,10 +7,10 @@ use std::sync::{OnceLock, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
-use parking_lot::Mutex;
 use schema::RoomId;
 use schema::hash::FastMap;
 use schema::peer::{Audience, PeerMessage};
+use store::locks::NodeMutex;
 
 use super::Subscribers;
 use crate::limits::commit_queue::CommitQueue;
@@ -25,11 +25,11 @@ const REPORT_LIFETIME_MS: u64 = 150;
 #[derive(Default)]
 pub(crate) struct Pressure {
     commits: CommitQueue,
-    overload: Mutex<Overload>,
+    overload: NodeMutex<Overload>,
     /// A copy of `Overload::until_ms`.
     overloaded_until_ms: AtomicU64,
     /// The last reported delay of each node, and when that report expires.
-    remote: Mutex<FastMap<NodeId, (u32, u64)>>,
+    remote: NodeMutex<FastMap<NodeId, (u32, u64)>>,
     remote_until_ms: AtomicU64,
     next_report_ms: AtomicU64,
     /// Weak, because it holds the node.

@@ -4,8 +4,8 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use parking_lot::Mutex;
 use schema::{Event, RoomId};
+use store::locks::NodeMutex;
 use tokio::sync::Notify;
 
 use super::reaction_buffer::{BufferSize, CONNECTIONS_MIN, ReactionBuffer, is_reaction};
@@ -19,8 +19,8 @@ const BYTES_MAX: usize = 4 * 1024 * 1024;
 /// The total size of the node's reaction buffers, and the rooms that have one.
 #[derive(Default)]
 pub(super) struct BufferTotals {
-    rooms: Mutex<HashSet<RoomId>>,
-    size: Mutex<BufferSize>,
+    rooms: NodeMutex<HashSet<RoomId>>,
+    size: NodeMutex<BufferSize>,
     started: Arc<Notify>,
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use schema::peer::PeerMessage;
-use schema::server::{Behind, Online, Typing};
+use schema::server::{Online, Typing};
 use schema::{ConnectionId, Event, RoomId, ServerEvent, limits};
 use tokio::sync::Notify;
 
@@ -41,7 +41,9 @@ pub(super) struct RemoteEntry {
     pub subscriptions: RemoteSubscriptions,
     /// Notified when the owner responds or the room becomes local.
     responded: Arc<Notify>,
-    stall: StallTimer,
+    pub stall: StallTimer,
+    /// Whether the room is in `Retries`.
+    pub is_queued: bool,
     pub muting: Muting,
     /// The pending request has just been sent with other rooms' (`prefetch.rs`), so it is too early to repeat it alone.
     pub skips_next_retry: bool,
@@ -175,6 +177,7 @@ impl PendingJoin<'_> {
                     let Some(request_id) = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id()) else {
                         return Err(false);
                     };
+                    self.subscribers.retries.add(room, remote);
                     let mut responded = Box::pin(remote.responded.clone().notified_owned());
                     responded.as_mut().enable();
                     peers.send(owner, &PeerMessage::Follow { room, known: None, ask: request_id, view: None });
@@ -240,6 +243,11 @@ impl Subscribers {
         let mut shard = self.shard(room).lock();
         let (first, request_id) = (events.first().map(|event| event.seq), self.next_request_id());
         let action = shard.get_mut(&room).and_then(|entry| entry.on_events(owner, first, request_id)).unwrap_or(EventsAction::Unwanted);
+        if matches!(action, EventsAction::Ask(_))
+            && let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_deref_mut())
+        {
+            self.retries.add(room, remote);
+        }
         drop(shard);
         match action {
             EventsAction::Unwanted => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
@@ -276,6 +284,7 @@ impl Subscribers {
         let subscriptions = &mut remote.subscriptions;
         let before = subscriptions.owner();
         let owner = subscriptions.reset(reader.owner(room), request_id);
+        self.retries.add(room, remote);
         // An entry that served only remote subscribers is not needed, because they move to the new owner.
         let is_needed = !entry.is_idle();
         match owner {
@@ -285,35 +294,6 @@ impl Subscribers {
             None => entry.wake_joins(),
         }
         is_needed
-    }
-
-    /// Resends unconfirmed subscription requests: the owner may have been releasing the room, or may have failed to read it. Must be called
-    /// once a second.
-    ///
-    /// A subscription that stays unconfirmed or without a link is reported with `behind`. Closing its connections would cost them their
-    /// other rooms, and would turn every slow failover into a reconnect storm.
-    pub fn retry_subscriptions(&self) {
-        let linked = self.peers.linked_nodes();
-        let mut reported = 0;
-        for shard in &self.shards {
-            for (room, entry) in shard.lock().iter_mut() {
-                let Some(remote) = entry.remote.as_deref_mut() else { continue };
-                let pending = remote.subscriptions.pending_subscription();
-                let is_unlinked = remote.subscriptions.owner().is_some_and(|owner| !linked.contains(&owner));
-                let is_report_due = remote.stall.tick(pending.is_some() || is_unlinked);
-                let is_retry_due = !std::mem::take(&mut remote.skips_next_retry);
-                if is_retry_due && let Some((owner, request_id)) = pending {
-                    self.peers.send(owner, &entry.subscribe_message(*room, request_id));
-                }
-                if let Some(head) = entry.head().filter(|_| is_report_due && !entry.workers.is_empty()) {
-                    self.push_to_workers(entry, *room, ServerEvent::Behind(Behind { room: *room, head }), None);
-                    reported += 1;
-                }
-            }
-        }
-        if reported > 0 {
-            tracing::warn!(rooms = reported, "rooms receive no events from their owners; told their clients that they are behind");
-        }
     }
 
     /// Returns a local room's events after its broadcast head. If they stay unreadable, disconnects the room's clients and returns nothing.

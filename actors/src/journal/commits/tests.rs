@@ -1,6 +1,7 @@
 //! The order, size and pace of batches.
 
 use futures_util::FutureExt;
+use parking_lot::Mutex;
 use schema::{Cmid, EventBody};
 
 use super::*;

@@ -12,10 +12,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{SystemTime, UNIX_EPOCH};
 
-use parking_lot::Mutex;
 use schema::client::RequestHeader;
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::{Cmid, Event, RoomId, UserId};
+use store::locks::NodeMutex;
 
 pub use merge::{MergedStep, MergedTrace, merge};
 pub use traces::{Subject, Traces};
@@ -44,7 +44,7 @@ pub struct Tracer {
     threshold: u64,
     /// Whether any tracing is forced in addition to the sample.
     has_forced: AtomicBool,
-    traces: Mutex<Traces>,
+    traces: NodeMutex<Traces>,
 }
 
 /// Accompanies a batch to an I/O worker, which uses it to record when the batch was written and to whom.
@@ -75,7 +75,7 @@ impl Default for Tracer {
 impl Tracer {
     pub fn new(config: Config) -> Self {
         let threshold = (config.ratio.clamp(0.0, 1.0) * u64::MAX as f64) as u64;
-        Self { threshold, has_forced: AtomicBool::new(false), traces: Mutex::new(Traces::new(config.messages_max)) }
+        Self { threshold, has_forced: AtomicBool::new(false), traces: NodeMutex::new(Traces::new(config.messages_max)) }
     }
 
     /// Hashes the ID, because clients may put a counter in a UUID's random bits (multiplicative hashing: Knuth, TAOCP vol. 3, 6.4).

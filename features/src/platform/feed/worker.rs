@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use metrics::{Histogram, counter, histogram};
-use parking_lot::Mutex;
 use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
 use schema::{Event, RoomId, SlotId};
 use store::RecordsExt;
+use store::locks::NodeMutex;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -27,7 +27,7 @@ const ROOMS_PER_YIELD: usize = 64;
 pub(super) struct Feed<C> {
     pub host: Host,
     pub consumer: C,
-    pub backlog: Mutex<Backlog>,
+    pub backlog: NodeMutex<Backlog>,
     pub scan_requested: Notify,
     /// Notified when the next checkpoint is due earlier than before.
     pub checkpoint_moved: Notify,
@@ -39,7 +39,7 @@ pub(super) struct Feed<C> {
 /// Delivers the events of this node's slots to the consumer until the future is dropped. Every node must run the same consumers.
 pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
     host.until_level(FeatureLevel::WORKSPACES).await;
-    let backlog = Mutex::new(Backlog::new(host.slots(), limits.rooms));
+    let backlog = NodeMutex::new(Backlog::new(host.slots(), limits.rooms));
     let delivery_seconds = histogram!(
         description: "Time from a commit until a feed consumer has processed it.",
         "hubbub_feed_delivery_seconds",

@@ -1,21 +1,27 @@
 //! The listener: one port for REST, the web client's files and WebSockets. It rejects connections above the rate and count limits before
 //! spending resources on them.
+//!
+//! One task waits for connections, so a single connection wakes a single thread. While a backlog lasts, one task per runtime thread accepts
+//! from the same socket. With a socket each (`SO_REUSEPORT`), another process could bind the port too.
 
 mod connection;
 
 use std::net::{IpAddr, SocketAddr};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
+use std::task::{Context, Poll, Waker};
 use std::time::Duration;
 
 use axum::Router;
 use hyper_util::service::TowerToHyperService;
 use ipnet::IpNet;
 use metrics::Counter;
-use parking_lot::Mutex;
+use store::locks::NodeMutex;
 use tokio::net::{TcpListener, TcpStream};
+use tokio::runtime::Handle;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::task::JoinSet;
 
 use super::addresses::{AddressPermit, SocketKind};
 use super::budget::ConnectionBudget;
@@ -28,7 +34,9 @@ use super::workers::IoWorkers;
 
 /// How often the certificate files are checked for changes.
 const CERTIFICATE_POLL_INTERVAL: Duration = Duration::from_secs(10);
-const BACKLOG_MAX: usize = 1_024;
+const BACKLOG_PER_CORE: u32 = 1_024;
+/// Finding this many connections waiting starts another accepting task.
+const ACCEPT_BATCH: usize = 16;
 
 /// A request extension that says whether the request arrived over TLS.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,8 +49,8 @@ pub struct Listener {
     /// Trusted proxies. Their clients are counted instead of their own connections.
     proxies: Vec<IpNet>,
     certificates: Option<Arc<Certificates>>,
-    accepts: Mutex<Rate>,
-    tls_accepts: Mutex<Rate>,
+    accepts: NodeMutex<Rate>,
+    tls_accepts: NodeMutex<Rate>,
     http_permits: Arc<Semaphore>,
     draining: AtomicBool,
     is_unfit: AtomicBool,
@@ -69,10 +77,9 @@ impl Listener {
         certificates: Option<Arc<Certificates>>,
     ) -> Arc<Self> {
         let limits = workers.limits();
-        let cores = std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
         Arc::new(Self {
-            accepts: Mutex::new(Rate::new(limits.accepts_per_second_max)),
-            tls_accepts: Mutex::new(Rate::new(limits.tls_accepts_per_core_per_second_max.saturating_mul(cores))),
+            accepts: NodeMutex::new(Rate::new(limits.accepts_per_second_max)),
+            tls_accepts: NodeMutex::new(Rate::new(limits.tls_accepts_per_core_per_second_max.saturating_mul(cores()))),
             http_permits: Arc::new(Semaphore::new(limits.http_connections_max)),
             router: TowerToHyperService::new(router),
             origins,
@@ -87,6 +94,12 @@ impl Listener {
             upgrades: Arc::default(),
             metrics: ListenerMetrics::new(),
         })
+    }
+
+    /// The backlog to request for the listening socket. The kernel may grant less.
+    #[doc(hidden)]
+    pub fn backlog() -> u32 {
+        BACKLOG_PER_CORE * cores()
     }
 
     /// Refuses connections beyond `budget`, and WebSockets while `is_hello_queue_full`. Only the first call has an effect.
@@ -141,6 +154,8 @@ impl Listener {
 
     /// Accepts until `close`.
     pub async fn serve(self: &Arc<Self>, listener: TcpListener) {
+        let listener = Arc::new(listener);
+        let mut acceptors = JoinSet::new();
         let mut closed = self.closed.subscribe();
         // Unhandled, SIGHUP would end the process. With TLS, it reloads the certificate.
         let mut hangup = signal(SignalKind::hangup()).ok();
@@ -148,7 +163,12 @@ impl Listener {
         loop {
             tokio::select! {
                 accepted = listener.accept() => match accepted {
-                    Ok((socket, peer)) => self.admit(socket, peer),
+                    Ok((socket, peer)) => {
+                        self.admit(socket, peer);
+                        if self.accept_batch(&listener) {
+                            self.add_acceptor(&listener, &mut acceptors);
+                        }
+                    }
                     Err(error) => {
                         // The usual cause is a lack of file descriptors. Pending connections wait in the kernel's backlog.
                         tracing::warn!(%error, "failed to accept a connection; raise the open file limit");
@@ -160,12 +180,36 @@ impl Listener {
                 () = async { drop(closed.wait_for(|closed| *closed).await) } => break,
             }
         }
+        acceptors.shutdown().await;
         // Closing the listener would reset the connections that the kernel has already accepted.
-        let Ok(listener) = listener.into_std() else { return };
-        for (socket, peer) in std::iter::from_fn(|| listener.accept().ok()).take(BACKLOG_MAX) {
+        let Some(Ok(listener)) = Arc::into_inner(listener).map(TcpListener::into_std) else { return };
+        for (socket, peer) in std::iter::from_fn(|| listener.accept().ok()).take(Self::backlog() as usize) {
             if let Ok(socket) = socket.set_nonblocking(true).and_then(|()| TcpStream::from_std(socket)) {
                 self.admit(socket, peer);
             }
+        }
+    }
+
+    /// Accepts connections that are already waiting, and returns whether more may be. Errors recur in `serve`, which reports them.
+    fn accept_batch(self: &Arc<Self>, listener: &TcpListener) -> bool {
+        let mut context = Context::from_waker(Waker::noop());
+        for _ in 0..ACCEPT_BATCH {
+            let Poll::Ready(Ok((socket, peer))) = listener.poll_accept(&mut context) else { return false };
+            self.admit(socket, peer);
+        }
+        true
+    }
+
+    /// Starts a task that accepts until no connection waits, unless every runtime thread already has one.
+    fn add_acceptor(self: &Arc<Self>, listener: &Arc<TcpListener>, acceptors: &mut JoinSet<()>) {
+        while acceptors.try_join_next().is_some() {}
+        if acceptors.len() + 1 < Handle::current().metrics().num_workers() {
+            let (this, listener) = (self.clone(), listener.clone());
+            acceptors.spawn(async move {
+                while this.accept_batch(&listener) {
+                    tokio::task::yield_now().await;
+                }
+            });
         }
     }
 
@@ -203,16 +247,23 @@ impl Listener {
         if !self.accepts.lock().admit(self.workers.now_us()) {
             return Err(&self.metrics.refused_rate);
         }
-        if self.workers.connections() + self.http_connections() >= self.budget().connections_max {
+        // Taken before the budget is checked, so that concurrent acceptors count each other's connections.
+        let permit = self.http_permits.clone().try_acquire_owned();
+        let others = self.workers.connections() + self.http_connections() - usize::from(permit.is_ok());
+        if others >= self.budget().connections_max {
             return Err(&self.metrics.refused_full);
         }
-        let permit = self.http_permits.clone().try_acquire_owned().map_err(|_| &self.metrics.refused_http)?;
+        let permit = permit.map_err(|_| &self.metrics.refused_http)?;
         if self.is_proxy(peer.ip()) {
             return Ok((permit, None));
         }
         let unknown = self.workers.addresses().try_acquire(peer.ip(), SocketKind::Unknown).ok_or(&self.metrics.refused_unauthenticated)?;
         Ok((permit, Some(unknown)))
     }
+}
+
+fn cores() -> u32 {
+    std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32)
 }
 
 async fn received_hangup(hangup: &mut Option<Signal>) -> bool {
