@@ -42,18 +42,23 @@ pub async fn during_fault(cluster: &LocalCluster, fault: Fault) -> Result<String
         traffic.post_without_waiting(suspects[0]).await
     };
     let fail_over = async {
+        let (mut served, mut connected) = (Duration::ZERO, Duration::ZERO);
         loop {
+            // A clone takes seconds to start and be refused, while the rounds go on. Its result is the slowest of them.
+            let since = if defect == Defect::Cloned { Instant::now() } else { started };
             let round = traffic.round(&healthy).await?;
+            served = served.max(round.served - since);
+            connected = connected.max(round.connected - since);
             let states = cluster.node_states(healthy[0]).await?;
             let lost = states.as_deref().and_then(lost_nodes).filter(|lost| lost.len() == expected_losses);
             if let Some(lost) = lost.filter(|_| is_injected.get()) {
-                return anyhow::Ok((round, lost));
+                return anyhow::Ok((served, connected, lost));
             }
             ensure!(started.elapsed() < TIMEOUT * 2, "expected {expected_losses} lost nodes: {states:?}");
             tokio::time::sleep(POLL_INTERVAL).await; // poll
         }
     };
-    let (unconfirmed, (round, lost)) = tokio::try_join!(inject, fail_over)?;
+    let (unconfirmed, (served, connected, lost)) = tokio::try_join!(inject, fail_over)?;
     ensure!(lost.iter().all(|node| suspects.contains(node)), "the fault of nodes {suspects:?} cost node {lost:?}");
 
     let ready: Vec<_> = (0..3).filter(|node| !lost.contains(node)).collect();
@@ -67,8 +72,8 @@ pub async fn during_fault(cluster: &LocalCluster, fault: Fault) -> Result<String
     }
     wait_until_only_lost(cluster, healthy[0], &lost).await?;
     let acknowledged = traffic.verify(&ready, unconfirmed).await?;
-    let served_s = (round.served - started).as_secs_f64();
-    let connected_s = (round.connected - started).as_secs_f64();
+    let served_s = served.as_secs_f64();
+    let connected_s = connected.as_secs_f64();
     Ok(format!("all rooms served after {served_s:.1} s, all users connected after {connected_s:.1} s, {acknowledged} acknowledged"))
 }
 

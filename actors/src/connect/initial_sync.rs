@@ -12,7 +12,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{poll_immediate, try_join, try_join_all};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::client::Resume;
 use schema::peer::{PeerMessage, PeerRequest};
@@ -103,9 +103,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     }
     let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &ctx.router.ring, &session_rooms, &resume).await;
     let reader: &Reader = &prepared.reader;
-    // Concurrent, so that the joins that need the store or their own peer messages overlap.
-    let joins = stream::iter(session_rooms).map(|session_room| join_or_defer(ctx, reader, &slots, user, session_room, connection));
-    let outcomes: Vec<Option<ListedRoom>> = joins.buffered(JOINS_MAX).try_collect().await.map_err(refusal)?;
+    let outcomes = join_rooms(ctx, reader, &slots, user, session_rooms, connection).await.map_err(refusal)?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));
     let mut rooms = Vec::with_capacity(outcomes.len());
     let mut notices = Vec::new();
@@ -152,6 +150,32 @@ impl ListedRoom {
         let state = room_state(user, &session_room, view);
         Self { state, deferred: Some(Box::new(DeferredRoom { session_room, after: view.head })) }
     }
+}
+
+/// Joins run one after another until one has to wait, because most never do and a concurrent join costs an allocation. The rest overlap.
+async fn join_rooms(
+    ctx: &Connector,
+    reader: &Reader,
+    slots: &UnavailableSlots,
+    user: UserId,
+    session_rooms: Vec<SessionRoom>,
+    connection: ConnectionId,
+) -> Result<Vec<Option<ListedRoom>>, store::Error> {
+    let mut outcomes = Vec::with_capacity(session_rooms.len());
+    let mut remaining = session_rooms.into_iter();
+    while let Some(session_room) = remaining.next() {
+        let mut join = pin!(join_or_defer(ctx, reader, slots, user, session_room, connection));
+        if let Some(outcome) = poll_immediate(join.as_mut()).await {
+            outcomes.push(outcome?);
+            continue;
+        }
+        let others = stream::iter(remaining).map(|session_room| join_or_defer(ctx, reader, slots, user, session_room, connection));
+        let (outcome, others) = try_join(join, others.buffered(JOINS_MAX - 1).try_collect::<Vec<_>>()).await?;
+        outcomes.push(outcome);
+        outcomes.extend(others);
+        break;
+    }
+    Ok(outcomes)
 }
 
 /// Returns `None` if the room does not exist or the user has left it.
