@@ -20,8 +20,10 @@ use serde::Serialize;
 
 pub use capacity::Limit;
 pub use report::{Report, Trial};
+pub(crate) use server::enable_tls;
 pub use statements::{ClusterOptions, StatementReport, Statements, count_statements};
 pub use variant::{Evidence, Feature};
+pub(crate) use workload::scenario;
 
 use crate::process;
 use crate::scenario::Span;

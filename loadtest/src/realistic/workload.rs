@@ -11,6 +11,11 @@ const SCENARIO: &str = include_str!("../../scenarios/realistic.toml");
 const OFFLINE_EVERY: usize = 4;
 const SMALL_GROUP_MAX: usize = 20;
 
+/// The workload for 1,000 users.
+pub(crate) fn scenario() -> Result<Scenario> {
+    Scenario::read(SCENARIO).map_err(|errors| anyhow!("the realistic scenario is invalid: {}", errors[0]))
+}
+
 pub struct Workload {
     pub scenario: Scenario,
     pub population: Population,
@@ -26,7 +31,7 @@ pub struct Workload {
 impl Workload {
     /// `measured` replaces the duration of the last phase.
     pub fn new(users: u32, measured: Span) -> Result<Self> {
-        let mut scenario = Scenario::read(SCENARIO).map_err(|errors| anyhow!("the realistic scenario is invalid: {}", errors[0]))?;
+        let mut scenario = scenario()?;
         for rooms in &mut scenario.rooms {
             rooms.count = rooms.count * users / scenario.people.users;
         }

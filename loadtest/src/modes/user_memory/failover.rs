@@ -9,16 +9,17 @@ use anyhow::{Context, Result, bail, ensure};
 use futures_util::future::try_join_all;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::USERS_PER_NODE;
 use super::monitor::Monitor;
-use crate::client::{Client, Target};
+use super::{USERS_PER_NODE, hold};
+use crate::client::{Client, Target, Trust};
 use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
-use crate::modes::output;
+use crate::modes::run::BuiltInOptions;
 use crate::plan::Population;
+use crate::realistic;
 use crate::report::{Figure, Integrity, RunReport};
 use crate::run::{self, Connected, MonitoredNode, Prepared, RunEvent, RunEventSink};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, Span};
 use crate::users::create_rooms;
 use crate::view::View;
 
@@ -28,15 +29,69 @@ const WORKERS_PER_BATCH: u32 = 2;
 const PROBE_ROOMS_PER_NODE: usize = 8;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(120);
 
-pub async fn execute(scenario: &Scenario, node: node::Options, output: &output::Options, connect_timeout: Duration) -> Result<u8> {
+#[derive(Clone, Debug, clap::Args)]
+#[group(id = "failover_options")]
+pub struct Options {
+    /// Hold all connections under traffic for this long before the kill, such as 10m, and add a node after it
+    #[arg(long, value_name = "TIME", requires = "failover")]
+    hold: Option<Span>,
+    /// Connect over TLS
+    #[arg(long, requires = "failover")]
+    tls: bool,
+    /// Users post, type, read and reconnect as in `realistic`, instead of being almost idle; --load scales that
+    #[arg(long, requires = "failover")]
+    active: bool,
+    /// Members of each room; by default 100
+    #[arg(long, value_name = "N", requires = "failover", value_parser = clap::value_parser!(u32).range(2..=10_000))]
+    room_size: Option<u32>,
+}
+
+impl Options {
+    fn apply(&self, mut scenario: Scenario, load: f64) -> Result<Scenario> {
+        scenario.tls = self.tls;
+        if let Some(members) = self.room_size {
+            scenario.rooms[0].members = members.min(scenario.people.accounts());
+        }
+        if self.active {
+            scenario.persona = realistic::scenario()?.persona;
+            for persona in scenario.persona.values_mut() {
+                persona.per_minute *= load;
+                if let Some(flaps) = &mut persona.flaps {
+                    flaps.every = Span::from_us((flaps.every.us() as f64 / load.clamp(1e-3, 1.0)) as u64);
+                }
+            }
+        }
+        if let Some(duration) = self.hold {
+            hold::insert_phase(&mut scenario, duration);
+        }
+        Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
+    }
+}
+
+pub async fn execute(
+    scenario: Scenario,
+    options: &Options,
+    mut node: node::Options,
+    common: &BuiltInOptions,
+    connect_timeout: Duration,
+) -> Result<u8> {
+    let output = &common.output;
     output.check()?;
+    let scenario = &options.apply(scenario, common.change.load.unwrap_or(1.0))?;
+    let certificates = tempfile::tempdir()?;
+    let mut keys = Vec::new();
+    let trust = options.tls.then(|| realistic::enable_tls(certificates.path(), &mut keys)).transpose()?;
+    node.set.extend(keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)));
     let (monitor, stop) = (Monitor::new(scenario.people.users), run::StopSignal::default());
     let view = View::open(scenario, &stop, output.metrics).await?;
     let node = node::Options { group: true, nodes: node.nodes.max(3), workers: WORKERS_PER_BATCH, ..node };
     let on_event = |event| view.on_event(event);
-    let targets = stop.cancel_on_request(TargetNodes::prepare(&node, "crowd")).await?;
+    let mut targets = stop.cancel_on_request(TargetNodes::prepare(&node, "crowd")).await?;
+    targets.options.trust = trust;
     let report = tokio::select! {
-        report = measure(scenario, &targets.options, &monitor, connect_timeout, &on_event) => report.with_context(|| monitor.to_string())?,
+        report = measure(scenario, options, &targets.options, &monitor, connect_timeout, &on_event) => {
+            report.with_context(|| monitor.to_string())?
+        }
         reason = monitor.memory_shortage(1) => bail!("{monitor}: stopped because {reason}"),
         () = stop.requested() => bail!("{monitor}: interrupted"),
     };
@@ -47,6 +102,7 @@ pub async fn execute(scenario: &Scenario, node: node::Options, output: &output::
 /// Returns the report of the first batch with the worst result. Its headline results cover all batches.
 async fn measure(
     scenario: &Scenario,
+    settings: &Options,
     cluster: &run::Options,
     monitor: &Monitor,
     connect_timeout: Duration,
@@ -54,14 +110,14 @@ async fn measure(
 ) -> Result<RunReport> {
     let (victim, survivors) = cluster.nodes.split_last().context("the cluster has no nodes")?;
     let user = survivors[0].create_users("probe", 1, &|_| {}).await?.remove(0);
-    let probe = Client::start(user.settings(Target::new(cluster.addresses[0])), Clock::start(), Recorder::disabled());
+    let probe = Client::start(user.settings(first_target(cluster)?), Clock::start(), Recorder::disabled());
     let rooms = try_join_all((0..cluster.nodes.len() * PROBE_ROOMS_PER_NODE).map(|_| probe.create_group("probe", Vec::new())));
     let rooms = timeout(PROBE_TIMEOUT, rooms).await.context("the cluster is too slow to create rooms")??;
 
     let (batches, mut connected) = (split(scenario, cluster, survivors), Vec::new());
     let connect_all = async {
         for (number, (scenario, options)) in batches.iter().enumerate() {
-            connected.push(connect(number, scenario, options, if number == 0 { on_event } else { &|_| {} }).await?);
+            connected.push(connect(number, scenario, options, settings.active, if number == 0 { on_event } else { &|_| {} }).await?);
             monitor.add(scenario.people.users);
             on_event(RunEvent::Wanted(monitor.to_string()));
         }
@@ -77,7 +133,7 @@ async fn measure(
     let is_complete = connected.len() == batches.len();
 
     let kill = async {
-        sleep(scenario.fault[0].at.duration()).await;
+        let elections = hold::count_elections(&survivors[0], scenario.fault[0].at.duration()).await;
         let killed_at = Instant::now();
         victim.process().await?.kill()?;
         let posts = timeout(PROBE_TIMEOUT, try_join_all(rooms.iter().map(|room| probe.post(*room, "probe")))).await;
@@ -85,9 +141,16 @@ async fn measure(
         let is_served = matches!(posts, Ok(Ok(_)));
         let detail = format!("{} of {} rooms acknowledged a post", if is_served { "all" } else { "not all" }, rooms.len());
         on_event(RunEvent::Wanted(format!("{limit}; {seconds:.2} s after the kill, {detail}")));
-        anyhow::Ok((is_served, figure("failover", seconds, "s", detail)))
+        let mut figures = vec![figure("failover", seconds, "s", detail)];
+        if settings.hold.is_none() {
+            return anyhow::Ok((is_served, figures));
+        }
+        figures.extend(elections.map(|count| figure("elections", count, "terms", "before the kill".to_owned())));
+        let (has_joined, join) = add_node(cluster).await?;
+        figures.push(join);
+        Ok((is_served && has_joined, figures))
     };
-    let (loaded, (is_served, failover)) = tokio::try_join!(try_join_all(connected.into_iter().map(Connected::load)), kill)?;
+    let (loaded, (is_served, mut figures)) = tokio::try_join!(try_join_all(connected.into_iter().map(Connected::load)), kill)?;
 
     // Verifying a batch closes its connections. Closing all at once would starve the audits.
     let (all, mut reports) = (loaded.len() as u32, Vec::new());
@@ -100,10 +163,27 @@ async fn measure(
     let detail = format!("{acked} of {asked} posts acknowledged; {delivered} of {due} deliveries");
     let verified = figure("verified", sum(|it| it.receivers) as f64, "connections", format!("{monitor}; {limit}"));
     let violations = sum(|it| it.lost + it.doubled + it.reordered + it.unauthorised + it.wrong);
-    let figures =
-        vec![Figure { less_is_better: false, ..verified }, failover, figure("integrity", violations as f64, "violations", detail)];
+    figures.insert(0, Figure { less_is_better: false, ..verified });
+    figures.push(figure("integrity", violations as f64, "violations", detail));
+    let held = hold::deliveries(&reports);
+    if !held.is_empty() {
+        figures.push(figure("delivery p99", held.at(0.99) as f64 / 1e3, "ms", format!("{} deliveries during the hold", held.count())));
+    }
     let worst = reports.into_iter().rev().max_by_key(|report| report.exit_code).context("no batch was verified")?;
     Ok(RunReport { figures, exit_code: worst.exit_code.max(u8::from(!is_complete || !is_served)), ..worst })
+}
+
+/// A node that fails to join is a result, so that the batches are still verified.
+async fn add_node(cluster: &run::Options) -> Result<(bool, Figure)> {
+    let started = Instant::now();
+    let joined = cluster.group.as_ref().context("the nodes do not form a cluster")?.add_node().await;
+    let detail = joined.as_ref().map_or_else(|error| format!("the new node failed: {error:#}"), |()| "until a new node was ready".into());
+    Ok((joined.is_ok(), figure("join", started.elapsed().as_secs_f64(), "s", detail)))
+}
+
+fn first_target(options: &run::Options) -> Result<Target> {
+    let tls = options.trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
+    Ok(Target { tls, ..Target::new(options.addresses[0]) })
 }
 
 fn figure(name: &str, value: f64, unit: &str, detail: String) -> Figure {
@@ -114,7 +194,7 @@ fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[MonitoredNode
     let count = scenario.people.users.div_ceil(WORKERS_PER_BATCH * USERS_PER_NODE);
     let batch = |(number, node): (u32, &MonitoredNode)| {
         let mut scenario = Scenario { fault: Vec::new(), seed: scenario.seed.wrapping_add(number.into()), ..scenario.clone() };
-        scenario.about = format!("batch {} of {count}; `verified`, `failover` and `integrity` cover all batches", number + 1);
+        scenario.about = format!("batch {} of {count}; the headline results cover all batches", number + 1);
         let share = |total: u32| (total + number) / count;
         scenario.people.accounts = Some(share(scenario.people.accounts()).max(scenario.rooms[0].members));
         scenario.people.users = share(scenario.people.users);
@@ -131,13 +211,15 @@ async fn connect<'a>(
     number: usize,
     scenario: &'a Scenario,
     options: &'a run::Options,
+    is_active: bool,
     on_event: RunEventSink<'a>,
 ) -> Result<Connected<'a>> {
     let users = options.nodes[0].create_users(&format!("load-{number}-"), scenario.people.accounts(), &|_| {}).await?;
     let members: Vec<Vec<_>> =
         Population::of(scenario).rooms.iter().map(|room| room.members.iter().map(|n| *n as usize).collect()).collect();
-    let rooms = create_rooms(Target::new(options.addresses[0]), None, &users, &members, &|_| {}).await?;
+    let rooms = create_rooms(first_target(options)?, None, &users, &members, &|_| {}).await?;
     let mut prepared = Prepared::existing(users, rooms, options);
     prepared.target_config.together = true;
+    prepared.show = is_active;
     Connected::new(scenario, options, prepared, run::unix_us(), on_event).await
 }

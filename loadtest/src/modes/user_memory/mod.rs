@@ -1,6 +1,7 @@
 //! `hubbub-bench user-memory`: measures private memory per user on independent nodes once all actors are passive, then checks delivery.
 
 mod failover;
+mod hold;
 mod monitor;
 
 use std::cell::OnceCell;
@@ -36,10 +37,12 @@ pub struct Options {
     #[arg(long, conflicts_with_all = ["history", "join", "workers"])]
     failover: bool,
     #[command(flatten)]
+    cluster: failover::Options,
+    #[command(flatten)]
     scenario: BuiltInOptions,
 }
 
-pub async fn user_memory(Options { connect_timeout, skip_idle, failover, scenario: options }: &Options) -> Result<u8> {
+pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster, scenario: options }: &Options) -> Result<u8> {
     let mut scenario = options.scenario("crowd")?;
     if *skip_idle {
         shorten_idle_phase(&mut scenario);
@@ -57,7 +60,7 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, scenari
     }
     let deadline = connect_timeout.map_or(Duration::MAX, Span::duration);
     if *failover {
-        return failover::execute(&scenario, node, &options.output, deadline).await;
+        return failover::execute(scenario, cluster, node, options, deadline).await;
     }
     let (monitor, nodes) = (Monitor::new(scenario.people.users), OnceCell::new());
     let configure = |run_options: &mut run::Options| {
