@@ -63,6 +63,12 @@ impl<T> NodeMutex<T> {
     }
 }
 
+impl<T> From<T> for NodeMutex<T> {
+    fn from(value: T) -> Self {
+        Self::new(value)
+    }
+}
+
 impl<T> NodeMutexGuard<'_, T> {
     /// Releases the lock until `condition` is notified.
     pub fn wait(&mut self, condition: &Condvar) {
