@@ -10,7 +10,9 @@
 #
 # Nodes receive every HUBBUB_ setting from the shell or from .env, and see the directory ./config as /config.
 # To run a released image instead of compiling, set HUBBUB_IMAGE and HUBBUB_VERSION (see docs/operate/deploying.md).
-# The first account becomes the administrator: sign up at http://localhost:8080, or run `docker compose exec node hubbub user add NAME`.
+# For a trial, sign up at http://localhost:8080: the first account becomes the administrator, and chooses who else can sign up.
+# Otherwise put HUBBUB_AUTH_SIGNUP=invite in .env, or `closed` for an application's users, and run
+# `docker compose exec node hubbub user add NAME`.
 
 name: hubbub
 

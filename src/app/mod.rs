@@ -14,6 +14,7 @@ mod operators;
 pub(crate) mod probes;
 mod router;
 mod serve;
+pub(crate) mod signup;
 mod start;
 pub mod store_process;
 mod systemd;
@@ -93,6 +94,7 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     let level = store::level::read(&*records).await?;
     let auth = Auth::open(records.clone(), config.auth.settings()).await?;
     auth.set_feature_level_source(move || level);
+    signup::restrict_for_issuers(config, &auth).await?;
     let (local_id, grant) = (NodeId(1), data::highest_grant(&*journal, slots).await? + 1);
     let ring = Arc::new(Ring::new(local_id, Table::single_node(local_id, grant, slots)));
     ring.set_feature_level(level);

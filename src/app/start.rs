@@ -23,6 +23,7 @@ use super::cluster::{ClusterHandle, Invites, clock, exclusions, fitness, placeme
 use super::configured::{self, certificates, limit_calls, origins, standalone_reason, worker_count};
 use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
+use super::signup::{self, SignUpWarning};
 use super::wiring::{self, Wiring};
 use super::{Running, cluster, dispatch, feature_level, file_transfer, open_files, operators, router, usage};
 use crate::admin::canary::Canary;
@@ -86,7 +87,12 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let auth = startup.open_auth().await?;
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
     let actors = startup.start_actors(peers, prepared.queues()).await?;
-    let (features, services) = startup.start_features(&actors, &auth, prepared.queues()).await?;
+    let (mut features, services) = startup.start_features(&actors, &auth, prepared.queues()).await?;
+    if additions.is_signup_unset {
+        auth.use_default_signup();
+        let warning = SignUpWarning::start(auth.clone(), startup.health.clone()).boxed().await;
+        features.spawn(warning.run().boxed());
+    }
     let Actors { node, active, engagement, .. } = actors;
 
     let (gate, streams) = (services.gate.clone(), services.streams.clone());
@@ -166,6 +172,7 @@ impl Startup<'_> {
         let auth = Auth::open_with_ephemeral(self.records.clone(), self.ephemeral.clone(), self.config.auth.settings()).await?;
         let ring = self.cluster.member.ring();
         auth.set_feature_level_source(move || ring.feature_level());
+        signup::restrict_for_issuers(self.config, &auth).await?;
         if self.config.is_trial() {
             // The live installation accepts tokens that are signed with the backup's key. `Busy` follows many restarts.
             match auth.rotate_keys().await {

@@ -54,6 +54,8 @@ pub type Key<'a> = (&'a str, &'a str, String);
 pub fn unbounded_keys() -> Vec<Key<'static>> {
     let value = |n: u32| n.to_string();
     vec![
+        // In network namespaces, the harness is not on the node's loopback interface.
+        ("auth", "signup", "\"open\"".to_owned()),
         ("auth", "signups_per_address_burst", value(1_000_000)),
         ("auth", "passwords_waiting_max", value(10_000)),
         ("limits", "accepts_per_second_max", value(100_000)),

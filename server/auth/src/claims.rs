@@ -6,6 +6,7 @@ use schema::UserId;
 use schema::record::{User, Username};
 use store::{Expect, Put, RecordsExt};
 
+use super::policy::SETUP_CLOSED;
 use super::{Auth, Error};
 
 /// How long a claim without a user is protected, in milliseconds.
@@ -16,7 +17,12 @@ pub(super) const FIRST_USER: &str = "!first";
 impl Auth {
     /// Whether the next sign-up becomes the administrator.
     pub async fn is_setup_required(&self) -> Result<bool, Error> {
-        if self.is_setup_closed().await? {
+        Ok(!self.has_issuer() && self.is_setup_pending().await?)
+    }
+
+    /// Whether there is no first account, API key or external user yet.
+    pub(super) async fn is_setup_pending(&self) -> Result<bool, Error> {
+        if self.has_marker(SETUP_CLOSED).await? {
             return Ok(false);
         }
         match self.records().fetch::<Username>(Username::key_of(FIRST_USER)).await? {

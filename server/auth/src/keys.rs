@@ -7,6 +7,7 @@ use schema::record::SigningKey;
 use schema::rest::{JsonWebKey, JsonWebKeySet};
 use store::{Expect, Put, Range, Records, RecordsExt};
 
+use super::default_signup::mark_new_installation;
 use super::token::{self, Keyring};
 use super::{Auth, Error};
 
@@ -17,6 +18,9 @@ const RETIRED_MS: u64 = (token::LIFE_S + token::LEEWAY_S + 60) * 1000;
 
 pub(super) async fn load_or_create(records: &dyn Records, issuer: &str, now: u64) -> Result<Keyring, Error> {
     let mut keys = load(records, now).await?;
+    if keys.is_empty() {
+        mark_new_installation(records).await?;
+    }
     if keys.iter().all(|key| key.retired_at.is_some()) {
         let key = token::generate_key(now)?;
         put(records, &key, Expect::Absent).await?;

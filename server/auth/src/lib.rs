@@ -7,6 +7,7 @@ mod account_data;
 mod admin;
 mod announce;
 mod claims;
+mod default_signup;
 #[rustfmt::skip]
 mod deprecated;
 mod directory;
@@ -49,7 +50,7 @@ mod verified;
 mod viewer_token;
 
 use std::net::IpAddr;
-use std::sync::atomic::AtomicU64;
+use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -199,6 +200,7 @@ struct Inner {
     creations: rows::StripedLock,
     shared_attempts: OnceLock<Arc<SharedAttempts>>,
     policy: OnceLock<SignInPolicy>,
+    is_signup_unset: AtomicBool,
     /// When `require_two_factor` was last read, and its value.
     requires_totp: NodeMutex<Option<(u64, bool)>>,
     feature_level: OnceLock<Box<dyn Fn() -> FeatureLevel + Send + Sync>>,
@@ -240,6 +242,7 @@ impl Auth {
             creations: rows::StripedLock::default(),
             shared_attempts: OnceLock::new(),
             policy: OnceLock::new(),
+            is_signup_unset: AtomicBool::new(false),
             requires_totp: NodeMutex::default(),
             feature_level: OnceLock::new(),
             records,

@@ -6,8 +6,12 @@ use schema::{ErrorCode, UserId};
 
 use super::{Auth, Error};
 
-/// A marker among the username claims. It is not a valid username.
-const SETUP_CLOSED: &str = "!setup-closed";
+pub(super) const SETUP_CLOSED: &str = "!setup-closed";
+
+/// A permanent fact about the installation, stored among the username claims. `name` must not be a valid username.
+pub(super) fn marker(name: &str) -> Username {
+    Username { name: name.to_owned(), user: UserId::default() }
+}
 
 /// The configured alternatives to password sign-in.
 #[derive(Clone, Debug, Default)]
@@ -35,13 +39,28 @@ impl Auth {
 
     /// Permanently stops the first sign-up from becoming the administrator.
     pub async fn close_setup(&self) -> Result<(), Error> {
-        let marker = |_: Option<Username>| Ok(Username { name: SETUP_CLOSED.to_owned(), user: UserId::default() });
-        self.update(Username::key_of(SETUP_CLOSED), marker).await.map(drop)
+        if self.has_marker(SETUP_CLOSED).await? {
+            return Ok(());
+        }
+        // First, so that a retry after a crash still finds the setup pending.
+        self.restrict_default_signup().await?;
+        self.set_marker(SETUP_CLOSED).await
+    }
+
+    pub(super) fn has_issuer(&self) -> bool {
+        self.0.policy.get().is_some_and(|policy| policy.has_jwt_issuer || policy.sso.is_some())
     }
 
     pub(super) async fn is_setup_closed(&self) -> Result<bool, Error> {
-        let has_issuer = self.0.policy.get().is_some_and(|policy| policy.has_jwt_issuer || policy.sso.is_some());
-        Ok(has_issuer || self.records().get(Username::key_of(SETUP_CLOSED)).await?.is_some())
+        Ok(self.has_issuer() || self.has_marker(SETUP_CLOSED).await?)
+    }
+
+    pub(super) async fn has_marker(&self, name: &str) -> Result<bool, Error> {
+        Ok(self.records().get(Username::key_of(name)).await?.is_some())
+    }
+
+    pub(super) async fn set_marker(&self, name: &str) -> Result<(), Error> {
+        self.update(Username::key_of(name), |_: Option<Username>| Ok(marker(name))).await.map(drop)
     }
 
     pub(super) fn require_upgrade(&self) -> Result<(), Error> {

@@ -35,8 +35,13 @@ impl Auth {
         if let Some(mode) = self.locked_signup_mode() {
             return Ok(mode);
         }
+        Ok(self.stored_signup_mode().await?.unwrap_or(SignUpMode::Open))
+    }
+
+    /// An administrator's choice.
+    pub(super) async fn stored_signup_mode(&self) -> Result<Option<SignUpMode>, Error> {
         let settings = self.records().fetch::<ServerSettings>(ServerSettings::default().key()).await?;
-        Ok(settings.and_then(|(settings, _)| settings.signup).unwrap_or(SignUpMode::Open))
+        Ok(settings.and_then(|(settings, _)| settings.signup))
     }
 
     /// Errors: `Forbidden`, `Rule`, `NameTaken`, `Limited`, `Busy`.

@@ -12,6 +12,9 @@ use super::Config;
 pub struct Additions {
     pub cluster: ClusterAdditions,
     pub trace: TraceAdditions,
+    /// Not a key: the loader found no `auth.signup`, which `Config` cannot tell from `open`.
+    #[serde(skip)]
+    pub is_signup_unset: bool,
 }
 
 #[doc(hidden)]

@@ -136,6 +136,7 @@ pub struct Auth {
     ///
     /// `invite` requires a code from `hubbub user invite` or `POST /v1/invites`. Create the first account with `hubbub user add`.
     /// With `open`, administrators can restrict sign-up at run time; the other values override their choice.
+    /// While this key is unset, a new installation that an API key or an issuer set up accepts sign-ups only from the node's own machine.
     #[schemars(with = "String")]
     pub signup: SignUpPolicy,
     /// Which users a search finds: `all`, or `workspace` for those who share a workspace with the caller.

@@ -54,7 +54,8 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
         loader.read_file(file)?;
     }
     loader.read_environment(environment)?;
-    let (config, additions) = loader.build()?;
+    let (config, mut additions) = loader.build()?;
+    additions.is_signup_unset = !loader.sources.contains_key("auth.signup");
     config.check().map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
     if !additions.cluster.slots.is_power_of_two() || additions.cluster.slots > cluster::state::SLOTS_MAX {
         return Err(loader.invalid_key("cluster.slots", "must be a power of two between 1 and 16,384".to_owned()));
@@ -342,6 +343,16 @@ mod tests {
         }
         let error = load_error("[cluster]\nbalance_connections = 1\n", &[]);
         assert!(error.starts_with("hubbub.toml:2: cluster.balance_connections: invalid type"), "{error}");
+    }
+
+    #[test]
+    fn an_unset_signup_policy_differs_from_open() {
+        let is_unset = |name: &str| {
+            let (_, additions) = load_with_additions(None, [(name.to_owned(), "open".to_owned())].into_iter()).unwrap();
+            additions.is_signup_unset
+        };
+        assert!(is_unset("HUBBUB_AUTH_ISSUER"));
+        assert!(!is_unset("HUBBUB_AUTH_SIGNUP"));
     }
 
     #[test]

@@ -6,7 +6,7 @@ use features::moderation::Moderation;
 use hubbub_admin::observe::ClusterView;
 use schema::UserId;
 use schema::level::FeatureLevel;
-use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, UpdateServerSettings, UpdateUser};
+use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, SignUpMode, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
 use super::request::{Admin, Body, Caller, Params, QueryParams, page_limit};
@@ -57,12 +57,13 @@ pub async fn settings(
     _: Admin,
     Service(moderation): Service<Moderation>,
 ) -> Result<Json<ServerSettings>, Problem> {
-    Ok(Json(with_configuration(&http, moderation.settings.server().await?)))
+    Ok(Json(with_configuration(&http, moderation.settings.server().await?).await?))
 }
 
-fn with_configuration(http: &Http, stored: ServerSettings) -> ServerSettings {
+async fn with_configuration(http: &Http, stored: ServerSettings) -> Result<ServerSettings, Problem> {
     let locked = http.0.auth.locked_signup_mode();
-    ServerSettings { signup: locked.or(stored.signup), signup_locked: locked.is_some(), ..stored }
+    let default = http.0.auth.is_signup_local_only().await?.then_some(SignUpMode::Closed);
+    Ok(ServerSettings { signup: locked.or(stored.signup).or(default), signup_locked: locked.is_some(), ..stored })
 }
 
 pub async fn update_settings(
@@ -92,5 +93,5 @@ pub async fn update_settings(
     super::moderation::audit::target("message_requests", settings.message_requests);
     super::moderation::audit::target("require_recent_sign_in", settings.require_recent_sign_in);
     super::moderation::audit::target("require_two_factor", settings.require_two_factor);
-    Ok(Json(with_configuration(&http, settings)))
+    Ok(Json(with_configuration(&http, settings).await?))
 }

@@ -12,6 +12,7 @@ use hubbub_auth::{ACCESS_S, Error, Origin, SignedIn, TICKET_S, is_link_code};
 use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
+use super::peer::IsLocal;
 use super::request::{Body, Caller, bearer};
 use super::{Http, Peer, Problem, cookie, invite_accept};
 
@@ -54,7 +55,13 @@ impl ClientInfo {
     }
 }
 
-pub async fn sign_up(State(http): State<Http>, client: ClientInfo, Body(body): Body<SignUp>) -> Result<Response, Problem> {
+pub(crate) async fn sign_up(
+    State(http): State<Http>,
+    client: ClientInfo,
+    IsLocal(is_local): IsLocal,
+    Body(body): Body<SignUp>,
+) -> Result<Response, Problem> {
+    http.0.auth.check_signup_source(is_local).await?;
     let origin = client.origin(body.device, body.label.clone());
     let signed_in = if body.invite.as_deref().is_some_and(is_link_code) {
         invite_accept::sign_up(http.clone(), body, origin).await?

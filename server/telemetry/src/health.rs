@@ -83,6 +83,11 @@ impl Health {
     pub fn add_limitation(&self, name: &str, description: &str) {
         self.0.limitations.write().push(format!("{name}: {description}"));
     }
+    #[doc(hidden)]
+    pub fn remove_limitation(&self, name: &str) {
+        let prefix = format!("{name}: ");
+        self.0.limitations.write().retain(|limitation| !limitation.starts_with(&prefix));
+    }
     pub fn limitations(&self) -> Vec<String> {
         self.0.limitations.read().clone()
     }

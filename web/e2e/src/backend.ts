@@ -14,6 +14,12 @@ export interface AppUser {
   client: Client;
 }
 
+function addAdmin(node: HubbubNode): Person {
+  const user = JSON.parse(node.command(['--json', 'user', 'add', 'alex', '--display', 'Alex Admin'])) as Omit<Person, 'access'>;
+  const { access } = JSON.parse(node.command(['--json', 'token', user.name])) as { access: string };
+  return { ...user, access };
+}
+
 export class Backend {
   readonly server: ServerClient;
   private readonly clients: Client[] = [];
@@ -28,7 +34,8 @@ export class Backend {
 
   static async start(env: Record<string, string> = {}): Promise<Backend> {
     const node = await HubbubNode.start([], { ...LOOPBACK_WEBHOOKS, ...env });
-    return new Backend(node, await new Api(node.url).person('Alex Admin'), node.command(['apikey', 'create']).trim());
+    const admin = env.HUBBUB_AUTH_SIGNUP === 'closed' ? addAdmin(node) : await new Api(node.url).person('Alex Admin');
+    return new Backend(node, admin, node.command(['apikey', 'create']).trim());
   }
 
   client(access: string): Client {

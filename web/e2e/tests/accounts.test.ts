@@ -143,3 +143,18 @@ test('colours and layout survive a reload, and stay readable with extreme colour
     expect(await serious(tab)).toEqual([]);
   }
 });
+
+test('a server that an API key set up offers sign-up only to a browser on its own machine', async () => {
+  const integrated = await HubbubNode.start();
+  onTestFinished(() => integrated.stop());
+  integrated.command(['apikey', 'create']);
+  const forwarded = await Tab.open(browser, integrated.url, { extraHTTPHeaders: { 'x-forwarded-for': '203.0.113.7' } });
+  await forwarded.page.goto(`${integrated.url}/signup`);
+  await sees(forwarded, 'Need an account? Ask your administrator.');
+  expect(await field(forwarded, 'Display name').count()).toBe(0);
+
+  const local = await Tab.open(browser, integrated.url);
+  await local.page.goto(`${integrated.url}/signup`);
+  await signUp(local, 'Dan', 'dan');
+  await sees(local, 'Welcome to Hubbub');
+});

@@ -22,7 +22,7 @@ const verdict = () => tab.page.getByRole('main').getByRole('status').allInnerTex
 
 beforeAll(async () => {
   [group, browser, receiver] = await Promise.all([
-    Group.start(3, LOOPBACK_WEBHOOKS),
+    Group.start(3, { ...LOOPBACK_WEBHOOKS, HUBBUB_AUTH_SIGNUP: 'open' }),
     openBrowser([], { serviceWorkers: true }),
     Receiver.start(),
   ]);

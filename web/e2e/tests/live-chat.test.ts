@@ -5,8 +5,10 @@ import { join } from 'node:path';
 import { ServerClient } from '@hubbub/sdk';
 import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { Actor, anonymous } from '../api/support/actor';
 import { Backend, range } from '../src/backend';
 import { eventually, openBrowser } from '../src/browser';
+import { fetchLoggedIn, newAccount, settingsOf } from '../src/example';
 import { LiveChatSite, MODERATOR_PASSWORD, WEB_MODULES } from '../src/live-chat';
 import { picture, serious } from '../src/look';
 
@@ -16,7 +18,7 @@ let browser: Browser;
 
 beforeAll(async () => {
   site = await LiveChatSite.install();
-  [backend, browser] = await Promise.all([Backend.start({ HUBBUB_EDGE_ORIGINS: site.url }), openBrowser()]);
+  [backend, browser] = await Promise.all([Backend.start({ ...settingsOf('live-chat'), HUBBUB_EDGE_ORIGINS: site.url }), openBrowser()]);
 });
 afterAll(async () => {
   await Promise.all([browser.close(), backend.stop()]);
@@ -46,6 +48,36 @@ test('the viewer works in plain Node', async () => {
     viewer.start();`;
   writeFileSync(join(site.directory, 'view.js'), program);
   expect((await site.run(process.execPath, 'view.js')).stdout).toBe('Hello\n');
+});
+
+/** Logs in to the site, and uses its token without the page. */
+async function visitor(name: string): Promise<Actor> {
+  const access = await (await fetchLoggedIn(site.url, { name }, '/chat-token')).text();
+  const { id } = await new Actor(backend.node.url, { access }).ask<{ id: string }>('GET /me');
+  return new Actor(backend.node.url, { id, access });
+}
+
+test("a stranger cannot post without the site's login", async () => {
+  const { room } = await startEvent('stranger');
+  const stranger = anonymous(backend.node.url);
+  expect(await stranger.status('POST /auth/signup', { ...newAccount(), display: 'Host' })).toBe(403);
+  expect(await stranger.status(`POST /rooms/${room}/messages`, { text: 'Hello' })).toBe(401);
+  expect(await (await fetch(`${site.url}/chat-token`)).text()).toBe('');
+  expect(await (await fetchLoggedIn(site.url, { name: 'Morgan', password: 'a guess' }, '/chat-token')).text()).toBe('');
+});
+
+test('a second visitor can post, but cannot find, contact, moderate or rename to another', async () => {
+  const { room } = await startEvent('second');
+  const [ada, silent, ben] = [await visitor('Ada'), await visitor('Silent'), await visitor('Ben')];
+  const seq = await ada.post(room, 'from Ada');
+  await ben.post(room, 'from Ben');
+
+  expect(await ben.status('GET /users?q=ada')).toBe(403);
+  expect(await ben.read(`/users?ids=${silent.id}`)).not.toContain('Silent');
+  expect(await ben.status('POST /rooms', { kind: 'direct', members: [ada.id] })).toBe(403);
+  expect(await ben.status('PATCH /me', { display: 'Host' })).toBe(403);
+  expect([403, 404]).toContain(await ben.status(`DELETE /rooms/${room}/messages/${seq}`));
+  expect(await backend.texts(room)).toEqual(['from Ada', 'from Ben']);
 });
 
 test('visitors read, post and like, a moderator deletes, and the chat closes', async () => {

@@ -9,15 +9,16 @@ import { LIMITS } from '@hubbub/sdk';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { build } from 'rolldown';
+import { Actor, anonymous } from '../api/support/actor';
 import { Cluster } from '../clients/conformance/cluster';
 import { Backend, LOOPBACK_WEBHOOKS } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { fetchLoggedIn, newAccount, settingsOf } from '../src/example';
 import { LiveChatSite } from '../src/live-chat';
 import { picture, serious } from '../src/look';
 import { freePort } from '../src/node';
 
 const repository = resolve(import.meta.dirname, '../../..');
-const DENIED = 'create_rooms,invite,search_directory,edit_profile,delete_account';
 const AGENT_PASSWORD = 'agent password';
 let backend: Backend;
 let shop: string;
@@ -42,7 +43,7 @@ const typeUntilVisible = (input: Locator, indicator: Locator) =>
 beforeAll(async () => {
   const port = await freePort();
   shop = `http://127.0.0.1:${port}`;
-  backend = await Backend.start({ HUBBUB_EDGE_ORIGINS: shop, HUBBUB_AUTH_CONTACTS: 'workspace', HUBBUB_JWT_DENY: DENIED });
+  backend = await Backend.start({ ...settingsOf('support-chat'), HUBBUB_EDGE_ORIGINS: shop });
   const { directory, url } = backend.node;
   const env = { ...process.env, PORT: String(port), CHAT_URL: url, CHAT_API_KEY: backend.apiKey, AGENT_PASSWORD };
   options = { cwd: join(directory, 'examples/support-chat'), env };
@@ -164,6 +165,37 @@ test('customers of two shops chat with a streaming bot and with their own agent'
   expect(await serious(customer)).toEqual([]);
   await page.getByRole('button', { name: 'Discard' }).click();
   await eventually(shown).toEqual([...conversation, 'Great, thank you!']);
+});
+
+/** Registers at Acorn Books, and uses the session's token without the page. */
+async function register(name: string): Promise<{ customer: Actor; room: string }> {
+  const response = await fetchLoggedIn(shop, { shop: 'acorn', name, password: 'shop password' }, '/chat-session');
+  const { token: access, room } = (await response.json()) as { token: string; room: string };
+  const { id } = await new Actor(backend.node.url, { access }).ask<{ id: string }>('GET /me');
+  return { customer: new Actor(backend.node.url, { id, access }), room };
+}
+
+test('neither a stranger nor a second customer learns of a customer or her conversation', async () => {
+  await start('server.js');
+  const { customer: grace, room } = await register('Grace Marker');
+  const stranger = anonymous(backend.node.url);
+  expect(await stranger.status('POST /auth/signup', newAccount())).toBe(403);
+  expect(await stranger.status('GET /users?q=grace')).toBe(401);
+  expect((await fetchLoggedIn(shop, { shop: 'acorn', name: 'Sam', password: 'a guess' }, '/chat-session')).status).toBe(401);
+
+  const { customer: ben, room: own } = await register('Ben');
+  const workspace = await backend.server.ensureRoom({ external_id: 'acorn', kind: 'workspace' });
+  expect(await ben.rooms()).toEqual([own]);
+  for (const hidden of [room, workspace.id]) {
+    for (const part of ['members', 'messages']) expect([403, 404], part).toContain(await ben.status(`GET /rooms/${hidden}/${part}`));
+  }
+  expect(await ben.status('GET /users?q=grace')).toBe(403);
+  const profiles = await ben.read(`/users?ids=${grace.id},${ben.id}`);
+  expect(profiles).toContain('Ben');
+  expect(profiles).not.toContain('Marker');
+  expect(await ben.status('POST /rooms', { kind: 'direct', members: [grace.id] })).toBe(403);
+  expect(await ben.status(`PUT /rooms/${own}/members/${grace.id}`, {})).toBe(403);
+  expect(await ben.status('PATCH /me', { display: 'Sam' })).toBe(403);
 });
 
 test('the guide has a working inbox in 15 lines', async () => {

@@ -3,8 +3,7 @@
 import { ClusterApi, ModerationApi, type ClusterStatus } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Link } from 'wouter';
-import { useApi } from '../model/api';
-import { publicApi } from '../model/publicApi';
+import { useApi, useManagement } from '../model/api';
 import { agoOf } from '../model/times';
 import { useLoad, type Loaded } from '../model/useLoad';
 import { numberOf } from '../words';
@@ -15,7 +14,8 @@ type Figure = [value: string, needsAttention?: boolean];
 
 export function Overview(): ReactNode {
   const [moderation, clusterApi] = [useApi(ModerationApi), useApi(ClusterApi)];
-  const server = useLoad('', () => publicApi().serverInfo());
+  const management = useManagement();
+  const settings = useLoad('', () => management.serverSettings());
   const activity = useLoad('', () => moderation.engagement());
   const reports = useLoad('', () => moderation.reports('server', { limit: 1 }));
   const cluster = useLoad('', () => clusterApi.status());
@@ -24,8 +24,8 @@ export function Overview(): ReactNode {
       <Card
         page="invitations"
         label={accountsText('signup')}
-        source={server}
-        figure={({ signup }) => [accountsText(`signup.${signup}`), signup === 'open']}
+        source={settings}
+        figure={({ signup = 'open' }) => [accountsText(`signup.${signup}`), signup === 'open']}
       />
       <Card page="moderation" label={t('reports')} source={reports} figure={({ open }) => [numberOf(open), open > 0]} />
       <Card page="engagement" label={t('active')} source={activity} figure={({ active_week }) => [numberOf(active_week)]} />
