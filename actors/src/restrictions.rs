@@ -3,7 +3,7 @@
 use std::sync::{Arc, OnceLock, Weak};
 
 use futures_util::future::BoxFuture;
-use schema::authz::{Action, Denial, Restrictions};
+use schema::authz::{Action, Denial, Denials, Impact, Restrictions};
 use schema::refusal::RequestError;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
@@ -53,6 +53,13 @@ pub enum Concealed {
 /// Runs in room actors and under a presence lock, so no method may block.
 pub trait RestrictionSource: Send + Sync {
     fn restrictions(&self, subject: &Subject<'_>) -> Result<Restrictions, Load>;
+
+    /// What a decision asks for: the restrictions that can affect the action, and what the room's type denies.
+    #[doc(hidden)]
+    fn constraints(&self, subject: &Subject<'_>) -> Result<(Restrictions, Denials), Load> {
+        let restrictions = if subject.action.impact() > Impact::Private { self.restrictions(subject)? } else { Restrictions::default() };
+        Ok((restrictions, Denials::default()))
+    }
 
     /// Describes a denial that a restriction caused. `is_final` is false if the same request will be decided again.
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation;

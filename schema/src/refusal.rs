@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize, Serializer};
 
 use crate::ErrorCode;
-use crate::authz::{Block, Denial};
+use crate::authz::{Block, Denial, Right};
 use crate::rest::SanctionKind;
 use crate::wire::Format;
 
@@ -130,6 +130,11 @@ impl RequestError {
 
     pub fn forbidden(reason: Reason, message: impl Into<String>) -> Self {
         Self { reason: Some(reason), ..Self::new(ErrorCode::Forbidden, message) }
+    }
+
+    pub fn denied_by_type(right: Right) -> Self {
+        let message = format!("{}: the room's type denies `{}` to your role", Reason::NOT_PERMITTED_MESSAGE, right.name());
+        Self::forbidden(Reason::NotPermitted, message)
     }
 
     /// For a released interface. Only a reason that [`Reason::of`] knows survives.

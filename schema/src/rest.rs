@@ -50,6 +50,7 @@ mod notify;
 mod people;
 mod previews;
 mod privacy;
+mod room_types;
 mod rules;
 mod search;
 mod sections;
@@ -78,6 +79,8 @@ pub use notify::*;
 pub use people::*;
 pub use previews::*;
 pub use privacy::*;
+#[doc(hidden)]
+pub use room_types::*;
 pub use rules::*;
 pub use search::*;
 pub use sections::*;

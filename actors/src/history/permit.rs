@@ -1,7 +1,7 @@
 //! Collects the facts for actions that append no event, and decides them.
 
 use schema::access::RoomAccess;
-use schema::authz::{self, Action, Context, Denial, Facts, Impact, Principal, Restrictions, decide};
+use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, Principal, Restrictions, decide};
 use schema::refusal::RequestError;
 use schema::server::Refusal;
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
@@ -60,7 +60,7 @@ impl Reader {
         let action = Action::View;
         let subject = Subject { user, room, workspace: view.settings.workspace, action, peer: None, added: &[], cmid: None };
         let Some(source) = self.restrictions.get() else { return Ok(()) };
-        let restrictions = load(&*source, &subject).await.map_err(|code| Refusal::new(0, code))?;
+        let (restrictions, _) = load(&*source, &subject).await.map_err(|code| Refusal::new(0, code))?;
         let facts = Facts { restrictions, ..Facts::of(Context::room(view.kind, &view.settings, None)) };
         let decision = authz::decide_for_viewer(action, access, &facts).unwrap_or(Err(Denial::NotFound));
         decision.map_err(|denial| explain(Some(&*source), &subject, denial).into_refusal(0))
@@ -86,16 +86,21 @@ impl Reader {
         let (principal, peer) = (Principal::of(user), view.peer(user).and_then(|other| authz::peer(user, other)));
         let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
         let subject = Subject { user, room, workspace, action, peer, added: &[], cmid: None };
-        let source = self.restrictions.get().filter(|_| action.impact() > Impact::Private);
-        let restrictions = match &source {
+        let source = self.restrictions.get();
+        let (restrictions, denials) = match &source {
             Some(source) => load(&**source, &subject).await?,
-            None => Restrictions::default(),
+            None => (Restrictions::default(), Denials::default()),
         };
         let mut facts = Facts { room: context, has_peer: peer.is_some(), restrictions };
-        if let Some(workspace) = view.settings.workspace.filter(|_| facts.needs_workspace(action)) {
+        if let Some(workspace) =
+            view.settings.workspace.filter(|_| facts.needs_workspace(action) || denials.needs_workspace(action, &context))
+        {
             facts.room.workspace = Some(self.workspace(workspace, user).await.map_err(failure)?.0);
         }
-        decide(principal, action, &facts).map_err(|denial| explain(source.as_deref(), &subject, denial))
+        denials.apply(principal, action, &facts.room, decide(principal, action, &facts)).map_err(|cause| match cause {
+            Cause::Denial(denial) => explain(source.as_deref(), &subject, denial),
+            Cause::RoomType(right) => RequestError::denied_by_type(right),
+        })
     }
 }
 
@@ -106,10 +111,10 @@ fn explain(source: Option<&dyn RestrictionSource>, subject: &Subject<'_>, denial
     }
 }
 
-async fn load(source: &dyn RestrictionSource, subject: &Subject<'_>) -> Result<Restrictions, ErrorCode> {
+async fn load(source: &dyn RestrictionSource, subject: &Subject<'_>) -> Result<(Restrictions, Denials), ErrorCode> {
     for _ in 0..LOADS_MAX {
-        match source.restrictions(subject) {
-            Ok(restrictions) => return Ok(restrictions),
+        match source.constraints(subject) {
+            Ok(constraints) => return Ok(constraints),
             Err(load) => load.await?,
         }
     }

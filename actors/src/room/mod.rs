@@ -15,6 +15,7 @@ mod exactly_once;
 pub mod facts;
 pub(crate) mod forward;
 pub mod load;
+mod lookups;
 mod members;
 pub mod policy;
 mod publish;

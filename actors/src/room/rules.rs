@@ -1,13 +1,15 @@
 //! Pure. Turns a command into an event or a refusal. `schema::authz` decides who may do what, and `validate` checks the fields.
 
-use schema::authz::{self, Action, Context, Denial, Impact, Principal, Restrictions, Workspace};
+use schema::authz::{self, Action, Cause, Context, Denial, Denials, Principal, Restrictions, Workspace};
 use schema::client::RoomCommand;
 use schema::event::{Member, Message};
 use schema::record::EXPIRED_REASON;
+use schema::refusal::RequestError;
 use schema::{ErrorCode, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId, limits, mention};
 
 use super::core::{Fact, Facts, Need, RoomRequest};
 use super::encryption;
+use super::lookups::{message_author, require_accounts, require_workspace_members, workspace};
 use super::policy::Ruling;
 use super::state::State;
 use super::validate::{self, limit, require};
@@ -29,12 +31,12 @@ impl From<Refused> for Verdict {
     }
 }
 
-type Check<T> = Result<T, Verdict>;
+pub type Check<T> = Result<T, Verdict>;
 
 /// The client claims a head above the room's: another room's head, or a forged one.
 pub const AFTER_EXCEEDS_HEAD: &str = "field `after`: exceeds the room's head";
 
-fn refuse<T>(why: impl Into<Refused>) -> Check<T> {
+pub fn refuse<T>(why: impl Into<Refused>) -> Check<T> {
     Err(Verdict::Refuse(why.into()))
 }
 
@@ -112,11 +114,11 @@ impl Evaluation<'_> {
                 Ok(encryption::announce(state, sender, *user)?)
             }
             RoomCommand::Delete { target, reason } => {
-                self.allow(Action::DeleteMessage { own: state.members.role(sender).is_some() || self.is_viewer() })?;
+                let may_own = state.members.role(sender).is_some() || self.is_viewer();
+                // By role alone: until the author is known, the room's type could deny the wrong right.
+                Evaluation { rules: Rules { source: None, ..self.rules }, ..*self }.allow(Action::DeleteMessage { own: may_own })?;
                 limit(reason.as_ref().map_or(0, String::len), limits::REASON_BYTES_MAX, "field `reason`: exceeds `reason_bytes_max`")?;
-                if message_author(state, facts, *target)? != sender {
-                    self.allow(Action::DeleteMessage { own: false })?;
-                }
+                self.allow(Action::DeleteMessage { own: message_author(state, facts, *target)? == sender && may_own })?;
                 // Released clients may send a reason with any deletion, so it is dropped instead of refused.
                 let keeps_reason = reason.is_some() && self.is_allowed(Action::GiveReason)?;
                 Ok(EventBody::Delete { target: *target, reason: reason.clone().filter(|_| keeps_reason) })
@@ -242,33 +244,36 @@ impl Evaluation<'_> {
         let subject = self.subject(action, added);
         match (self.decide(&subject, context)?, self.rules.source) {
             (Ok(()), _) => Ok(()),
-            (Err(denial), Some(source)) if denial.is_restriction() => {
+            (Err(Cause::RoomType(right)), _) => Err(Verdict::Review(Ruling::Deny(RequestError::denied_by_type(right)))),
+            (Err(Cause::Denial(denial)), Some(source)) if denial.is_restriction() => {
                 Err(Verdict::Review(Ruling::Deny(source.explain(&subject, denial, self.rules.is_final).into_error(denial))))
             }
-            (Err(denial), _) => refuse(denial.code()),
+            (Err(Cause::Denial(denial)), _) => refuse(denial.code()),
         }
     }
 
     /// The outer error is what must be fetched first.
-    fn decide(&self, subject: &Subject<'_>, room: Context) -> Check<Result<(), Denial>> {
+    fn decide(&self, subject: &Subject<'_>, room: Context) -> Check<Result<(), Cause>> {
         let (principal, action) = (Principal::of(self.user), subject.action);
-        let restrictions = match self.rules.source.filter(|_| action.impact() > Impact::Private) {
-            Some(source) => source.restrictions(subject).map_err(|load| Verdict::Review(Ruling::Wait(load)))?,
-            None => Restrictions::default(),
+        let (restrictions, denials) = match self.rules.source {
+            Some(source) => source.constraints(subject).map_err(|load| Verdict::Review(Ruling::Wait(load)))?,
+            None => (Restrictions::default(), Denials::default()),
         };
         let mut facts = authz::Facts { room, has_peer: subject.peer.is_some(), restrictions };
         let is_viewer = self.is_viewer();
         if is_viewer && let Some(decision) = authz::decide_for_viewer(action, self.state.access, &facts) {
-            return Ok(decision);
+            return Ok(denials.apply(principal, action, &room, decision));
         }
-        if let Some(id) = self.state.settings.workspace.filter(|_| facts.needs_workspace(action) && principal.is_user()) {
+        let needs_workspace = || facts.needs_workspace(action) || denials.needs_workspace(action, &room);
+        if let Some(id) = self.state.settings.workspace.filter(|_| principal.is_user() && needs_workspace()) {
             facts.room.workspace = Some(workspace(self.facts, id, self.user)?.0);
         }
-        Ok(match authz::decide(principal, action, &facts) {
+        let decision = match authz::decide(principal, action, &facts) {
             // A viewer knows that the room exists.
             Err(Denial::NotFound) if is_viewer && !room.deleted => Err(Denial::Role),
             decision => decision,
-        })
+        };
+        Ok(denials.apply(principal, action, &facts.room, decision))
     }
 
     fn kind(&self) -> Check<RoomKind> {
@@ -295,8 +300,12 @@ impl Evaluation<'_> {
         if message.thread.is_some_and(|thread| thread.root == 0 || thread.root > self.state.head) {
             return refuse(ErrorCode::NotFound);
         }
-        if !message.attachments.is_empty() && message.origin.is_none() && self.is_viewer() {
-            return refuse(Refused { code: ErrorCode::Forbidden, why: "field `attachments`: only members can attach files" });
+        if !message.attachments.is_empty() && message.origin.is_none() {
+            if self.is_viewer() {
+                return refuse(Refused { code: ErrorCode::Forbidden, why: "field `attachments`: only members can attach files" });
+            }
+            // The files may have been uploaded before the room's type denied that.
+            self.allow(Action::Upload)?;
         }
         validate::attachments(&message.attachments)?;
         Ok(EventBody::Message(message))
@@ -415,62 +424,6 @@ impl Evaluation<'_> {
 fn is_direct(room: RoomId, members: &[Member]) -> bool {
     let other = members.get(1).unwrap_or(&members[0]);
     room == RoomId::direct(members[0].user, other.user)
-}
-
-fn workspace(facts: &Facts, workspace: RoomId, user: UserId) -> Check<(Workspace, bool)> {
-    let known = facts.iter().find_map(|fact| match fact {
-        Fact::Workspace { access, is_workspace } => Some((*access, *is_workspace)),
-        _ => None,
-    });
-    known.ok_or(Verdict::Need(Need::Workspace { workspace, user }))
-}
-
-/// Added users must have accounts, or a mistyped ID would stay a member for ever. Workspace members need no such check.
-fn require_accounts(facts: &Facts, users: &[UserId], why: &'static str) -> Check<()> {
-    if users.is_empty() {
-        return Ok(());
-    }
-    match facts.iter().find_map(|fact| match fact {
-        Fact::People { users: queried, known } if queried == users => Some(*known),
-        _ => None,
-    }) {
-        Some(true) => Ok(()),
-        Some(false) => refuse(Refused { code: ErrorCode::NotFound, why }),
-        None => Err(Verdict::Need(Need::People { users: users.to_vec() })),
-    }
-}
-
-/// Errors: `not_found` if a user is not in the workspace, or the fact that must be fetched first.
-fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
-    match facts.iter().find_map(|fact| match fact {
-        Fact::Colleagues { workspace: id, users: queried, are } if *id == workspace && *queried == users => Some(*are),
-        _ => None,
-    }) {
-        Some(true) => Ok(()),
-        Some(false) => refuse(Refused { code: ErrorCode::NotFound, why: "the user is not a member of the channel's workspace" }),
-        None => Err(Verdict::Need(Need::Colleagues { workspace, users })),
-    }
-}
-
-/// The author of the message at `target`. Errors: `not_found` if there is no such message or it is deleted.
-fn message_author(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
-    if target == 0 || target > state.head {
-        return refuse(ErrorCode::NotFound);
-    }
-    if state.is_deleted(target) {
-        return refuse(ErrorCode::NotFound);
-    }
-    if let Some(event) = state.recent(target) {
-        return if event.body.is_message() { Ok(event.user) } else { refuse(ErrorCode::NotFound) };
-    }
-    match facts.iter().find_map(|fact| match fact {
-        Fact::Target { seq, author } if *seq == target => Some(*author),
-        _ => None,
-    }) {
-        Some(Some(author)) => Ok(author),
-        Some(None) => refuse(ErrorCode::NotFound),
-        None => Err(Verdict::Need(Need::Target { seq: target })),
-    }
 }
 
 fn member_event(state: &State, user: UserId, role: Option<Role>) -> EventBody {

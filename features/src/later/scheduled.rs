@@ -80,6 +80,9 @@ impl Scheduled {
         {
             return Err(error.into());
         }
+        if !message.attachments.is_empty() {
+            self.host.permit(user, message.room, Action::Upload).await?;
+        }
         let view = self.host.room(message.room).await?.ok_or(ErrorCode::NotFound)?;
         if view.encrypted_since.is_some() {
             return Err(Error::new(ErrorCode::Forbidden, "messages cannot be scheduled in an end-to-end encrypted room"));

@@ -12,6 +12,7 @@ use schema::{Cmid, ErrorCode, EventBody, RoomId, RoomKind, UserId};
 use super::admission::{Addition, Admission};
 use super::flags::{Flag, Flags};
 use super::restrictions::limits;
+use super::room_types::RoomTypes;
 use super::rules::{History, Post};
 use super::scope::Scope;
 use super::{Blocks, SERVER, Settings};
@@ -31,6 +32,7 @@ pub struct Enforcer {
     pub(super) host: Host,
     pub(super) settings: Settings,
     pub(super) blocks: Blocks,
+    pub(super) room_types: RoomTypes,
     admission: Arc<Admission>,
     audit: Audit,
     flags: Flags,
@@ -63,6 +65,7 @@ impl Enforcer {
         let (admission, last_posts) = (Arc::new(Admission::new(blocks.clone(), tenants.clone())), Cache::new(SENDERS_TRACKED));
         let foreign_viewers = Arc::new(Cache::new(SENDERS_TRACKED));
         Self {
+            room_types: RoomTypes::new(host.clone(), settings.clone()),
             host,
             settings,
             blocks,

@@ -20,6 +20,8 @@ mod report_queue;
 mod reports;
 mod requests;
 mod restrictions;
+#[doc(hidden)]
+pub mod room_types;
 pub mod rules;
 mod scope;
 mod scope_items;
@@ -37,6 +39,7 @@ pub use self::blocks::Blocks;
 use self::enforce::Enforcer;
 pub use self::reports::Reports;
 pub use self::requests::waive_request;
+use self::room_types::RoomTypes;
 pub use self::settings::Settings;
 use crate::audit::Audit;
 pub use crate::platform::SERVER;
@@ -52,6 +55,8 @@ pub struct Moderation {
     pub reports: Reports,
     pub blocks: Blocks,
     pub tenants: Tenants,
+    #[doc(hidden)]
+    pub room_types: RoomTypes,
     _enforcer: Arc<Enforcer>,
 }
 
@@ -70,7 +75,8 @@ impl Moderation {
             Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags, tenants.clone()));
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
-        Self { host: host.clone(), settings, reports, blocks, tenants, _enforcer: enforcer }
+        let room_types = enforcer.room_types.clone();
+        Self { host: host.clone(), settings, reports, blocks, tenants, room_types, _enforcer: enforcer }
     }
 
     #[deprecated(since = "0.3.0", note = "use `Host::permit`")]

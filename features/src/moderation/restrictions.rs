@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use schema::authz::{Action, Block, Denial, PostingMode, Restrictions};
+use schema::authz::{Action, Block, Denial, Denials, Impact, PostingMode, Restrictions, Right};
 use schema::record::RequestState;
 use schema::rest::{PostingLimits, Sanction, SanctionKind};
 use schema::{RoomId, UserId};
@@ -26,24 +26,19 @@ impl RestrictionSource for Enforcer {
         }
         let now = now_ms();
         let scopes = self.scopes(subject.workspace, now)?;
-        let is_banned = |id: RoomId, scope: &Scope, user: UserId| {
-            // A server ban disables the account, so a backend that lists it as a member gives it no access.
-            if is_system && id == SERVER {
-                return scope.items.bans_from_room(user, subject.room, now);
-            }
-            scope.items.sanction(user, subject.room, now).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
-        };
-        let target_banned = scopes.iter().flatten().any(|(id, scope)| subject.added.iter().any(|user| is_banned(*id, scope, *user)));
-        if is_system {
-            return Ok(Restrictions { target_banned, ..Restrictions::default() });
+        self.restrictions_in(&scopes, subject, now)
+    }
+
+    fn constraints(&self, subject: &Subject<'_>) -> Result<(Restrictions, Denials), Load> {
+        let is_private = subject.action.impact() == Impact::Private;
+        if subject.user == UserId::SYSTEM || Right::of(subject.action).is_none() || !self.host.is_upgraded() {
+            let restrictions = if is_private { Restrictions::default() } else { self.restrictions(subject)? };
+            return Ok((restrictions, Denials::default()));
         }
-        let posting = match limits(&scopes, subject.room, subject.user) {
-            Some(limits) if limits.announcement_only => PostingMode::AnnouncementOnly,
-            Some(limits) if self.wait_ms(subject, &limits, now) > 0 => PostingMode::Waiting,
-            _ => PostingMode::Open,
-        };
-        let sanction = sanction(&scopes, subject, now).map(|sanction| sanction.kind);
-        Ok(Restrictions { sanction, block: self.block(subject, now)?, posting, target_banned })
+        let now = now_ms();
+        let scopes = self.scopes(subject.workspace, now)?;
+        let restrictions = if is_private { Restrictions::default() } else { self.restrictions_in(&scopes, subject, now)? };
+        Ok((restrictions, self.room_types.denials(subject.room, &scopes, now)?))
     }
 
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation {
@@ -100,6 +95,28 @@ impl RestrictionSource for Enforcer {
 }
 
 impl Enforcer {
+    fn restrictions_in(&self, scopes: &Scopes, subject: &Subject<'_>, now: u64) -> Result<Restrictions, Load> {
+        let is_system = subject.user == UserId::SYSTEM;
+        let is_banned = |id: RoomId, scope: &Scope, user: UserId| {
+            // A server ban disables the account, so a backend that lists it as a member gives it no access.
+            if is_system && id == SERVER {
+                return scope.items.bans_from_room(user, subject.room, now);
+            }
+            scope.items.sanction(user, subject.room, now).is_some_and(|sanction| sanction.kind == SanctionKind::Ban)
+        };
+        let target_banned = scopes.iter().flatten().any(|(id, scope)| subject.added.iter().any(|user| is_banned(*id, scope, *user)));
+        if is_system {
+            return Ok(Restrictions { target_banned, ..Restrictions::default() });
+        }
+        let posting = match limits(scopes, subject.room, subject.user) {
+            Some(limits) if limits.announcement_only => PostingMode::AnnouncementOnly,
+            Some(limits) if self.wait_ms(subject, &limits, now) > 0 => PostingMode::Waiting,
+            _ => PostingMode::Open,
+        };
+        let sanction = sanction(scopes, subject, now).map(|sanction| sanction.kind);
+        Ok(Restrictions { sanction, block: self.block(subject, now)?, posting, target_banned })
+    }
+
     /// A block closes the direct room in both directions, and stops the blocked user from adding the other to any room.
     fn block(&self, subject: &Subject<'_>, now: u64) -> Result<Option<Block>, Load> {
         let Some(peer) = subject.peer else {

@@ -5,6 +5,7 @@ use std::sync::{Arc, Weak};
 
 use parking_lot::Mutex;
 use schema::RoomId;
+use schema::authz::Denials;
 use schema::record::{ModerationItem, ModerationRow, Record};
 use schema::rest::ServerSettings;
 use store::{Range, RecordsExt};
@@ -24,6 +25,8 @@ pub struct Scope {
     /// `None` if no rule is enabled.
     pub rules: Option<Arc<RuleSet>>,
     pub items: Arc<ScopeItems>,
+    /// By name.
+    pub room_types: HashMap<String, Denials>,
     /// Set only in the server scope.
     pub message_requests: bool,
 }
@@ -76,6 +79,7 @@ impl Source for Scopes {
         // Before the first read, so that each change is either read or applied.
         self.track(id, &scope.items);
         scope.message_requests = id == SERVER.0 && rows::load(host, ServerSettings::default()).await?.message_requests;
+        scope.room_types = super::room_types::load_scope(host, RoomId(id)).await?;
         while let Some(from) = next {
             let rows = host.records().list::<ModerationRow>(Range::all(ModerationRow::rules_key(RoomId(id)), PAGE).from(from)).await?;
             next = rows.get(PAGE - 1).map(|(last, _)| [&last.key().sort[..], &[0]].concat());

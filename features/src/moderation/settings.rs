@@ -25,7 +25,7 @@ use crate::{Error, Host, now_ms};
 
 const SLOW_MODE_SECONDS_MAX: u32 = 6 * 3600;
 /// Tells clients to read their posting status again.
-const SIGNAL: &str = "posting";
+pub(super) const SIGNAL: &str = "posting";
 
 #[derive(Clone)]
 pub struct Settings {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use quick_cache::sync::Cache;
 use schema::content::Custom;
-use schema::record::{RoomAppData, UserAppData};
+use schema::record::{RoomAppData, RoomExtra, StoredRoomData, UserAppData};
 use schema::{RoomId, UserId};
 use serde_json::Value;
 use uuid::Version;
@@ -42,25 +42,30 @@ impl AppData {
     }
 
     pub async fn room(&self, room: RoomId) -> Result<RoomAppData, Error> {
-        Ok(rows::get(&self.host, RoomAppData::key_of(room)).await?.unwrap_or(RoomAppData { room, external_id: None, custom: None }))
+        Ok(self.stored(room).await?.record)
+    }
+
+    pub(super) async fn stored(&self, room: RoomId) -> Result<StoredRoomData, Error> {
+        Ok(rows::load(&self.host, RoomExtra::empty_row(room)).await?)
     }
 
     pub async fn set_room(&self, room: RoomId, custom: Custom) -> Result<(), Error> {
-        let change = |data: Option<RoomAppData>| Ok(RoomAppData { room, custom: Some(custom.clone()), ..data.unwrap_or_default() });
-        self.update_room(room, change).await
+        self.update_room(room, |data| data.record.custom = Some(custom.clone())).await
     }
 
-    async fn update_room(&self, room: RoomId, change: impl Fn(Option<RoomAppData>) -> Result<RoomAppData, Error>) -> Result<(), Error> {
-        let updated = rows::update(&self.host, RoomAppData::key_of(room), change).await;
+    async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {
+        let updated = rows::edit(&self.host, RoomExtra::empty_row(room), change).await;
         self.host.labels_changed(room.0);
-        updated.map(drop)
+        Ok(updated.map(drop)?)
     }
 
-    /// Sets the external id, and the custom data unless the room already has some.
-    pub(super) async fn initialize_room(&self, room: RoomId, external_id: &str, custom: Option<Custom>) -> Result<(), Error> {
-        let change = |data: Option<RoomAppData>| {
-            let custom = data.and_then(|data| data.custom).or_else(|| custom.clone());
-            Ok(RoomAppData { room, external_id: Some(external_id.to_owned()), custom })
+    /// Sets the external id. `first` applies only while the room has no custom data, which its creation stores last.
+    pub(super) async fn initialize_room(&self, room: RoomId, external_id: &str, first: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {
+        let change = |data: &mut StoredRoomData| {
+            data.record.external_id = Some(external_id.to_owned());
+            if data.record.custom.is_none() {
+                first(data);
+            }
         };
         self.update_room(room, change).await
     }
@@ -96,11 +101,10 @@ impl PersonalData for AppData {
 impl RoomData for AppData {
     /// The external id stays, so that webhooks can name the deleted room.
     fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
-        let empty = RoomAppData { room, ..RoomAppData::default() };
-        Box::pin(async move {
-            rows::edit(&self.host, empty, |data| data.custom = None).await?;
-            self.host.labels_changed(room.0);
-            Ok(())
-        })
+        let clear = |data: &mut StoredRoomData| {
+            data.record.custom = None;
+            data.extra = RoomExtra::default();
+        };
+        Box::pin(async move { Ok(self.update_room(room, clear).await?) })
     }
 }

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::future::join_all;
-use schema::rest::ServerRoomList;
+use schema::rest::{FullServerRoomList, ServerRoomList};
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use uuid::Uuid;
 
@@ -39,19 +39,31 @@ impl RoomFilter {
 impl ServerRooms {
     /// Examines up to `limit` rooms, and leaves out deleted ones. Errors: `bad_request` for an invalid cursor.
     pub async fn list(&self, tenants: &Tenants, filter: &RoomFilter, cursor: Option<&str>, limit: usize) -> Result<ServerRoomList, Error> {
+        let FullServerRoomList { rooms, cursor } = self.list_full(tenants, filter, cursor, limit).await?;
+        Ok(ServerRoomList { rooms: rooms.into_iter().map(|full| full.room).collect(), cursor })
+    }
+
+    #[doc(hidden)]
+    pub async fn list_full(
+        &self,
+        tenants: &Tenants,
+        filter: &RoomFilter,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<FullServerRoomList, Error> {
         let (candidates, cursor) = self.candidates(tenants, filter, cursor, limit).await?;
         let mut rooms = Vec::new();
         for batch in candidates.chunks(READS_IN_FLIGHT) {
-            let reads: Vec<_> = batch.iter().map(|room| self.get(*room)).collect();
+            let reads: Vec<_> = batch.iter().map(|room| self.describe(*room)).collect();
             for result in join_all(reads).await {
                 match result {
-                    Ok(room) if filter.matches(room.kind, &room.settings) => rooms.push(room),
+                    Ok(full) if filter.matches(full.room.kind, &full.room.settings) => rooms.push(full),
                     Err(error) if error.code != ErrorCode::NotFound => return Err(error),
                     _ => {}
                 }
             }
         }
-        Ok(ServerRoomList { rooms, cursor })
+        Ok(FullServerRoomList { rooms, cursor })
     }
 
     async fn candidates(

@@ -5,14 +5,18 @@ use std::collections::HashSet;
 use schema::access::RoomAccess;
 use schema::client::RoomCommand;
 use schema::event::SettingsUpdate;
-use schema::rest::{AddMember, BatchResults, ChangeMembers, EnsureRoom, ServerRoom, UpdateRoom};
+use schema::record::StoredRoomData;
+use schema::rest::{
+    AddMember, BatchResults, ChangeMembers, ChangeServerRoom, EnsureRoom, FullServerRoom, NewServerRoom, ServerRoom, UpdateRoom,
+};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use uuid::Uuid;
 
 use super::app_data::AppData;
 use super::batch::{self, Item};
 use crate::integrations::validate;
-use crate::tenants::{prepare_room, room_id_in};
+use crate::moderation::room_types::{self, RoomTypes};
+use crate::tenants::{Tenants, prepare_room, room_id_in};
 use crate::workspaces::deliberate_cmid;
 use crate::{Error, Host, Rejected, derive_cmid};
 
@@ -28,12 +32,17 @@ impl ServerRooms {
     }
 
     pub async fn get(&self, room: RoomId) -> Result<ServerRoom, Error> {
+        Ok(self.describe(room).await?.room)
+    }
+
+    #[doc(hidden)]
+    pub async fn describe(&self, room: RoomId) -> Result<FullServerRoom, Error> {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         if self.host.is_deleted(room).await? {
             return Err(Error::new(ErrorCode::NotFound, "this room was deleted, and its id cannot be used again"));
         }
-        let data = self.data.room(room).await?;
-        Ok(ServerRoom {
+        let StoredRoomData { record: data, extra } = self.data.stored(room).await?;
+        let room = ServerRoom {
             id: room,
             external_id: data.external_id,
             kind: view.kind,
@@ -42,7 +51,8 @@ impl ServerRooms {
             head: view.head,
             custom: data.custom.unwrap_or_default(),
             created: false,
-        })
+        };
+        Ok(FullServerRoom { room, room_type: extra.room_type, labels: extra.labels })
     }
 
     pub async fn ensure(&self, request: EnsureRoom) -> Result<ServerRoom, Error> {
@@ -51,15 +61,23 @@ impl ServerRooms {
 
     /// With a `tenant`, the external id is unique within that workspace, and the room belongs to it.
     pub async fn ensure_in(&self, tenant: Option<RoomId>, request: EnsureRoom) -> Result<ServerRoom, Error> {
-        let EnsureRoom { external_id, kind, settings, owner, members, custom } = request;
+        Ok(self.ensure_full(tenant, request.into()).await?.room)
+    }
+
+    #[doc(hidden)]
+    pub async fn ensure_full(&self, tenant: Option<RoomId>, request: NewServerRoom) -> Result<FullServerRoom, Error> {
+        let NewServerRoom { external_id, kind, settings, owner, members, custom, room_type, labels } = request;
         validate::line("external_id", &external_id, 1..=512)?;
         validate::require(kind != Some(RoomKind::Direct), "field `kind`: a direct room cannot have an external id; use a group of two")?;
         let (room, mut created) = (room_id_in(tenant, &external_id), false);
         if self.host.room(room).await?.is_none() {
             let kind = kind.unwrap_or(RoomKind::Group);
+            if let Some(name) = &room_type {
+                room_types::require_usable(&self.host, tenant.or(settings.workspace), name).await?;
+            }
             prepare_room(&self.host, tenant, room, kind).await?;
-            // Stored first, so that the webhook for the room's first event can name it.
-            self.data.initialize_room(room, &external_id, None).await?;
+            // Stored first, so that the webhook for the room's first event can name it, and the room is never without its type.
+            self.data.initialize_room(room, &external_id, |data| data.extra.room_type.clone_from(&room_type)).await?;
             let act = RoomCommand::Create { kind, settings, members };
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, act).await {
@@ -72,8 +90,31 @@ impl ServerRooms {
         // A deleted room must not get its data back.
         self.get(room).await?;
         // Also for an existing room, so that a retry completes an interrupted request.
-        self.data.initialize_room(room, &external_id, Some(custom.unwrap_or_default())).await?;
-        Ok(ServerRoom { created, ..self.get(room).await? })
+        let first = |data: &mut StoredRoomData| {
+            data.record.custom = Some(custom.clone().unwrap_or_default());
+            data.extra.labels.clone_from(&labels);
+        };
+        self.data.initialize_room(room, &external_id, first).await?;
+        let mut described = self.describe(room).await?;
+        described.room.created = created;
+        Ok(described)
+    }
+
+    /// Like `update`, and sets the room's type. A refused request changes neither.
+    #[doc(hidden)]
+    pub async fn change(&self, room: RoomId, request: ChangeServerRoom, types: &RoomTypes) -> Result<FullServerRoom, Error> {
+        let ChangeServerRoom { name, topic, public, archived, room_type } = request;
+        let room_type = room_type.map(|name| (!name.is_empty()).then_some(name));
+        if let Some(Some(name)) = &room_type {
+            self.get(room).await?;
+            let tenant = Tenants::new(self.host.clone()).of_room(room).await?;
+            room_types::require_usable(&self.host, tenant, name).await?;
+        }
+        self.update(room, UpdateRoom { name, topic, public, archived }).await?;
+        if let Some(name) = room_type {
+            types.assign(room, name).await?;
+        }
+        self.describe(room).await
     }
 
     /// Adds no event if the room already has these settings.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::authz::Action;
+use schema::refusal::Reason;
 use schema::rest::{MessageStream, OpenStream, StreamOutcome, StreamStatus};
 use schema::{ErrorCode, JobId, RoomId, UserId};
 use store::ephemeral::Budget;
@@ -110,19 +111,26 @@ impl Streams {
         }
     }
 
-    /// Returns when the room has moved, where the bot can continue, or when the bot was removed, banned, timed out or deleted.
+    /// Returns when the room has moved, where the bot can continue, or when the bot is deleted or may no longer post.
     async fn supervise(&self, live: &Arc<BotStream>) {
         loop {
             sleep(RECHECK_INTERVAL).await;
             if !self.host.owns(live.room) {
                 return;
             }
-            // Not `Post`, which slow mode refuses for a while after each of the bot's other messages.
-            let is_refused = self.host.authorize(live.user, live.room, Action::Signal).await.is_err_and(|code| !code.is_temporary());
-            if is_refused || !self.registry.is_bot(live.user) {
+            if self.is_refused(live.user, live.room).await || !self.registry.is_bot(live.user) {
                 self.end(live, StreamOutcome::Cancelled);
                 return;
             }
+        }
+    }
+
+    async fn is_refused(&self, user: UserId, room: RoomId) -> bool {
+        match self.host.decide(user, room, Action::Post).await {
+            Ok(()) => false,
+            Err(error) if error.reason == Some(Reason::NotPermitted) => true,
+            // Slow mode refuses a post for a while after each of the bot's other messages.
+            Err(_) => self.host.authorize(user, room, Action::Signal).await.is_err_and(|code| !code.is_temporary()),
         }
     }
 }

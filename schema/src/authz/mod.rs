@@ -1,10 +1,14 @@
-//! Pure. The permission decision. Callers collect [`Facts`]; only [`decide`] compares roles and applies restrictions.
+//! Pure. The permission decision. Callers collect [`Facts`]; only [`decide`] compares roles and applies restrictions, and
+//! `Denials::apply` narrows its result by the room's type.
 
 mod action;
 mod facts;
+mod rights;
 
 pub use action::{Action, Impact};
 pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Workspace, peer};
+#[doc(hidden)]
+pub use rights::{Cause, Denials, Right};
 
 use crate::access::RoomAccess;
 use crate::rest::SanctionKind;

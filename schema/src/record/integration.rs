@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::account::hash_bytes;
 use super::{Extended, Key, Record, Table};
 use crate::content::Custom;
-use crate::rest::{ApiScope, BeforeSendHook, DeadLetter, IncomingWebhook, RemoteCommand, Webhook, WebhookDelivery};
+use crate::rest::{ApiScope, BeforeSendHook, DeadLetter, IncomingWebhook, RemoteCommand, RoomType, Webhook, WebhookDelivery};
 use crate::{IntegrationId, RoomId, UserId};
 
 /// Stores all records of a type in one partition of `Integrations`, sorted by a field.
@@ -215,5 +215,28 @@ impl Record for RoomAppData {
     codec!();
     fn key(&self) -> Key {
         Self::key_of(self.room)
+    }
+}
+
+/// The later fields of [`RoomAppData`].
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomExtra {
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub labels: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub room_type: Option<String>,
+    /// The types that a workspace defines, or the server in the row of the nil room. Sorted by name.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub room_types: Vec<RoomType>,
+}
+
+#[doc(hidden)]
+pub type StoredRoomData = Extended<RoomAppData, RoomExtra>;
+
+impl RoomExtra {
+    /// The row of a room that has no data yet.
+    pub fn empty_row(room: RoomId) -> StoredRoomData {
+        Extended { record: RoomAppData { room, ..RoomAppData::default() }, extra: Self::default() }
     }
 }

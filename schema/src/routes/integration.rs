@@ -69,20 +69,20 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `users` scope. The user's WebSockets close with code 4102.");
         post "/v1/server/rooms" => integration::rooms::ensure,
             operation("ensureRoom", "server", Rate::ApiKey, "Get or create a room by your own id")
-            .request::<EnsureRoom>().response::<ServerRoom>().errors(&[Forbidden, NotFound, ReadOnly, Archived, NameTaken, IdConflict])
+            .request::<NewServerRoom>().response::<FullServerRoom>().errors(&[Forbidden, NotFound, ReadOnly, Archived, NameTaken, IdConflict])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms/{room}" => integration::rooms::show,
             operation("serverRoom", "server", Rate::ApiKey, "Get a room")
-            .response::<ServerRoom>().errors(&[Forbidden, NotFound])
+            .response::<FullServerRoom>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms" => integration::lists::rooms,
             operation("serverRooms", "server", Rate::ApiKey, "List rooms")
-            .query(ROOM_FILTERS).response::<ServerRoomList>().errors(&[Forbidden, NotFound])
+            .query(ROOM_FILTERS).response::<FullServerRoomList>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `rooms` scope. Continue until a page has no `cursor`, also after an empty page. \
                 A new room can take a few seconds to appear.");
         patch "/v1/server/rooms/{room}" => integration::rooms::update,
-            operation("updateServerRoom", "server", Rate::ApiKey, "Rename, archive or restore a room")
-            .audited().request::<UpdateRoom>().response::<ServerRoom>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
+            operation("updateServerRoom", "server", Rate::ApiKey, "Rename, archive or restore a room, or set its type")
+            .audited().request::<ChangeServerRoom>().response::<FullServerRoom>().errors(&[Forbidden, NotFound, Archived, ReadOnly])
             .description("Requires an API key with the `rooms` scope. A direct room has no settings.");
         delete "/v1/server/rooms/{room}" => integration::rooms::delete,
             operation("deleteServerRoom", "server", Rate::ApiKey, "Delete a room")
@@ -105,6 +105,19 @@ macro_rules! with_integration_routes {
             operation("setRoomCustom", "server", Rate::ApiKey, "Replace a room's custom data")
             .request::<CustomData>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `rooms` scope.");
+        get "/v1/server/room-types" => integration::room_types::list,
+            operation("roomTypes", "server", Rate::ApiKey, "List room types")
+            .response::<RoomTypeList>().errors(&[Forbidden, NotFound])
+            .description("Requires an API key with the `rooms` scope. It lists the tenant's own types, or without a tenant the server's.");
+        put "/v1/server/room-types/{room_type}" => integration::room_types::put,
+            operation("putRoomType", "server", Rate::ApiKey, "Create or replace a room type")
+            .audited().request::<PutRoomType>().response::<RoomType>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("Requires an API key with the `rooms` scope. The name has 1 to 64 ASCII letters, digits, `-` or `_`. Each tenant \
+                and the server can have 100 types.");
+        delete "/v1/server/room-types/{room_type}" => integration::room_types::delete,
+            operation("deleteRoomType", "server", Rate::ApiKey, "Delete a room type")
+            .audited().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("Requires an API key with the `rooms` scope. Its rooms keep the name, but are no longer limited by this type.");
         get "/v1/server/rooms/{room}/members" => integration::rooms::members,
             operation("serverMembers", "server", Rate::ApiKey, "List members")
             .query(&[CURSOR, LIMIT]).response::<Members>().errors(&[Forbidden, NotFound])

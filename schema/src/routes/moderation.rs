@@ -65,7 +65,7 @@ macro_rules! with_moderation_routes {
 
         get "/v1/rooms/{room}/posting" => moderation::rooms::posting,
             operation("postingStatus", "moderation", Rate::Read, "Get your posting limits")
-            .response::<PostingStatus>().errors(&[NotFound])
+            .response::<FullPostingStatus>().errors(&[NotFound])
             .description("For members, moderators, and signed-in viewers of an open room.");
         put "/v1/rooms/{room}/posting" => moderation::rooms::set_posting,
             operation("setPostingLimits", "moderation", Rate::Event, "Set slow mode and announcement-only mode")

@@ -5,7 +5,7 @@ use super::{CURSOR, LIMIT, Rate, Route, SEARCH, operation, optional, required};
 use crate::ErrorCode::*;
 use crate::RoomSettings;
 use crate::rest::*;
-use crate::server::{RoomState, StateHash};
+use crate::server::StateHash;
 
 /// Sections of the API documents, in order.
 pub const TAGS: &[(&str, &str)] = &[
@@ -150,7 +150,7 @@ macro_rules! with_routes {
             .description("Returns the group of exactly these users and you that has no name, is not archived and admits no viewers. \
                 Concurrent requests get the same group.");
         get "/v1/rooms/{room}" => rooms::show, operation("room", "rooms", Rate::Read, "Get a room and your state in it")
-            .response::<RoomState>().errors(&[NotFound]);
+            .response::<RoomDetails>().errors(&[NotFound]);
         patch "/v1/rooms/{room}" => rooms::change, operation("changeRoom", "rooms", Rate::Event, "Update a room's settings")
             .ordered().request::<RoomSettings>().merge_patch().errors(&[NameTaken])
             .description("`application/json` replaces all settings, so omitted fields are reset. `application/merge-patch+json` \

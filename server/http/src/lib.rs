@@ -50,6 +50,7 @@ mod reactions;
 mod reading;
 pub mod released;
 mod request;
+mod rights;
 mod rooms;
 mod search;
 mod sections;

@@ -5,8 +5,7 @@ use axum::extract::State;
 use features::people::Groups;
 use schema::client::RoomCommand;
 use schema::event::RequestedSettings;
-use schema::rest::{CreateRoom, OpenGroup, OpenedGroup, Rooms};
-use schema::server::RoomState;
+use schema::rest::{CreateRoom, OpenGroup, OpenedGroup, RoomDetails, Rooms};
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings};
 use serde::Deserialize;
 
@@ -39,10 +38,10 @@ pub async fn open_group(
     Ok(Json(groups.open(who.user, body.members).await?))
 }
 
-pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomState>, Problem> {
+pub async fn show(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomDetails>, Problem> {
     let mut state = http.0.node.room(who.user, room).await?;
     http.0.node.set_unread(who.user, std::slice::from_mut(&mut state)).await;
-    Ok(Json(state))
+    Ok(Json(super::rights::details(&http, who.user, state).await?))
 }
 
 #[derive(Deserialize)]

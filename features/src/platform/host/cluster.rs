@@ -23,6 +23,12 @@ impl Host {
         self.node.feature_level() >= level
     }
 
+    /// Whether any member of the cluster runs 0.3.0 or an earlier release, which would not enforce a newer restriction.
+    #[doc(hidden)]
+    pub fn has_older_nodes(&self) -> bool {
+        self.node.reader().has_older_nodes()
+    }
+
     /// Waits until every node of the cluster supports the level.
     pub async fn until_level(&self, level: FeatureLevel) {
         while !self.has_level(level) {

@@ -2,7 +2,7 @@
 
 mod html;
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeMap, HashMap, HashSet};
 
 use anyhow::Context as _;
 use schema::authz::Action;
@@ -13,8 +13,9 @@ use schema::{ErrorCode, EventBody, FileId, RoomId, RoomKind, UserId};
 use store::RecordsExt;
 
 use super::context::Context;
-use super::model::{ARCHIVE_VERSION, Author, File, Item, MANIFEST, Message, Room};
+use super::model::{ARCHIVE_VERSION, Author, File, Item, MANIFEST, Message, ROOM_TYPES, Room};
 use crate::Error;
+use crate::moderation::room_types;
 use crate::platform::host::{Host, View};
 use crate::platform::zip::{Sender, ZipStream};
 use crate::tenants::Tenants;
@@ -37,9 +38,11 @@ pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<
 pub async fn run(cx: &Context, rooms: Vec<RoomId>, reader: Option<UserId>, sender: Sender) -> anyhow::Result<()> {
     let mut archive = Archive { cx, reader, zip: ZipStream::new(sender), authors: html::Authors::new(), files: HashSet::new() };
     let (mut workspace, mut index) = (None, Vec::new());
+    let mut types = BTreeMap::new();
     for id in rooms {
         let view = cx.host.room(id).await?.context("a room is missing")?;
         let room = archive.describe(id, &view).await?;
+        types.extend(room_types::definition(&cx.host, id).await?.map(|room_type| (id.to_string(), room_type)));
         if view.kind == RoomKind::Workspace {
             workspace = Some(room);
             continue;
@@ -52,6 +55,9 @@ pub async fn run(cx: &Context, rooms: Vec<RoomId>, reader: Option<UserId>, sende
     let authors = archive.authors.into_values().map(Item::Author);
     let manifest = lines([Item::Version(ARCHIVE_VERSION)].into_iter().chain(authors).chain(workspace.map(Item::Room)));
     archive.zip.add_text(MANIFEST, &manifest).await?;
+    if !types.is_empty() {
+        archive.zip.add_text(ROOM_TYPES, &schema::wire::to_json(&types)).await?;
+    }
     index.sort_by(|one, other| one.1.cmp(&other.1));
     archive.zip.add_text("index.html", html::index(&index).as_bytes()).await?;
     archive.zip.finish().await

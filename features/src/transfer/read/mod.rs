@@ -19,7 +19,7 @@ use std::path::Path;
 
 use anyhow::{bail, ensure};
 
-use super::model::{ARCHIVE_VERSION, Author, Item, MANIFEST};
+use super::model::{ARCHIVE_VERSION, Author, Item, MANIFEST, ROOM_TYPES};
 use super::report::Options;
 use coverage::omitted;
 use json::Sink;
@@ -119,7 +119,8 @@ impl Export {
             Format::Archive => read_archive(source, &self.entries, sink)?,
         }
         let mut unread = source.names("", "");
-        unread.retain(|name| !(used.lock().contains(name) || self.format == Format::Archive && name.ends_with(".html")));
+        let is_for_readers = |name: &str| self.format == Format::Archive && (name.ends_with(".html") || name == ROOM_TYPES);
+        unread.retain(|name| !(used.lock().contains(name) || is_for_readers(name)));
         for name in unread {
             let is_day = self.format == Format::Slack && slack::is_day(&name);
             sink(omitted(

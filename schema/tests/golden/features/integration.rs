@@ -1,6 +1,7 @@
 //! Record samples for the server API, webhooks and bots.
 
 use schema::IntegrationId;
+use schema::authz::Right;
 use schema::content::Custom;
 use schema::record::*;
 use schema::rest;
@@ -44,5 +45,10 @@ pub fn records() {
 
     let custom: Custom = schema::wire::from_json(br#"{"plan":"pro"}"#).unwrap();
     check("user_app_data", &UserAppData { user: ann(), custom: custom.clone() });
-    check("room_app_data", &RoomAppData { room: room(), external_id: Some("ticket-42".into()), custom: Some(custom) });
+    let record = RoomAppData { room: room(), external_id: Some("ticket-42".into()), custom: Some(custom) };
+    check("room_app_data", &record);
+    let member = Some(rest::RoleRights { allow: Some(vec![Right::Post]), deny: vec![Right::DeleteOthers] });
+    let room_types = vec![rest::RoomType { name: "ticket".into(), owner: None, moderator: None, member, guest: None }];
+    let extra = RoomExtra { labels: vec!["open".into()], room_type: Some("ticket".into()), room_types };
+    check_extended("room_extra", &StoredRoomData { record, extra });
 }

@@ -9,6 +9,7 @@ mod external;
 pub mod incoming;
 pub mod lists;
 pub mod messages;
+pub mod room_types;
 pub mod rooms;
 pub mod signals;
 pub mod streams;

@@ -3,9 +3,12 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use features::moderation::Moderation;
 use schema::authz::Action;
 use schema::client::RoomCommand;
-use schema::rest::{ApiScope, BatchResults, ChangeMembers, CustomData, EnsureRoom, MemberEntry, Members, ServerRoom, UpdateRoom};
+use schema::rest::{
+    ApiScope, BatchResults, ChangeMembers, ChangeServerRoom, CustomData, FullServerRoom, MemberEntry, Members, NewServerRoom,
+};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Api, ServerKey, users};
@@ -20,28 +23,32 @@ pub async fn ensure(
     State(http): State<Http>,
     key: ServerKey,
     Service(api): Api,
-    Body(body): Body<EnsureRoom>,
-) -> Result<Json<ServerRoom>, Problem> {
+    Body(body): Body<NewServerRoom>,
+) -> Result<Json<FullServerRoom>, Problem> {
     key.require(ApiScope::Rooms)?;
     if let Some(owner) = body.owner {
         users::find(&http, owner).await?;
     }
-    Ok(Json(api.rooms.ensure_in(key.workspace(), body).await?))
+    Ok(Json(api.rooms.ensure_full(key.workspace(), body).await?))
 }
 
-pub async fn show(key: ServerKey, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<ServerRoom>, Problem> {
+pub async fn show(key: ServerKey, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<FullServerRoom>, Problem> {
     key.require(ApiScope::Rooms)?;
-    Ok(Json(api.rooms.get(room).await?))
+    Ok(Json(api.rooms.describe(room).await?))
 }
 
 pub async fn update(
     key: ServerKey,
     Service(api): Api,
+    Service(moderation): Service<Moderation>,
     Params(room): Params<RoomId>,
-    Body(body): Body<UpdateRoom>,
-) -> Result<Json<ServerRoom>, Problem> {
+    Body(body): Body<ChangeServerRoom>,
+) -> Result<Json<FullServerRoom>, Problem> {
     key.require(ApiScope::Rooms)?;
-    Ok(Json(api.rooms.update(room, body).await?))
+    if let Some(name) = &body.room_type {
+        audit::target("room_type", name);
+    }
+    Ok(Json(api.rooms.change(room, body, &moderation.room_types).await?))
 }
 
 pub async fn delete(State(http): State<Http>, key: ServerKey, Params(room): Params<RoomId>, header: Key) -> Result<Ack, Problem> {

@@ -7,7 +7,7 @@ use axum::http::StatusCode;
 use features::moderation::Moderation;
 use features::tenants::Tenants;
 use schema::authz::Action;
-use schema::rest::{BulkDelete, BulkDeleted, PostingLimits, PostingStatus};
+use schema::rest::{BulkDelete, BulkDeleted, FullPostingStatus, PostingLimits};
 use schema::{ErrorCode, RoomId};
 
 use super::access::Moderator;
@@ -21,7 +21,7 @@ pub async fn posting(
     who: Moderator,
     Service(moderation): Service<Moderation>,
     Params(room): Params<RoomId>,
-) -> Result<Json<PostingStatus>, Problem> {
+) -> Result<Json<FullPostingStatus>, Problem> {
     let node = &http.0.node;
     if http.service::<Tenants>()?.hides(who.user, room).await? {
         return Err(ErrorCode::NotFound.into());
@@ -31,7 +31,9 @@ pub async fn posting(
     {
         node.authorize(who.user, room, Action::ReviewModeration).await?;
     }
-    Ok(Json(moderation.settings.posting_status(room, who.user).await?))
+    let status = moderation.settings.posting_status(room, who.user).await?;
+    let denied = crate::rights::denied(&http, &moderation, who.user, room).await?;
+    Ok(Json(FullPostingStatus { status, denied }))
 }
 
 pub async fn set_posting(

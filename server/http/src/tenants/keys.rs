@@ -20,8 +20,23 @@ use crate::{Http, Problem, json};
 /// That of a batch, the largest JSON body.
 const BODY_BYTES_MAX: usize = 4 << 20;
 /// Fields and query parameters whose values may look like ids, but name no user or room.
-const NOT_IDS: &[&str] =
-    &["attachments", "cursor", "custom", "data", "device", "display", "external_id", "issuer", "key", "kind", "name", "q", "text", "topic"];
+const NOT_IDS: &[&str] = &[
+    "attachments",
+    "cursor",
+    "custom",
+    "data",
+    "device",
+    "display",
+    "external_id",
+    "issuer",
+    "key",
+    "kind",
+    "name",
+    "q",
+    "room_type",
+    "text",
+    "topic",
+];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Rule {
@@ -43,6 +58,7 @@ fn rule(route: &Route) -> Option<Rule> {
         "serverRoomAccess" | "setServerRoomAccess" | "createViewerToken" => Rule::Own,
         "serverUsers" | "signalUser" | "updateServerRoom" | "deleteServerRoom" | "signalRoom" => Rule::Own,
         "postSystemMessage" | "serverEdit" | "removeServerRoomPicture" => Rule::Own,
+        "roomTypes" | "putRoomType" | "deleteRoomType" => Rule::Own,
         "serverRooms" | "ensureRoom" | "changeMembers" => Rule::Members,
         "putSanction" | "bulkDelete" | "postingStatus" | "setPostingLimits" | "setServerRoomPicture" => Rule::Path,
         "sanctions" | "liftSanction" | "auditLog" | "reports" | "report" | "resolveReport" => Rule::Scoped,

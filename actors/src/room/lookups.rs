@@ -1,0 +1,65 @@
+//! Pure. What the rules look up among a request's fetched facts. A missing fact is an error that names it.
+
+use schema::authz::Workspace;
+use schema::{ErrorCode, RoomId, UserId};
+
+use super::core::{Fact, Facts, Need};
+use super::rules::{Check, Verdict, refuse};
+use super::state::State;
+use crate::error::Refused;
+
+pub fn workspace(facts: &Facts, workspace: RoomId, user: UserId) -> Check<(Workspace, bool)> {
+    let known = facts.iter().find_map(|fact| match fact {
+        Fact::Workspace { access, is_workspace } => Some((*access, *is_workspace)),
+        _ => None,
+    });
+    known.ok_or(Verdict::Need(Need::Workspace { workspace, user }))
+}
+
+/// Added users must have accounts, or a mistyped ID would stay a member for ever. Workspace members need no such check.
+pub fn require_accounts(facts: &Facts, users: &[UserId], why: &'static str) -> Check<()> {
+    if users.is_empty() {
+        return Ok(());
+    }
+    match facts.iter().find_map(|fact| match fact {
+        Fact::People { users: queried, known } if queried == users => Some(*known),
+        _ => None,
+    }) {
+        Some(true) => Ok(()),
+        Some(false) => refuse(Refused { code: ErrorCode::NotFound, why }),
+        None => Err(Verdict::Need(Need::People { users: users.to_vec() })),
+    }
+}
+
+/// Errors: `not_found` if a user is not in the workspace, or the fact that must be fetched first.
+pub fn require_workspace_members(facts: &Facts, workspace: RoomId, users: Vec<UserId>) -> Check<()> {
+    match facts.iter().find_map(|fact| match fact {
+        Fact::Colleagues { workspace: id, users: queried, are } if *id == workspace && *queried == users => Some(*are),
+        _ => None,
+    }) {
+        Some(true) => Ok(()),
+        Some(false) => refuse(Refused { code: ErrorCode::NotFound, why: "the user is not a member of the channel's workspace" }),
+        None => Err(Verdict::Need(Need::Colleagues { workspace, users })),
+    }
+}
+
+/// The author of the message at `target`. Errors: `not_found` if there is no such message or it is deleted.
+pub fn message_author(state: &State, facts: &Facts, target: u64) -> Check<UserId> {
+    if target == 0 || target > state.head {
+        return refuse(ErrorCode::NotFound);
+    }
+    if state.is_deleted(target) {
+        return refuse(ErrorCode::NotFound);
+    }
+    if let Some(event) = state.recent(target) {
+        return if event.body.is_message() { Ok(event.user) } else { refuse(ErrorCode::NotFound) };
+    }
+    match facts.iter().find_map(|fact| match fact {
+        Fact::Target { seq, author } if *seq == target => Some(*author),
+        _ => None,
+    }) {
+        Some(Some(author)) => Ok(author),
+        Some(None) => refuse(ErrorCode::NotFound),
+        None => Err(Verdict::Need(Need::Target { seq: target })),
+    }
+}
