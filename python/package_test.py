@@ -69,6 +69,18 @@ class PackageTest(unittest.TestCase):
         client.delete_room(room)
         self.assertRaises(ApiError, client.room, room)
 
+    def test_labels_and_hiding_filter_an_inbox(self):
+        agent = client.upsert_user("agent")["id"]
+        room, acting = client.ensure_room("labelled", members=[agent], labels=["open"]), client.as_user(agent)
+        self.assertEqual(room["labels"], ["open"])
+        self.assertRaises(TypeError, client.set_room_labels, room["id"], "closed")
+        client.set_room_labels(room["id"], ["vip", "closed"])
+        self.assertEqual(acting.inbox(labels=["open"])["rooms"], [])
+        acting.hide(ext("labelled"))
+        self.assertEqual([len(acting.inbox(hidden=hidden)["rooms"]) for hidden in (False, True)], [0, 1])
+        acting.unhide(room["id"])
+        self.assertEqual(acting.inbox(labels=["closed", "vip"])["rooms"][0]["labels"], ["closed", "vip"])
+
     def test_open_rooms_and_viewer_tokens(self):
         room = client.ensure_room("webinar")["id"]
         self.assertEqual(client.access(room), {"viewers": "closed", "post": False, "react": False})

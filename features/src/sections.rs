@@ -4,7 +4,7 @@ use std::collections::HashSet;
 
 use schema::level::FeatureLevel;
 use schema::limits::NAME_CHARS_MAX;
-use schema::record::{Record, SectionsRow};
+use schema::record::{Record, SectionsRow, StoredSections};
 use schema::rest::{SetSidebarSections, SidebarSection, SidebarSections};
 use schema::{ErrorCode, UserId};
 use serde_json::{Value, json};
@@ -22,8 +22,9 @@ pub struct Sections {
     host: Host,
 }
 
-fn empty(user: UserId) -> SectionsRow {
-    SectionsRow { user, ..SectionsRow::default() }
+/// The row also holds the user's hidden rooms.
+pub(crate) fn empty(user: UserId) -> StoredSections {
+    StoredSections { record: SectionsRow { user, ..SectionsRow::default() }, ..StoredSections::default() }
 }
 
 impl Sections {
@@ -32,14 +33,15 @@ impl Sections {
     }
 
     pub async fn get(&self, user: UserId) -> Result<SidebarSections, Error> {
-        let row = rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user)).await?;
+        let row = rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user)).await?.record;
         Ok(SidebarSections { version: row.version, sections: row.sections })
     }
 
     /// A request that changes nothing succeeds with any version, so it can be retried.
     pub async fn set(&self, user: UserId, request: SetSidebarSections) -> Result<SidebarSections, Error> {
         validate(&request.sections)?;
-        let replace = |row: &mut SectionsRow| {
+        let replace = |stored: &mut StoredSections| {
+            let row = &mut stored.record;
             if row.sections != request.sections {
                 if row.version != request.version {
                     return Err(Error::new(ErrorCode::IdConflict, "field `version`: the sections have changed; read them again"));

@@ -14,6 +14,13 @@ def ext(external_id: str | int) -> str:
     return "ext:" + quote(str(external_id), safe="")
 
 
+def label_list(labels: Sequence[str]) -> list[str]:
+    """A string is a sequence too, and would become one label per character."""
+    if isinstance(labels, str):
+        raise TypeError("`labels` must be a list of strings, not one string")
+    return list(labels)
+
+
 class ActingUser:
     """Acts as one user, with that user's permissions in each room. Get one from `Client.as_user`."""
 
@@ -42,10 +49,28 @@ class ActingUser:
         """Set the profile picture from a JPEG, PNG, WebP or GIF image. None removes it."""
         self.request("DELETE" if image is None else "PUT", "/v1/me/picture", image, retry=True)
 
-    def inbox(self, *, unread: bool | None = None, archived: bool | None = None, cursor: str | None = None, limit: int = 50) -> InboxPage:
-        """Return a page of the user's rooms, the most recently active first."""
-        path = with_query("/v1/inbox", unread=unread, archived=archived, cursor=cursor, limit=limit)
+    def inbox(
+        self,
+        *,
+        unread: bool | None = None,
+        archived: bool | None = None,
+        labels: Sequence[str] = (),
+        hidden: bool = False,
+        cursor: str | None = None,
+        limit: int = 50,
+    ) -> InboxPage:
+        """Return a page of the user's rooms that have all `labels`, the most recently active first. `hidden` lists only hidden ones."""
+        wanted = ",".join(label_list(labels)) or None
+        path = with_query("/v1/inbox", unread=unread, archived=archived, labels=wanted, hidden=hidden or None, cursor=cursor, limit=limit)
         return cast(InboxPage, self.request("GET", path, retry=True))
+
+    def hide(self, room: str, *, ordinal: int | None = None) -> None:
+        """Hide a room from the user's inbox until its next message. With an `ordinal`, a later message keeps it listed."""
+        self.request("PUT", with_query(f"/v1/me/hidden/{room}", ordinal=ordinal), retry=True)
+
+    def unhide(self, room: str) -> None:
+        """Return a hidden room to the user's inbox."""
+        self.request("DELETE", f"/v1/me/hidden/{room}", retry=True)
 
     def unread(self, *, cursor: str | None = None) -> UnreadCounts:
         """Return a page of the user's rooms with unread messages."""

@@ -5,7 +5,7 @@ from typing import Any, Literal, cast
 from urllib.parse import unquote
 from uuid import uuid4
 
-from .acting import ActingUser
+from .acting import ActingUser, label_list
 from .models import (
     BatchResults,
     Bot,
@@ -78,10 +78,11 @@ class Client(Transport):
         owner: str | None = None,
         members: Sequence[str] = (),
         custom: Json | None = None,
+        labels: Sequence[str] = (),
     ) -> Room:
         """Return the room with this id in your system. The other arguments apply only if it has to be created."""
         room = {"external_id": str(external_id), "kind": kind, "settings": {"name": name, **(settings or {})}}
-        body = {**room, "owner": owner, "members": list(members), "custom": custom}
+        body = {**room, "owner": owner, "members": list(members), "custom": custom, "labels": label_list(labels) or None}
         return cast(Room, self.request("POST", "/v1/server/rooms", body, retry=True))
 
     def room(self, room: str) -> Room:
@@ -122,6 +123,10 @@ class Client(Transport):
 
     def set_room_custom(self, room: str, custom: Json) -> None:
         self.request("PUT", f"/v1/server/rooms/{room}/custom", {"custom": custom}, retry=True)
+
+    def set_room_labels(self, room: str, labels: Sequence[str]) -> None:
+        """Replace the labels by which members filter their inboxes: at most 16, of up to 64 bytes without commas or white space."""
+        self.request("PUT", f"/v1/server/rooms/{room}/labels", {"labels": label_list(labels)}, retry=True)
 
     def access(self, room: str) -> RoomAccess:
         return cast(RoomAccess, self.request("GET", f"/v1/server/rooms/{room}/access", retry=True))

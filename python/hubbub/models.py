@@ -33,6 +33,7 @@ class Room(TypedDict):
     members: int
     head: int
     custom: Json
+    labels: NotRequired[list[str]]
     created: bool
 
 

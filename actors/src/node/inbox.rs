@@ -1,8 +1,9 @@
 //! A user's rooms by recent activity, unread counts, and pages of messages. Everything is computed at read time, with bounded work.
 
 use std::cmp::Reverse;
+use std::collections::HashMap;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::{BoxFuture, join_all, try_join_all};
 use schema::peer::SessionRoom;
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
@@ -53,6 +54,16 @@ impl InboxQuery {
     }
 }
 
+/// Filters an inbox by data that a feature stores.
+#[doc(hidden)]
+pub trait RoomSelection: Sync {
+    /// Runs for each of the user's rooms, so it must be cheap. A room that fails does not count as examined.
+    fn admits(&self, room: RoomId, ordinal: u64) -> bool;
+
+    /// Whether each room matches, in the same order. It gets only admitted rooms, and only as many as the page needs.
+    fn matches<'a>(&'a self, rooms: &'a [RoomId]) -> BoxFuture<'a, Result<Vec<bool>, store::Error>>;
+}
+
 #[derive(Clone, Debug)]
 pub struct InboxEntry {
     /// Includes `unread`.
@@ -66,13 +77,24 @@ pub struct InboxEntry {
 impl Node {
     /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages.
     pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
-        self.inbox_page(user, query, Counted::All).await
+        self.inbox_page(user, query, Counted::All, None).await
+    }
+
+    /// Like `inbox`, for the rooms of `selection`.
+    #[doc(hidden)]
+    pub async fn selected_inbox(
+        &self,
+        user: UserId,
+        query: InboxQuery,
+        selection: &dyn RoomSelection,
+    ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
+        self.inbox_page(user, query, Counted::All, Some(selection)).await
     }
 
     /// Like `inbox`, but replies that were sent only to a thread are uncounted too, except in direct rooms.
     #[doc(hidden)]
     pub async fn timeline_inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
-        self.inbox_page(user, query, Counted::Timeline).await
+        self.inbox_page(user, query, Counted::Timeline, None).await
     }
 
     async fn inbox_page(
@@ -80,6 +102,7 @@ impl Node {
         user: UserId,
         query: InboxQuery,
         counted: Counted,
+        selection: Option<&dyn RoomSelection>,
     ) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
         self.services.shed.check(Class::History)?;
         let mut listed = self.services.sessions.rooms_of(user).await?;
@@ -89,7 +112,8 @@ impl Node {
         let mut candidates: Vec<(InboxPosition, &SessionRoom)> = Vec::new();
         for (entry, (_, ordinal, at)) in listed.iter().zip(activity) {
             let (position, may_be_unread) = ((at, entry.room), ordinal > entry.mark.ordinal || entry.unread_from.is_some());
-            if query.after.is_none_or(|after| position < after) && (may_be_unread || query.unread == UnreadFilter::Any) {
+            let is_admitted = selection.is_none_or(|selection| selection.admits(entry.room, ordinal));
+            if is_admitted && query.after.is_none_or(|after| position < after) && (may_be_unread || query.unread == UnreadFilter::Any) {
                 candidates.push((position, entry));
             }
         }
@@ -97,11 +121,20 @@ impl Node {
         let (mut page, mut examined, end) = (Vec::new(), 0, candidates.len().min(EXAMINED_MAX));
         while page.len() < query.limit && examined < end {
             let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
-            let reads: Vec<_> = batch.iter().map(|(_, entry)| self.inbox_entry(user, entry, &query, counted)).collect();
-            for entry in try_join_all(reads).await? {
+            let rooms: Vec<RoomId> = batch.iter().map(|(_, entry)| entry.room).collect();
+            let matches = match selection {
+                Some(selection) => selection.matches(&rooms).await.map_err(code_of)?,
+                None => vec![true; rooms.len()],
+            };
+            let matching: Vec<usize> = (0..batch.len()).filter(|index| matches[*index]).collect();
+            let reads: Vec<_> = matching.into_iter().map(|index| self.inbox_entry(user, batch[index].1, &query, counted)).collect();
+            let mut entries = try_join_all(reads).await?.into_iter();
+            for is_match in matches {
                 if page.len() < query.limit {
                     examined += 1;
-                    page.extend(entry);
+                    if is_match {
+                        page.extend(entries.next().flatten());
+                    }
                 }
             }
         }
@@ -126,6 +159,16 @@ impl Node {
         let state = room_state(user, &entry, &view);
         let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
         Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, view }))
+    }
+
+    /// Returns the ordinal of each of `rooms` that the user is in.
+    #[doc(hidden)]
+    pub async fn ordinals(&self, user: UserId, mut rooms: Vec<RoomId>) -> Result<HashMap<RoomId, u64>, ErrorCode> {
+        rooms.sort_unstable();
+        let listed = self.services.sessions.rooms_of(user).await?;
+        let joined: Vec<RoomId> = listed.iter().map(|entry| entry.room).filter(|room| rooms.binary_search(room).is_ok()).collect();
+        let activity = self.reader().activity_of(&joined).await.map_err(code_of)?;
+        Ok(joined.into_iter().zip(activity).map(|(room, (_, ordinal, _))| (room, ordinal)).collect())
     }
 
     /// Returns the room's last message, and its first members.

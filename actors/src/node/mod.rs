@@ -43,6 +43,8 @@ use crate::session::SessionMessage;
 
 pub use crate::connect::ConnectRequest;
 pub use crate::deprecated::node::*;
+#[doc(hidden)]
+pub use inbox::RoomSelection;
 pub use inbox::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
 pub use load::Load;
 pub use observe::NodeMetrics;

@@ -2,10 +2,12 @@
 
 use std::cmp::Reverse;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use actors::history::{AnnotatedMessages, PageStart};
-use actors::node::{InboxQuery, UnreadFilter};
+use actors::node::{InboxQuery, RoomSelection, UnreadFilter};
 use actors::{Config, Node};
+use futures_util::future::BoxFuture;
 use schema::client::RoomCommand;
 use schema::fate::Removal;
 use schema::record::{RoomListEntry, Table};
@@ -100,6 +102,32 @@ async fn filters_select_rooms() {
     assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { unread: UnreadFilter::Unread, ..all }).await, [groups[0]]);
     assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { unread: UnreadFilter::AboveMarker, ..all }).await.len(), 2);
     assert_eq!(all_pages(&fixture.node, user(2), InboxQuery { workspace: Some(workspace), ..all }).await, []);
+}
+
+/// Admits every room but the first 500 that `Uuid::from_u128` numbers, matches none, and counts the rooms that it tests.
+struct NoMatches(AtomicUsize);
+
+impl RoomSelection for NoMatches {
+    fn admits(&self, room: RoomId, _: u64) -> bool {
+        room.0.as_u128() > 500
+    }
+
+    fn matches<'a>(&'a self, rooms: &'a [RoomId]) -> BoxFuture<'a, Result<Vec<bool>, store::Error>> {
+        self.0.fetch_add(rooms.len(), Ordering::Relaxed);
+        Box::pin(std::future::ready(Ok(vec![false; rooms.len()])))
+    }
+}
+
+#[tokio::test]
+async fn a_page_tests_at_most_a_thousand_rooms_and_the_next_continues_there() {
+    let fixture = TestNode::new().await;
+    let entry = |number| RoomListEntry { user: user(1), room: RoomId(Uuid::from_u128(number)), role: Role::Member, seq: 1 };
+    fixture.store.put_many((1..=1_700).map(|number| Write::put(&entry(number), 1)).collect()).await.unwrap();
+    let selection = NoMatches(AtomicUsize::new(0));
+    let (page, after) = fixture.node.selected_inbox(user(1), page_of(50), &selection).await.unwrap();
+    assert_eq!((page.len(), after.is_some(), selection.0.swap(0, Ordering::Relaxed)), (0, true, 1_000));
+    let (page, after) = fixture.node.selected_inbox(user(1), InboxQuery { after, ..page_of(50) }, &selection).await.unwrap();
+    assert_eq!((page.len(), after, selection.0.into_inner()), (0, None, 200));
 }
 
 #[tokio::test]

@@ -1,14 +1,20 @@
-//! Completes inbox pages and transcripts: finished messages, the names of their users, and an application's data about rooms.
+//! Filters and completes inbox pages and transcripts: labels, hidden rooms, finished messages, users' names and an application's room data.
 
 mod finish;
+mod hidden;
+mod selection;
 
 use std::collections::{BTreeSet, HashMap};
 
-use schema::record::{ManagedAccount, RoomAppData, User};
+use schema::record::{ManagedAccount, RoomAppData, StoredRoomData, User};
 use schema::rest::Participant;
 use schema::{RoomId, UserId};
 
 pub use finish::finish;
+#[doc(hidden)]
+pub use hidden::HiddenRooms;
+#[doc(hidden)]
+pub use selection::Selection;
 
 use crate::Host;
 use crate::tenants::split_issuer;
@@ -51,7 +57,13 @@ pub async fn participants(
 
 /// The external ID and custom data of each room, in the same order.
 pub async fn room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<RoomAppData>, store::Error> {
+    Ok(stored_room_data(host, rooms).await?.into_iter().map(|stored| stored.record).collect())
+}
+
+/// Like [`room_data`], with each room's labels.
+#[doc(hidden)]
+pub async fn stored_room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<StoredRoomData>, store::Error> {
     let keys = rooms.iter().map(|room| RoomAppData::key_of(*room)).collect();
-    let rows = host.labels::<RoomAppData>(keys).await?;
+    let rows = host.labels::<StoredRoomData>(keys).await?;
     Ok(rows.into_iter().map(Option::unwrap_or_default).collect())
 }

@@ -1,18 +1,21 @@
-//! An application's own data about users and rooms: custom JSON and external room ids.
+//! An application's own data about users and rooms: custom JSON, external room ids and labels.
 
 use std::sync::Arc;
 
 use quick_cache::sync::Cache;
 use schema::content::Custom;
 use schema::record::{RoomAppData, RoomExtra, StoredRoomData, UserAppData};
-use schema::{RoomId, UserId};
+use schema::{ErrorCode, RoomId, UserId};
 use serde_json::Value;
 use uuid::Version;
 
+use super::labels::normalize_labels;
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
 use crate::{Error, Host};
 
+/// Tells a room's members that its custom data or labels have changed.
+const SIGNAL: &str = "room_data";
 const CACHED_IDS: usize = 10_000;
 /// The name-based version. Clients may only create version 7 ids, and version 8 is reserved for direct rooms.
 const EXTERNAL_VERSION: Version = Version::Sha1;
@@ -53,9 +56,30 @@ impl AppData {
         self.update_room(room, |data| data.record.custom = Some(custom.clone())).await
     }
 
+    /// Errors: `bad_request` for invalid labels, and `unavailable` during a rolling upgrade.
+    #[doc(hidden)]
+    pub async fn set_labels(&self, room: RoomId, labels: Vec<String>) -> Result<(), Error> {
+        let labels = normalize_labels(labels)?;
+        self.require_labels_supported()?;
+        self.update_room(room, |data| data.extra.labels.clone_from(&labels)).await
+    }
+
+    /// An older node drops the labels when it writes the row.
+    pub(super) fn require_labels_supported(&self) -> Result<(), Error> {
+        if self.host.has_older_nodes() {
+            return Err(Error::new(ErrorCode::Unavailable, "labels become available once every node of the cluster is upgraded"));
+        }
+        Ok(())
+    }
+
     async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {
         let updated = rows::edit(&self.host, RoomExtra::empty_row(room), change).await;
+        // Before the signal, so that a client that reloads does not get the cached row.
         self.host.labels_changed(room.0);
+        // A write that failed may still have happened, and its retry would then change nothing.
+        if !updated.as_ref().is_ok_and(|(before, after)| looks_same(before, after)) {
+            self.host.signal_room(room, SIGNAL, "");
+        }
         Ok(updated.map(drop)?)
     }
 
@@ -79,6 +103,12 @@ impl AppData {
         }
         Ok(self.room(room).await?.external_id.inspect(|id| self.external_ids.insert(room, id.clone())))
     }
+}
+
+/// Whether members see the same custom data and labels in both.
+fn looks_same(before: &StoredRoomData, after: &StoredRoomData) -> bool {
+    let custom = |data: &StoredRoomData| data.record.custom.clone().unwrap_or_default();
+    custom(before) == custom(after) && before.extra.labels == after.extra.labels
 }
 
 impl PersonalData for AppData {

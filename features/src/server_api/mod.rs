@@ -3,10 +3,12 @@
 mod app_data;
 pub mod batch;
 mod keys;
+mod labels;
 mod list;
 mod rooms;
 
 pub use app_data::{AppData, room_id};
 pub use keys::{ApiKeys, KEY_PREFIX};
+pub(crate) use labels::normalize_labels;
 pub use list::RoomFilter;
 pub use rooms::ServerRooms;

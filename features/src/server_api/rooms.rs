@@ -14,6 +14,7 @@ use uuid::Uuid;
 
 use super::app_data::AppData;
 use super::batch::{self, Item};
+use super::labels::normalize_labels;
 use crate::integrations::validate;
 use crate::moderation::room_types::{self, RoomTypes};
 use crate::tenants::{Tenants, prepare_room, room_id_in};
@@ -69,11 +70,15 @@ impl ServerRooms {
         let NewServerRoom { external_id, kind, settings, owner, members, custom, room_type, labels } = request;
         validate::line("external_id", &external_id, 1..=512)?;
         validate::require(kind != Some(RoomKind::Direct), "field `kind`: a direct room cannot have an external id; use a group of two")?;
+        let labels = normalize_labels(labels)?;
         let (room, mut created) = (room_id_in(tenant, &external_id), false);
         if self.host.room(room).await?.is_none() {
             let kind = kind.unwrap_or(RoomKind::Group);
             if let Some(name) = &room_type {
                 room_types::require_usable(&self.host, tenant.or(settings.workspace), name).await?;
+            }
+            if !labels.is_empty() {
+                self.data.require_labels_supported()?;
             }
             prepare_room(&self.host, tenant, room, kind).await?;
             // Stored first, so that the webhook for the room's first event can name it, and the room is never without its type.
@@ -92,7 +97,9 @@ impl ServerRooms {
         // Also for an existing room, so that a retry completes an interrupted request.
         let first = |data: &mut StoredRoomData| {
             data.record.custom = Some(custom.clone().unwrap_or_default());
-            data.extra.labels.clone_from(&labels);
+            if data.extra.labels.is_empty() {
+                data.extra.labels.clone_from(&labels);
+            }
         };
         self.data.initialize_room(room, &external_id, first).await?;
         let mut described = self.describe(room).await?;

@@ -6,6 +6,7 @@ mod counting;
 mod failover;
 mod feed;
 mod fixture;
+mod inbox_filters;
 mod inboxes;
 mod jobs;
 mod labels;

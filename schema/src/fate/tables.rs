@@ -96,7 +96,7 @@ impl Table {
                 text([Removed, unsent, Unrelated], Some("scheduled_messages.json"), "100 messages and 256 KiB per user")
             }
             Reminders => ids([Removed, IdsRemain, IdsRemain], Some("reminders.json"), "200 per user"),
-            SidebarSections => text(USER, Some("sidebar_sections.json"), "100 sections and 1,000 rooms per user"),
+            SidebarSections => text(USER, Some("sidebar_sections.json"), "100 sections, 1,000 rooms and 2,000 hidden rooms per user"),
             NotifyAccounts | NotifyState => text([Removed, IdsRemain, Unrelated], Some("notifications.json"), "One bounded row per user"),
             NotifyInbox => ids([Removed, IdsRemain, IdsRemain], Some("notifications.json"), "Entries expire"),
             NotifyOutcomes | NotifyExpiry => ids(POSITIONS, None, "Entries expire"),

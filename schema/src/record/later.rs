@@ -58,3 +58,15 @@ impl Record for SectionsRow {
         Key::new(Self::TABLE, &[self.user.as_bytes()], &[])
     }
 }
+
+/// Extends [`SectionsRow`].
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SectionsExtra {
+    /// The rooms that the user has hidden from the inbox. Each is hidden until its ordinal exceeds this one.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub hidden: Vec<(RoomId, u64)>,
+}
+
+#[doc(hidden)]
+pub type StoredSections = super::Extended<SectionsRow, SectionsExtra>;

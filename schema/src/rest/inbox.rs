@@ -106,3 +106,35 @@ response_bodies! {
         own: bool,
     }
 }
+
+response_bodies! {
+    /// A page of a user's rooms, the most recently active first.
+    #[doc(hidden)]
+    #[cfg_attr(feature = "generate", schemars(rename = "InboxPage"))]
+    FullInboxPage {
+        rooms: Vec<FullInboxRoom>,
+        /// Absent on the last page. A filtered page can be short or empty and still have one.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        cursor: Option<String>,
+    }
+    /// A room's state, with what a conversation list shows.
+    #[doc(hidden)]
+    #[cfg_attr(feature = "generate", schemars(rename = "InboxRoom"))]
+    FullInboxRoom {
+        #[serde(flatten)]
+        row: InboxRoom,
+        /// Sorted. Absent if the room has none.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        labels: Vec<String>,
+    }
+}
+
+request_bodies! {
+    /// Replaces all of a room's labels.
+    #[doc(hidden)]
+    RoomLabels {
+        /// Each has 1 to 64 bytes, without commas or white space.
+        #[cfg_attr(feature = "generate", schemars(length(min = 0, max = 16)))]
+        labels: Vec<String>,
+    }
+}

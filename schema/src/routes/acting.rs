@@ -57,6 +57,8 @@ const MESSAGES: &[&str] = &[
     "read",
     "receipts",
     "inbox",
+    "hideRoom",
+    "unhideRoom",
     "unreadCounts",
     "search",
     "threadSummaries",

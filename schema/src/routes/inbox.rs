@@ -1,4 +1,4 @@
-//! Routes for a user's inbox and unread counts, and for history as finished messages.
+//! Routes for a user's inbox and unread counts, for rooms' labels, and for history as finished messages.
 
 use super::{CURSOR, LIMIT, Parameter, Rate, Route, operation, optional};
 use crate::ErrorCode::*;
@@ -21,12 +21,26 @@ macro_rules! with_inbox_routes {
                     optional("workspace", "string", "Only the channels of this workspace."),
                     optional("archived", "boolean", "Only archived rooms, or only the others."),
                     optional("unread", "boolean", "Only rooms with unread messages."),
+                    optional("labels", "string", "Only rooms with all of these labels, separated by commas."),
+                    optional("hidden", "boolean", "Only the rooms that you have hidden, which are otherwise left out."),
                     CURSOR,
                     LIMIT,
                 ])
-                .response::<InboxPage>()
+                .response::<FullInboxPage>()
                 .description("Rooms are ordered by `at`, the time of their latest event. Workspaces are not listed. Continue until a page \
 has no `cursor`.");
+            put "/v1/me/hidden/{room}" => inbox::hide,
+                operation("hideRoom", "rooms", Rate::Event, "Hide a room from your inbox until its next message")
+                .query(&[optional("ordinal", "integer", "The room's `ordinal` as you saw it. A later message keeps the room listed.")])
+                .errors(&[NotFound, QuotaExceeded, ReadOnly])
+                .description("You can hide 2,000 rooms at a time. Your devices receive the signal `hidden`.");
+            delete "/v1/me/hidden/{room}" => inbox::unhide,
+                operation("unhideRoom", "rooms", Rate::Event, "Return a hidden room to your inbox")
+                .errors(&[ReadOnly]);
+            put "/v1/server/rooms/{room}/labels" => inbox::set_labels,
+                operation("setRoomLabels", "server", Rate::ApiKey, "Replace a room's labels")
+                .request::<RoomLabels>().errors(&[Forbidden, NotFound, ReadOnly])
+                .description("Requires an API key with the `rooms` scope. Members see the labels, and receive the signal `room_data`.");
             get "/v1/me/unread" => inbox::unread, operation("unreadCounts", "reading", Rate::Read, "List your unread counts")
                 .query(&[
                     CURSOR,

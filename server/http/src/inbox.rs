@@ -1,4 +1,4 @@
-//! `/v1/inbox`, `/v1/me/unread` and transcripts: rooms by recent activity, and history as finished messages.
+//! `/v1/inbox`, `/v1/me/unread` and transcripts: rooms by recent activity, their labels and hiding, and history as finished messages.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -7,18 +7,19 @@ use actors::history::{AnnotatedMessages, PageStart};
 use actors::node::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
 use axum::Json;
 use axum::extract::State;
-use axum::http::HeaderMap;
+use axum::http::{HeaderMap, StatusCode};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use features::inbox::{ExternalIds, finish, participants, room_data};
+use features::inbox::{ExternalIds, HiddenRooms, Selection, finish, participants, stored_room_data};
 use features::server_api::KEY_PREFIX;
 use futures_util::future::try_join_all;
-use schema::rest::{ApiScope, InboxPage, InboxRoom, Transcript, UnreadCount, UnreadCounts};
+use schema::rest::{ApiScope, FullInboxPage, FullInboxRoom, InboxRoom, RoomLabels, Transcript, UnreadCount, UnreadCounts};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::integration::ServerKey;
-use super::request::{Caller, Params, QueryParams, bearer, page_limit};
+use super::messages::require_applications;
+use super::request::{Body, Caller, Params, QueryParams, bearer, page_limit};
 use super::service::Service;
 use super::{Http, Problem, ServerApi};
 
@@ -35,6 +36,8 @@ pub struct InboxParams {
     workspace: Option<RoomId>,
     archived: Option<bool>,
     unread: bool,
+    labels: String,
+    hidden: bool,
 }
 
 pub async fn list(
@@ -43,17 +46,18 @@ pub async fn list(
     Service(api): Api,
     headers: HeaderMap,
     QueryParams(params): QueryParams<InboxParams>,
-) -> Result<Json<InboxPage>, Problem> {
+) -> Result<Json<FullInboxPage>, Problem> {
     http.require_upgrade()?;
-    let InboxParams { cursor, limit, kind, workspace, archived, unread } = params;
+    let InboxParams { cursor, limit, kind, workspace, archived, unread, labels, hidden } = params;
     if kind == Some(RoomKind::Workspace) {
         return Err(Problem::new(ErrorCode::BadRequest, "`kind` must be `direct`, `group` or `channel`"));
     }
     let unread = if unread { UnreadFilter::Unread } else { UnreadFilter::Any };
     let query = InboxQuery { after: parse_cursor(&cursor)?, limit: page_limit(limit)?, kind, workspace, archived, unread };
-    let (entries, next) = http.0.node.inbox(who.user, query).await?;
+    let selection = Selection::load(&api.host, who.user, &labels, hidden).await?;
+    let (entries, next) = http.0.node.selected_inbox(who.user, query, &selection).await?;
     let rooms = describe(&http, &api, entries, who.user, visible_ids(&headers, who.user)).await?;
-    Ok(Json(InboxPage { rooms, cursor: next.map(format_cursor) }))
+    Ok(Json(FullInboxPage { rooms, cursor: next.map(format_cursor) }))
 }
 
 async fn describe(
@@ -62,7 +66,7 @@ async fn describe(
     entries: Vec<InboxEntry>,
     user: UserId,
     visible: ExternalIds,
-) -> Result<Vec<InboxRoom>, Problem> {
+) -> Result<Vec<FullInboxRoom>, Problem> {
     let mut previews = Vec::new();
     for batch in entries.chunks(CONCURRENT_PREVIEWS) {
         let reads: Vec<_> = batch.iter().map(|entry| http.0.node.inbox_preview(entry)).collect();
@@ -74,15 +78,59 @@ async fn describe(
     }
     let users = participants(&api.host, users, visible, &api.issuer).await?;
     let ids: Vec<RoomId> = entries.iter().map(|entry| entry.state.room).collect();
-    let data = room_data(&api.host, &ids).await?;
-    let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| InboxRoom {
-        state: entry.state,
-        external_id: data.external_id,
-        custom: data.custom,
-        last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
-        participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
+    let data = stored_room_data(&api.host, &ids).await?;
+    let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| FullInboxRoom {
+        row: InboxRoom {
+            state: entry.state,
+            external_id: data.record.external_id,
+            custom: data.record.custom,
+            last_message: finish(&last.messages, &last.annotations, Some(user), &users).pop(),
+            participants: members.iter().filter_map(|member| users.get(member).cloned()).collect(),
+        },
+        labels: data.extra.labels,
     });
     Ok(rooms.collect())
+}
+
+#[derive(Default, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct HideParams {
+    ordinal: Option<u64>,
+}
+
+pub async fn hide(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    QueryParams(params): QueryParams<HideParams>,
+) -> Result<StatusCode, Problem> {
+    require_applications(&http)?;
+    HiddenRooms::new(api.host.clone()).hide(who.user, room, params.ordinal).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn unhide(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+) -> Result<StatusCode, Problem> {
+    require_applications(&http)?;
+    HiddenRooms::new(api.host.clone()).unhide(who.user, room).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn set_labels(
+    key: ServerKey,
+    Service(api): Api,
+    Params(room): Params<RoomId>,
+    Body(body): Body<RoomLabels>,
+) -> Result<StatusCode, Problem> {
+    key.require(ApiScope::Rooms)?;
+    api.rooms.get(room).await?;
+    api.data.set_labels(room, body.labels).await?;
+    Ok(StatusCode::NO_CONTENT)
 }
 
 #[derive(Default, Deserialize)]

@@ -1,8 +1,9 @@
-//! Starts scheduled messages, reminders and sidebar sections.
+//! Starts scheduled messages, reminders, sidebar sections and hidden rooms.
 
 use std::sync::Arc;
 
 use features::files::Files;
+use features::inbox::HiddenRooms;
 use features::later::{Reminders, Scheduled};
 use features::notify::Notifier;
 use features::sections::Sections;
@@ -22,5 +23,6 @@ pub fn start(cx: &mut Wiring<'_>, hook: &BeforeSend, files: &Files, notifier: &A
 
     let sections = Sections::new(cx.host.clone());
     cx.personal_data.push(Arc::new(sections.clone()));
+    cx.personal_data.push(Arc::new(HiddenRooms::new(cx.host.clone())));
     (scheduled, reminders, sections)
 }

@@ -89,6 +89,7 @@ test('an export has every declared entry, and erasure removes the text of the ac
   await untilPlanted('Erasure');
   const archive = unzipSync(new Uint8Array(await (await fetch(await exportData(node.url, author))).arrayBuffer()));
   expect.soft(without(new Set(fates.flatMap(({ Export }) => Export || [])), Object.keys(archive))).toEqual([]);
+  expect.soft(Object.keys(archive)).toContain('hidden_rooms.json');
 
   await untilErased(node.url, await deleteAccount(node.url, author));
   for (const user of [managed, authors[0]!.user]) await untilErased(node.url, await fixture.admin.ask(`DELETE /admin/users/${user}`));

@@ -2,7 +2,7 @@
 
 import { InboxApi, trackUnread, unreadCount, type InboxPage, type Transcript } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { Backend, type AppUser } from '../src/backend';
+import { Backend, range, type AppUser } from '../src/backend';
 import { eventually } from '../src/browser';
 
 let backend: Backend;
@@ -82,9 +82,52 @@ test('members and keys page through finished messages', async () => {
   await expect(new InboxApi(stranger.client.auth.ask).transcript(room)).rejects.toMatchObject({ code: 'not_found' });
 });
 
+test('labels filter the inbox, and have limits', async () => {
+  const { server } = backend;
+  const ann = await backend.user();
+  const ticket = { external_id: 'labelled', members: [ann.id], labels: ['vip', 'open', 'vip'] };
+  const [{ id: room, labels }, other] = [await server.ensureRoom(ticket), await backend.room(ann)];
+  expect(labels).toEqual(['open', 'vip']);
+  await server.setRoomLabels(other, ['open']);
+  await server.setRoomCustom(room, { total: 1 });
+  const inbox = new InboxApi(ann.client.auth.ask);
+  expect((await inbox.list({ labels: ['vip', 'open'] })).rooms).toMatchObject([{ room, labels }]);
+  expect((await server.as(ann.id).inbox({ labels: ['open'] })).rooms).toHaveLength(2);
+
+  await server.setRoomLabels(room, []);
+  expect((await server.ensureRoom(ticket)).labels).toBeUndefined();
+  expect((await inbox.list({ labels: ['vip'] })).rooms).toEqual([]);
+  for (const invalid of [[''], ['a b'], ['a,b'], ['x'.repeat(65)], range(1, 17).map(String)]) {
+    const refusal = { code: 'bad_request', message: expect.stringContaining('`labels`') };
+    await expect(server.setRoomLabels(room, invalid)).rejects.toMatchObject(refusal);
+    await expect(server.ensureRoom({ external_id: 'invalid', labels: invalid })).rejects.toMatchObject(refusal);
+  }
+  const byMember = ann.client.auth.ask(`/v1/server/rooms/${room}/labels`, { method: 'PUT', body: { labels: ['vip'] } });
+  await expect(byMember).rejects.toMatchObject({ code: 'unauthenticated' });
+});
+
+test('a room is hidden from one user until its next message, whatever else happens in it', async () => {
+  const [ann, bob, stranger] = [await backend.user(), await backend.user(), await backend.user()];
+  const room = await backend.room(ann, bob);
+  const seq = await post(room, bob, 'first');
+  const inbox = new InboxApi(ann.client.auth.ask);
+  const counts = async (): Promise<number[]> =>
+    [await inbox.list(), await inbox.list({ hidden: true }), await inboxAs(bob)].map(({ rooms }) => rooms.length);
+  await inbox.hide(room, 1);
+  await backend.server.editMessage(room, seq, { text: 'edited' });
+  expect(await counts()).toEqual([0, 1, 1]);
+  await post(room, bob, 'second');
+  expect(await counts()).toEqual([1, 0, 1]);
+  await backend.server.as(ann.id).hide(room);
+  expect(await counts()).toEqual([0, 1, 1]);
+  await inbox.unhide(room);
+  expect(await counts()).toEqual([1, 0, 1]);
+  await expect(new InboxApi(stranger.client.auth.ask).hide(room)).rejects.toMatchObject({ code: 'not_found' });
+});
+
 test('bad parameters are refused', async () => {
   const user = await backend.user();
-  const queries = ['cursor=wrong', 'limit=0', 'limit=201', 'kind=workspace', 'kind=other', 'sort=name'];
+  const queries = ['cursor=wrong', 'limit=0', 'limit=201', 'kind=workspace', 'kind=other', 'sort=name', 'labels=a,,b', 'hidden=maybe'];
   for (const path of [
     ...queries.map((query) => `/v1/inbox?${query}`),
     `/v1/rooms/${await backend.room(user)}/transcript?before=2&after=1`,

@@ -16,7 +16,15 @@ const device = uuidv7();
 const openapi = readDocument('openapi');
 
 /** Operations that accept any id, because they only store or remove the caller's own entry for it or return the caller's own data. */
-const OWN_DATA = new Set(['unblockUser', 'unsaveMessage', 'savedInRoom', 'unfollowThread', 'deleteReminder', 'setSidebarSections']);
+const OWN_DATA = new Set([
+  'unblockUser',
+  'unsaveMessage',
+  'savedInRoom',
+  'unfollowThread',
+  'deleteReminder',
+  'setSidebarSections',
+  'unhideRoom',
+]);
 /** Operations that accept a foreign id in the body, with a part of the response that shows that it reached nothing. */
 const WITHOUT_EFFECT: Record<string, string> = {
   claimKeys: '"keys":[]',

@@ -68,7 +68,7 @@ export { withCustom } from './marks';
 export { excerpt, indexAt, withoutMarks } from './span';
 export { newFrom, unreadOf } from './unread';
 export { trackUnread, unreadCount } from './unread-tracker';
-export { InboxApi, type InboxFilter, type TranscriptOptions } from './inbox';
+export { InboxApi, watchInbox, type InboxFilter, type TranscriptOptions } from './inbox';
 export type * from './types';
 export { SearchApi, type SearchOptions, type SearchSort, type SearchType } from './search';
 export { ThreadsApi, watchThreads, type ThreadListeners } from './threads';

@@ -42,6 +42,10 @@ export interface ActingInboxQuery {
   workspace?: RoomId;
   archived?: boolean;
   unread?: boolean;
+  /** Only rooms with all of these labels. */
+  labels?: readonly string[];
+  /** Only the rooms that the user has hidden, which are otherwise left out. */
+  hidden?: boolean;
   cursor?: string;
   limit?: number;
 }
@@ -74,8 +78,19 @@ export class ActingUser {
   }
 
   /** A page of the user's rooms, the most recently active first. */
-  inbox({ archived, unread, ...query }: ActingInboxQuery = {}): Promise<InboxPage> {
-    return this.request('/v1/inbox', { query: { ...query, archived: archived?.toString(), unread: unread?.toString() } });
+  inbox({ archived, unread, labels, hidden, ...query }: ActingInboxQuery = {}): Promise<InboxPage> {
+    const flags = { archived: archived?.toString(), unread: unread?.toString(), hidden: hidden ? 'true' : undefined };
+    return this.request('/v1/inbox', { query: { ...query, ...flags, labels: labels?.join(',') } });
+  }
+
+  /** Hides a room from the user's inbox until its next message. With an `ordinal`, a later message keeps it listed. */
+  hide(room: RoomId, ordinal?: number): Promise<void> {
+    return this.request(`/v1/me/hidden/${room}`, { method: 'PUT', query: { ordinal } });
+  }
+
+  /** Returns a hidden room to the user's inbox. */
+  unhide(room: RoomId): Promise<void> {
+    return this.request(`/v1/me/hidden/${room}`, { method: 'DELETE' });
   }
 
   /** A page of the user's rooms with unread messages. */

@@ -166,6 +166,11 @@ export class ServerClient {
     return this.request(`/v1/server/rooms/${room}/custom`, { method: 'PUT', body: { custom } });
   }
 
+  /** Replaces the labels by which members filter their inboxes: at most 16, of up to 64 bytes without commas or white space. */
+  setRoomLabels(room: RoomId, labels: readonly string[]): Promise<void> {
+    return this.request(`/v1/server/rooms/${room}/labels`, { method: 'PUT', body: { labels } });
+  }
+
   getAccess(room: RoomId): Promise<RoomAccess> {
     return this.request(`/v1/server/rooms/${room}/access`);
   }

@@ -1,20 +1,23 @@
 // `useInbox`, and the unread counts of the other hooks.
 
 import { expect, test } from 'vitest';
-import type { InboxPage } from '../src';
+import { SYSTEM_USER, type InboxPage } from '../src';
 import { useInbox, useUnreadCount } from '../src/react';
-import { FakeServer, ME, OTHER_ROOM, renderHook, step } from './react-harness';
+import { ANN, FakeServer, ME, OTHER_ROOM, renderHook, step } from './react-harness';
 import { ROOM } from './world';
 
 const hello = { message: { text: 'hello' } };
 
 /** Serves the inbox from the journals. The cursor is the last room's time. */
-function inboxServer(): FakeServer {
+function inboxServer(isListed: (room: string) => boolean = () => true): FakeServer {
   const server = new FakeServer();
   server.fetch.mockImplementation(async (url) => {
     const { pathname, searchParams } = new URL(url);
     if (pathname !== '/v1/inbox') return Response.json({ rooms: [] });
-    const all = [...server.journals.keys()].map((room) => server.state(room)).toSorted((a, b) => b.at - a.at);
+    const all = [...server.journals.keys()]
+      .filter(isListed)
+      .map((room) => server.state(room))
+      .toSorted((a, b) => b.at - a.at);
     const rest = all.filter(({ at }) => at < Number(searchParams.get('cursor') ?? Infinity));
     const rooms = rest
       .slice(0, Number(searchParams.get('limit') ?? 50))
@@ -46,6 +49,51 @@ test('the inbox loads further pages, and an event moves its room to the top', as
   expect(listed()[0]).toEqual([ROOM, 1]);
   await step(() => server.client.read(ROOM, 2, 1));
   expect(listed()[0]).toEqual([ROOM, 0]);
+});
+
+test("a change of a room's data reloads the pages down to that room, also after a missed signal", async () => {
+  const THIRD = ROOM.replace(/aaaa$/, 'cccc');
+  const open = new Set([ROOM, THIRD]);
+  const server = inboxServer((room) => open.has(room));
+  server.store({ created: { kind: 'group', settings: {}, members: [] } }, { room: THIRD });
+  const inbox = await renderHook(server.client, () => useInbox({ labels: ['open', 'vip'], limit: 1 }));
+  await step(() => inbox.current.loadMore(), 2_000);
+  const listed = (): string[] => inbox.current.rooms.map(({ room }) => room);
+  const requests = (): string[] => server.fetch.mock.calls.map(([url]) => url).filter((url) => url.includes('/v1/inbox'));
+  const signal = (room: string, user: string = SYSTEM_USER): Promise<void> =>
+    step(() => server.push({ signal: { room, user, kind: 'room_data', data: '' } }), 2_000);
+  expect([listed(), new URL(requests()[0]!).searchParams.get('labels')]).toEqual([[THIRD, ROOM], 'open,vip']);
+
+  const before = requests().length;
+  await signal(ROOM, ANN);
+  await signal(THIRD);
+  expect([listed(), requests().length - before]).toEqual([[THIRD, ROOM], 1]);
+
+  open.add(OTHER_ROOM);
+  await signal(OTHER_ROOM);
+  expect(listed()).toEqual([THIRD, OTHER_ROOM, ROOM]);
+  open.delete(ROOM);
+  await signal(ROOM);
+  expect(listed()).toEqual([THIRD, OTHER_ROOM]);
+
+  open.delete(OTHER_ROOM);
+  await step(() => server.disconnect(), 20_000);
+  expect(listed()).toEqual([THIRD]);
+});
+
+test('hiding names the last message that the client has, and follows other devices', async () => {
+  const hidden = new Set<string>();
+  const server = inboxServer((room) => !hidden.has(room));
+  const inbox = await renderHook(server.client, () => useInbox());
+  const listed = (): string[] => inbox.current.rooms.map(({ room }) => room);
+  await step(() => server.publish(hello), 2_000);
+  hidden.add(ROOM);
+  await step(() => inbox.current.hide(ROOM));
+  expect(server.fetch.mock.calls.map(([url]) => url)).toContain(`http://node/v1/me/hidden/${ROOM}?ordinal=1`);
+  expect(listed()).toEqual([OTHER_ROOM]);
+  hidden.clear();
+  await step(() => server.push({ signal: { room: SYSTEM_USER, user: SYSTEM_USER, kind: 'hidden', data: ROOM } }), 2_000);
+  expect(listed()).toEqual([ROOM, OTHER_ROOM]);
 });
 
 test('a failed first page is reported and retried, until the component unmounts', async () => {

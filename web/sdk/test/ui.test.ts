@@ -5,7 +5,7 @@ import { renderToString } from 'react-dom/server';
 import { expect, test, vi } from 'vitest';
 import { Client, type Event, type PostingStatus, type RoomState } from '../src';
 import { HubbubProvider } from '../src/react';
-import { Conversation, Header, Inbox, LiveChat, type CommonProps, type HeaderProps } from '../src/ui';
+import { Conversation, Header, Inbox, LiveChat, type CommonProps, type HeaderProps, type InboxProps } from '../src/ui';
 import { memberRights, viewerRights, without, type Membership, type Rights } from '../src/ui/rights';
 import { applyToHeld } from '../src/ui/use-pause';
 import { RoomViewer, type ViewerMessage } from '../src/viewer';
@@ -34,6 +34,18 @@ test('a part can be wrapped, and a text replaced', () => {
   const Wrapped = (props: HeaderProps): ReactElement => createElement(Header, { ...props, title: `Acorn ${props.of}` });
   const pages = renderAll({ parts: { Header: Wrapped }, labels: { connecting: 'Verbinde…' } });
   expect(pages).toEqual(['inbox', 'conversation', 'live'].map((of) => expect.stringMatching(new RegExp(`Acorn ${of}.*Verbinde…`))));
+});
+
+test('the inbox offers its views and the hidden conversations only when asked to', () => {
+  const client = new Client({ base: 'http://node', open: vi.fn<() => WebSocket>() });
+  const choices = (props: InboxProps): string[] => {
+    const page = renderToString(createElement(HubbubProvider, { client }, createElement(Inbox, props)));
+    return [...page.matchAll(/aria-pressed="(\w+)">(\w+)/g)].map(([, pressed, name]) => `${name} ${pressed}`);
+  };
+  const views = [{ name: 'Open', filter: { labels: ['open'] } }, { name: 'Everything' }];
+  expect(choices({})).toEqual([]);
+  expect(choices({ hideable: true })).toEqual(['All true', 'Hidden false']);
+  expect(choices({ views })).toEqual(['Open true', 'Everything false']);
 });
 
 const granted = (rights: Rights): string =>

@@ -2,12 +2,13 @@
 //!
 //! A change evicts its rows on every node. Nothing that grants access may be read through this cache, because that notice can be lost.
 
+use std::hash::Hash;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use schema::record::{Key, ManagedAccount, Record, RoomAppData, Table, User};
+use schema::record::{Key, ManagedAccount, Record, RoomAppData, StoredRoomData, Table, User};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Error, Range, Row};
@@ -18,6 +19,7 @@ use uuid::Uuid;
 
 use super::Host;
 use crate::platform::cache::Expiring;
+use crate::platform::rows;
 
 pub(super) const TOPIC: &str = "labels";
 const ROWS_MAX: usize = 50_000;
@@ -26,18 +28,21 @@ const ROW_BYTES_MAX: usize = 1_024;
 /// Bounds the effect of a lost notice.
 const LIFETIME: Duration = Duration::from_secs(300);
 
-/// A row's value, or `None` for an absent row. It is cached while still empty, so an eviction during the read also discards the result.
-type Cell = Arc<OnceLock<Option<Bytes>>>;
+/// It is cached while still empty, so an eviction during the read also discards the result.
+type Cell<T> = Arc<OnceLock<T>>;
 
 pub(super) struct Labels {
-    rows: Expiring<Key, Cell>,
+    /// A row's value, or `None` for an absent row.
+    rows: Expiring<Key, Cell<Option<Bytes>>>,
+    /// Apart from the rows, because a filter tests many rooms, also those whose rows are too large to cache.
+    room_labels: Expiring<RoomId, Cell<Vec<String>>>,
     /// Applied before each use, so that a node sees its own changes at once.
     changes: Mutex<Receiver<String>>,
 }
 
 impl Labels {
     pub fn new(changes: Receiver<String>) -> Self {
-        Self { rows: Expiring::new(ROWS_MAX, LIFETIME), changes: Mutex::new(changes) }
+        Self { rows: Expiring::new(ROWS_MAX, LIFETIME), room_labels: Expiring::new(ROWS_MAX, LIFETIME), changes: Mutex::new(changes) }
     }
 
     fn evict_changed(&self) {
@@ -48,27 +53,31 @@ impl Labels {
                     for key in [User::key_of(UserId(id)), ManagedAccount::key_of(UserId(id)), RoomAppData::key_of(RoomId(id))] {
                         self.rows.remove(&key);
                     }
+                    self.room_labels.remove(&RoomId(id));
                 }
-                Ok(Err(_)) | Err(TryRecvError::Lagged(_)) => self.rows.clear(),
+                Ok(Err(_)) | Err(TryRecvError::Lagged(_)) => {
+                    self.rows.clear();
+                    self.room_labels.clear();
+                }
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,
             }
         }
     }
+}
 
-    fn cell(&self, key: &Key) -> Cell {
-        self.rows.get(key).filter(|cell| cell.get().is_some()).unwrap_or_else(|| {
-            let cell = Cell::default();
-            self.rows.insert(key.clone(), cell.clone(), Instant::now());
-            cell
-        })
-    }
+fn cell_of<K: Clone + Eq + Hash, T>(cache: &Expiring<K, Cell<T>>, key: &K) -> Cell<T> {
+    cache.get(key).filter(|cell| cell.get().is_some()).unwrap_or_else(|| {
+        let cell: Cell<T> = Arc::default();
+        cache.insert(key.clone(), cell.clone(), Instant::now());
+        cell
+    })
 }
 
 impl Host {
     /// The row of each key, in the same order.
     pub(crate) async fn labels<R: Record>(&self, keys: Vec<Key>) -> Result<Vec<Option<R>>, Error> {
         self.labels.evict_changed();
-        let cells: Vec<Cell> = keys.iter().map(|key| self.labels.cell(key)).collect();
+        let cells: Vec<_> = keys.iter().map(|key| cell_of(&self.labels.rows, key)).collect();
         let mut values: Vec<Option<Bytes>> = cells.iter().map(|cell| cell.get().cloned().flatten()).collect();
         let missing: Vec<usize> = (0..keys.len()).filter(|index| cells[*index].get().is_none()).collect();
         if !missing.is_empty() {
@@ -83,6 +92,20 @@ impl Host {
             }
         }
         keys.into_iter().zip(values).map(|(key, value)| value.map(|value| decode(&Row { key, value, stamp: 0 })).transpose()).collect()
+    }
+
+    /// Whether each room has all of the `wanted` labels, in the same order.
+    pub(crate) async fn have_labels(&self, rooms: &[RoomId], wanted: &[String]) -> Result<Vec<bool>, Error> {
+        self.labels.evict_changed();
+        let cells: Vec<_> = rooms.iter().map(|room| cell_of(&self.labels.room_labels, room)).collect();
+        let missing: Vec<usize> = (0..rooms.len()).filter(|index| cells[*index].get().is_none()).collect();
+        let keys: Vec<Key> = missing.iter().map(|index| RoomAppData::key_of(rooms[*index])).collect();
+        let stored = rows::get_all::<StoredRoomData>(self, keys).await?;
+        for (index, row) in missing.into_iter().zip(stored) {
+            cells[index].get_or_init(|| row.unwrap_or_default().extra.labels);
+        }
+        let has_all = |labels: &Vec<String>| wanted.iter().all(|label| labels.contains(label));
+        Ok(cells.iter().map(|cell| cell.get().is_some_and(has_all)).collect())
     }
 
     /// Must follow every change of a user's names or external identities, or of a room's application data.

@@ -1,5 +1,7 @@
 //! Reads users' accounts, rooms, presence and read markers.
 
+use std::collections::HashMap;
+
 use schema::client::Status;
 use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, Key, RoomListEntry};
 use schema::server::RoomState;
@@ -20,6 +22,11 @@ impl Host {
     /// The room list of the user's session, which this call wakes.
     pub(crate) async fn room_states(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
         Box::pin(self.node.rooms(user)).await
+    }
+
+    /// The ordinal of each of `rooms` that the user is in. This call wakes the user's session.
+    pub(crate) async fn ordinals(&self, user: UserId, rooms: Vec<RoomId>) -> Result<HashMap<RoomId, u64>, ErrorCode> {
+        Box::pin(self.node.ordinals(user, rooms)).await
     }
 
     /// Asks only the user's session owner, so it may miss a change of the last moment. After `None`, use `all_rooms_of`.

@@ -6,7 +6,7 @@ use schema::id::{ScheduledId, SectionId};
 use schema::record::*;
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState, SidebarSection};
 
-use crate::golden::record::check;
+use crate::golden::record::{check, check_extended};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -27,5 +27,7 @@ pub fn records() {
     check("reminders", &RemindersRow { user: ann(), reminders: vec![StoredReminder { room: room(), seq: 7, at: AT, due: true }] });
     let id = SectionId::from_bytes([8; 16]);
     let section = SidebarSection { id, workspace: Some(room()), name: "Projects".into(), collapsed: true, rooms: vec![room()] };
-    check("sidebar_sections", &SectionsRow { user: ann(), version: 3, sections: vec![section] });
+    let record = SectionsRow { user: ann(), version: 3, sections: vec![section] };
+    check("sidebar_sections", &record);
+    check_extended("hidden_rooms", &Extended { record, extra: SectionsExtra { hidden: vec![(room(), 7)] } });
 }

@@ -149,6 +149,8 @@ export class Planter {
     await laterOf(author).schedule({ room, text: gone, at: tomorrow() });
     await laterOf(author).remind(room, await admin.post(room), tomorrow());
     await author.ask('PUT /me/sections', { version: 0, sections: [{ id: uuidv7(), name: gone, rooms: [room] }] });
+    const hidden = await author.create('group');
+    await author.ask(`PUT /me/hidden/${hidden}`);
     await admin.ask(`PATCH /admin/users/${author.id}`, { admin: true });
     await author.ask('POST /invites', { note: `${gone}note` });
     await author.ask('POST /admin/api-keys', { name: `${kept}key`, scopes: ['users'] });
@@ -211,6 +213,7 @@ export function plantRooms(fixture: Fixture, { gone, kept }: Markers): Promise<{
     await planter.sanction(survivor, single, gone);
     for (const room of [group, channel, single]) {
       await fixture.key.ask(`PUT /server/rooms/${room}/custom`, { custom: { tag: `${gone}data` } });
+      await fixture.key.ask(`PUT /server/rooms/${room}/labels`, { labels: [`${gone}data`] });
       await planter.events(room, gone);
       // Reported text goes only with the queue that holds the report.
       await planter.report(room, room === channel ? gone : kept);

@@ -1,15 +1,16 @@
 // The pages of an inbox that one component has loaded. Events reload the first page, because they move their room to the top.
+// Other changes leave a room in its place, so they reload the pages down to there.
 
 import { backoff } from '../backoff';
 import type { Client } from '../client';
 import type { RequestError } from '../codes';
-import { InboxApi, type InboxFilter } from '../inbox';
-import type { InboxPage, InboxRoom, RoomId } from '../types';
+import { InboxApi, watchInbox, type InboxFilter } from '../inbox';
+import type { InboxPage, InboxRoom, RoomId, RoomState } from '../types';
 import { unreadCount } from '../unread-tracker';
 import { coalesce, RENDER_INTERVAL_MS } from './scheduling';
 import { reuse } from './snapshots';
 
-/** What `useInbox` returns. */
+/** The list that `useInbox` returns. */
 export interface InboxState {
   /** The most recently active first. */
   readonly rooms: readonly InboxRoom[];
@@ -23,38 +24,65 @@ export interface InboxState {
   readonly loadMore: () => Promise<void>;
 }
 
+/** The actions that `useInbox` returns. Each resolves when the list has been reloaded, and rejects if the server refuses it. */
+export interface InboxActions {
+  /** Hides a room on all of the user's devices until its next message. */
+  readonly hide: (room: RoomId) => Promise<void>;
+  /** Returns a hidden room to the inbox. */
+  readonly unhide: (room: RoomId) => Promise<void>;
+}
+
+/** A room's place in the server's order. */
+type Position = Pick<InboxRoom, 'at' | 'room'>;
+
+const END: Position = { at: 0, room: '' };
 const RELOAD_INTERVAL_MS = 1_000;
 
 export class InboxList {
   private readonly client: Client;
+  private readonly api: InboxApi;
   private readonly filter: InboxFilter;
   private page?: InboxPage;
   private error: Error | null = null;
   private failures = 0;
   /** Rooms with events since the last reload began. Their loaded rows are out of date. */
   private readonly touched = new Set<RoomId>();
+  /** The last place at which a room has changed without an event since the last reload began. */
+  private oldestChange?: Position;
   /** Requests run one at a time, so that each continues from the previous one's result. */
   private queue = Promise.resolve();
   private isReloadQueued = false;
   private listener?: () => void;
   private retryTimer?: ReturnType<typeof setTimeout>;
-  private snapshot: InboxState;
+  private snapshot: InboxState & InboxActions;
   private readonly scheduleReload = coalesce(() => this.queueReload(), RELOAD_INTERVAL_MS);
   private readonly scheduleRender = coalesce(() => this.render(), RENDER_INTERVAL_MS);
 
   constructor(client: Client, filter: InboxFilter) {
     this.client = client;
+    this.api = new InboxApi(client.auth.ask);
     this.filter = filter;
-    this.snapshot = { rooms: [], loading: true, error: null, hasMore: false, loadMore: () => this.loadMore() };
+    this.snapshot = {
+      rooms: [],
+      loading: true,
+      error: null,
+      hasMore: false,
+      loadMore: () => this.loadMore(),
+      hide: (room) => this.reloadAfter(this.api.hide(room, this.stateOf(room)?.ordinal), room),
+      unhide: (room) => this.reloadAfter(this.api.unhide(room), room),
+    };
   }
 
-  readonly get = (): InboxState => this.snapshot;
+  readonly get = (): InboxState & InboxActions => this.snapshot;
 
   readonly subscribe = (listener: () => void): (() => void) => {
     const { client } = this;
     this.listener = listener;
     const listeners = [
-      client.on('ready', this.scheduleReload),
+      watchInbox(client, (room) => {
+        this.markChanged(room);
+        this.scheduleReload();
+      }),
       client.on('said', (frame) => {
         const moved = 'event' in frame ? frame.event : 'room' in frame ? frame.room : 'behind' in frame ? frame.behind : undefined;
         if (!moved) return;
@@ -79,6 +107,24 @@ export class InboxList {
     };
   };
 
+  /** The newer of the loaded row and the connection's state. */
+  private stateOf(room: RoomId): RoomState | undefined {
+    const live = this.client.rooms.all.get(room)?.state;
+    const row = this.page?.rooms.find((each) => each.room === room);
+    return live && (!row || live.head >= row.head) ? live : row;
+  }
+
+  /** Without a room, or for an unknown one, every loaded row is reloaded. */
+  private markChanged(room: RoomId | undefined): void {
+    this.oldestChange = older((room ? this.stateOf(room) : undefined) ?? END, this.oldestChange);
+  }
+
+  private async reloadAfter(request: Promise<void>, room: RoomId): Promise<void> {
+    await request;
+    this.markChanged(room);
+    await this.enqueue(() => this.reload());
+  }
+
   private lacksMarkedRoom(room: RoomId): boolean {
     if (!this.filter.unread || this.client.rooms.all.get(room)?.state.unread_from == null) return false;
     return !this.page?.rooms.some((row) => row.room === room);
@@ -96,11 +142,16 @@ export class InboxList {
     if (!this.listener) return;
     const touched = new Set(this.touched);
     this.touched.clear();
+    const { oldestChange } = this;
+    this.oldestChange = undefined;
+    const reach = older(this.page?.rooms[0] ?? END, oldestChange);
     try {
-      this.page = withFirstPage(this.page, await this.fetchNewest(), touched);
+      const newest = await this.fetchNewest(reach);
+      this.page = withFirstPage(this.page, newest, reach, touched);
       this.failures = 0;
     } catch (error) {
       for (const room of touched) this.touched.add(room);
+      if (oldestChange) this.oldestChange = older(oldestChange, this.oldestChange);
       const { temporary, retryAfterMs = 0 } = error as Partial<RequestError>;
       if (temporary) this.retryTimer = setTimeout(this.scheduleReload, Math.max(retryAfterMs, backoff(this.failures++, Math.random())));
       throw error;
@@ -112,16 +163,16 @@ export class InboxList {
     return this.enqueue(async () => {
       // A second call for the same page does nothing.
       if (!cursor || cursor !== this.page?.cursor) return;
-      const older = await this.fetchPage(cursor);
-      this.page = withNextPage(this.page, older);
+      const next = await this.fetchPage(cursor);
+      this.page = withNextPage(this.page, next);
     });
   }
 
-  /** The first page, and further ones until they reach the loaded rows or replace them all, so that a reload does not shorten the list. */
-  private async fetchNewest(): Promise<InboxPage> {
+  /** The first page, and further ones until they include `reach` or replace all loaded rows, so that a reload does not shorten the list. */
+  private async fetchNewest(reach: Position): Promise<InboxPage> {
     const loaded = this.page?.rooms ?? [];
     let page = await this.fetchPage();
-    while (page.cursor && page.rooms.length < loaded.length && page.rooms[page.rooms.length - 1]!.at > loaded[0]!.at) {
+    while (page.cursor && page.rooms.length < loaded.length && isOlder(reach, page.rooms[page.rooms.length - 1]!)) {
       page = withNextPage(page, await this.fetchPage(page.cursor));
     }
     return page;
@@ -129,7 +180,7 @@ export class InboxList {
 
   /** Skips the empty pages that a filter can produce. */
   private async fetchPage(cursor?: string): Promise<InboxPage> {
-    const page = await new InboxApi(this.client.auth.ask).list({ ...this.filter, cursor });
+    const page = await this.api.list({ ...this.filter, cursor });
     return page.rooms.length === 0 && page.cursor ? this.fetchPage(page.cursor) : page;
   }
 
@@ -159,16 +210,24 @@ export class InboxList {
   }
 }
 
+function isOlder(a: Position, b: Position): boolean {
+  return a.at < b.at || (a.at === b.at && a.room < b.room);
+}
+
+function older(a: Position, b: Position | undefined): Position {
+  return b && isOlder(b, a) ? b : a;
+}
+
 function withNextPage({ rooms }: InboxPage, next: InboxPage): InboxPage {
   const listed = new Set(rooms.map(({ room }) => room));
   return { ...next, rooms: [...rooms, ...next.rooms.filter(({ room }) => !listed.has(room))] };
 }
 
-/** Keeps the older rows of `loaded` only if `first` reaches back to them, so that the list has no gap. */
-function withFirstPage(loaded: InboxPage | undefined, first: InboxPage, touched: ReadonlySet<RoomId>): InboxPage {
-  const [newest, oldest] = [loaded?.rooms[0], first.rooms[first.rooms.length - 1]];
-  if (!loaded || !newest || !oldest || !first.cursor || oldest.at > newest.at) return first;
+/** Keeps the older rows of `loaded` only if `first` extends to `reach`, so that the list has no gap and no outdated row. */
+function withFirstPage(loaded: InboxPage | undefined, first: InboxPage, reach: Position, touched: ReadonlySet<RoomId>): InboxPage {
+  const oldest = first.rooms[first.rooms.length - 1];
+  if (!loaded || !oldest || !first.cursor || isOlder(reach, oldest)) return first;
   const listed = new Set(first.rooms.map(({ room }) => room));
-  const older = loaded.rooms.filter(({ room, at }) => at <= oldest.at && !listed.has(room) && !touched.has(room));
-  return older.length > 0 ? { ...loaded, rooms: [...first.rooms, ...older] } : first;
+  const kept = loaded.rooms.filter((row) => isOlder(row, oldest) && !listed.has(row.room) && !touched.has(row.room));
+  return kept.length > 0 ? { ...loaded, rooms: [...first.rooms, ...kept] } : first;
 }

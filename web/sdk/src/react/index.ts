@@ -3,7 +3,7 @@
 export { useConnection, type ConnectionStatus } from './connection';
 export type { InboxFilter } from '../inbox';
 export { useInbox } from './inbox';
-export type { InboxState } from './inbox-list';
+export type { InboxActions, InboxState } from './inbox-list';
 export { useMessages, type MessageActions, type MessagesOptions } from './messages';
 export { usePresence } from './presence';
 export { useDisplayName, useProfile } from './profiles';

@@ -1,6 +1,6 @@
 // A member's view of one room.
 
-import { useMemo, useRef, useState, useSyncExternalStore, type ReactElement } from 'react';
+import { useMemo, useRef, useState, useSyncExternalStore, type ReactElement, type ReactNode } from 'react';
 import { useConnection } from '../react/connection';
 import { useMessages } from '../react/messages';
 import { usePresence } from '../react/presence';
@@ -29,7 +29,7 @@ export interface ConversationProps extends CommonProps {
   peer?: UserId;
 }
 
-type PaneProps = Pick<ConversationProps, 'room' | 'title' | 'peer'> & { onBack?: () => void };
+type PaneProps = Pick<ConversationProps, 'room' | 'title' | 'peer'> & { onBack?: () => void; actions?: ReactNode };
 
 /** Shows a room's messages and a composer, and marks messages as read while the user can see them. It needs a `HubbubProvider`. */
 export function Conversation({ room, title, peer, ...common }: ConversationProps): ReactElement {
@@ -127,7 +127,7 @@ export function ConversationPane(props: PaneProps): ReactElement {
   );
 }
 
-function ConversationHeader({ room, title, peer, onBack }: PaneProps): ReactElement {
+function ConversationHeader({ room, title, peer, onBack, actions }: PaneProps): ReactElement {
   const { labels, parts } = useSettings();
   const { Header = DefaultHeader } = parts;
   const { state } = useConnection();
@@ -141,5 +141,9 @@ function ConversationHeader({ room, title, peer, onBack }: PaneProps): ReactElem
       {online ? labels.online(name) : state !== 'open' && offline}
     </p>
   );
-  return <Header of="conversation" title={title ?? (summary?.name || name || labels.conversation)} detail={detail} onBack={onBack} />;
+  return (
+    <Header of="conversation" title={title ?? (summary?.name || name || labels.conversation)} detail={detail} onBack={onBack}>
+      {actions}
+    </Header>
+  );
 }

@@ -9,6 +9,15 @@ import { ConversationPane } from './conversation';
 import { Header as DefaultHeader } from './header';
 import { InboxItem as DefaultInboxItem } from './inbox-item';
 import { Root, useSettings, type CommonProps } from './root';
+import { useRequest } from './use-request';
+
+/** A filter that the user can choose above the list. */
+export interface InboxView {
+  /** The text of its button. */
+  name: string;
+  /** Its fields replace those of the `filter` prop. */
+  filter?: InboxFilter;
+}
 
 /** The props of `Inbox`. */
 export interface InboxProps extends CommonProps {
@@ -16,6 +25,10 @@ export interface InboxProps extends CommonProps {
   title?: string;
   /** Which rooms to list. */
   filter?: InboxFilter;
+  /** The filters that the user can choose from. The first one applies at the start. */
+  views?: readonly InboxView[];
+  /** Lets the user hide a conversation until its next message, and adds a view of the hidden ones. */
+  hideable?: boolean;
   /** The user whose presence a conversation shows. Defaults to the other user of a direct room. */
   peerOf?: (room: InboxRoom) => UserId | undefined;
   /** Called when the user opens a conversation, and with undefined when they return to the list. */
@@ -35,20 +48,28 @@ function namesOf({ participants }: InboxRoom, me: UserId | null): string {
   return participants.flatMap(({ user, display, name }) => (user === me ? [] : display || name)).join(', ');
 }
 
-function InboxPanes({ title, filter, peerOf, onSelect }: InboxProps): ReactElement {
+function InboxPanes({ title, filter, views, hideable, peerOf, onSelect }: InboxProps): ReactElement {
   const { labels, parts } = useSettings();
   const { Header = DefaultHeader, InboxItem = DefaultInboxItem } = parts;
   const { state, user: me } = useConnection();
-  const { rooms, loading, error, hasMore, loadMore } = useInbox(filter);
+  const choices: readonly InboxView[] = [
+    ...(views?.length ? views : [{ name: labels.allConversations }]),
+    ...(hideable ? [{ name: labels.hiddenConversations, filter: { hidden: true } }] : []),
+  ];
+  const [chosen, setChosen] = useState(0);
+  const view = choices[chosen] ?? choices[0];
+  const applied = { ...filter, ...view?.filter };
+  const { rooms, loading, error, hasMore, loadMore, hide, unhide } = useInbox(applied);
+  const hiding = useRequest();
   // The row is kept, because reading a room can take it out of a filtered list.
-  const [selection, setSelection] = useState<{ room?: InboxRoom; user: UserId | null }>();
+  const [selection, setSelection] = useState<{ room?: InboxRoom; user: UserId | null; hidden?: boolean }>();
   const opened = selection?.user === me ? selection.room : undefined;
   const selected = opened && (rooms.find(({ room }) => room === opened.room) ?? opened);
   const listed = rooms.filter(({ kind }) => kind !== 'workspace');
   const list = useRef<HTMLDivElement>(null);
   const titleOf = (room: InboxRoom): string => room.settings.name || namesOf(room, me) || labels.conversation;
   const select = (room?: InboxRoom): void => {
-    setSelection({ room, user: me });
+    setSelection({ room, user: me, hidden: applied.hidden });
     onSelect?.(room);
   };
 
@@ -58,15 +79,45 @@ function InboxPanes({ title, filter, peerOf, onSelect }: InboxProps): ReactEleme
   useEffect(() => {
     const pane = list.current;
     if (id && pane?.offsetParent === null) (pane.nextElementSibling as HTMLElement).focus();
-    if (!id && previous.current) pane?.querySelector<HTMLElement>(`[data-room="${previous.current}"] :is(button, a)`)?.focus();
+    if (!id && previous.current !== undefined) {
+      (pane?.querySelector<HTMLElement>(`[data-room="${previous.current}"] :is(button, a)`) ?? pane)?.focus();
+    }
     previous.current = id;
   }, [id]);
+
+  const toggleHidden = (room: InboxRoom): void => {
+    hiding.run((selection?.hidden ? unhide : hide)(room.room));
+    // The row is about to disappear, so it cannot take the focus.
+    previous.current = '';
+    select();
+  };
+  const actions = hideable && selected && (
+    <button type="button" className="hubbub-choice" onClick={() => toggleHidden(selected)}>
+      {selection?.hidden ? labels.unhideConversation : labels.hideConversation}
+    </button>
+  );
 
   const offline = state === 'stopped' ? labels.disconnected : labels.connecting;
   return (
     <>
-      <div className="hubbub-pane hubbub-rooms" ref={list} data-behind={selected ? '' : undefined}>
+      <div className="hubbub-pane hubbub-rooms" ref={list} tabIndex={-1} data-behind={selected ? '' : undefined}>
         <Header of="inbox" title={title ?? labels.inbox} detail={state !== 'open' && <p>{offline}</p>} />
+        {choices.length > 1 && (
+          <div className="hubbub-views" role="group" aria-label={labels.views}>
+            {choices.map((choice, index) => (
+              <button
+                key={choice.name}
+                type="button"
+                className="hubbub-choice"
+                aria-pressed={choice === view}
+                onClick={() => setChosen(index)}
+              >
+                {choice.name}
+              </button>
+            ))}
+          </div>
+        )}
+        {hiding.outcome}
         {error && (
           <p role="alert" className="hubbub-notice hubbub-error">
             {labels.inboxFailed}
@@ -89,7 +140,14 @@ function InboxPanes({ title, filter, peerOf, onSelect }: InboxProps): ReactEleme
         </div>
       </div>
       {selected ? (
-        <ConversationPane key={id} room={selected.room} title={titleOf(selected)} peer={peerOf?.(selected)} onBack={() => select()} />
+        <ConversationPane
+          key={id}
+          room={selected.room}
+          title={titleOf(selected)}
+          peer={peerOf?.(selected)}
+          onBack={() => select()}
+          actions={actions}
+        />
       ) : (
         <div className="hubbub-pane" data-behind="">
           <p className="hubbub-empty">{labels.selectConversation}</p>

@@ -6,7 +6,7 @@ export { formatBytes } from './bytes';
 export { Composer, type ComposerProps } from './composer';
 export { Conversation, type ConversationProps } from './conversation';
 export { Header, type HeaderProps } from './header';
-export { Inbox, type InboxProps } from './inbox';
+export { Inbox, type InboxProps, type InboxView } from './inbox';
 export { InboxItem, type InboxItemProps } from './inbox-item';
 export { DEFAULT_LABELS, type Labels } from './labels';
 export { LiveChat, type LiveChatProps } from './live-chat';

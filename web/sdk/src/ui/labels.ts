@@ -8,6 +8,11 @@ const ENGLISH = {
   selectConversation: 'Select a conversation',
   unread: (count: number): string => `${count} unread`,
   back: 'Back to inbox',
+  views: 'Views',
+  allConversations: 'All',
+  hiddenConversations: 'Hidden',
+  hideConversation: 'Hide',
+  unhideConversation: 'Unhide',
 
   conversation: 'Conversation',
   conversationFailed: 'The conversation could not be loaded.',
