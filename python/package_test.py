@@ -26,6 +26,13 @@ class PackageTest(unittest.TestCase):
         exec(example.replace("http://127.0.0.1:8080", URL), names)
         self.assertEqual(client.history(names["room"]["id"], after=1)["events"][0]["body"]["message"]["text"], "Where is my parcel?")
 
+    def test_a_tenants_user_can_stay_outside_its_workspace(self):
+        workspace = client.request("POST", "/v1/server/rooms", {"external_id": "shop", "kind": "workspace", "settings": {"name": "Shop"}})
+        shop = Client(URL, os.environ["CHAT_API_KEY"], workspace="shop")
+        shop.upsert_user("agent")
+        shop.upsert_user("customer", workspace_member=False)
+        self.assertEqual(client.room(workspace["id"])["members"], 1)
+
     def test_users_rooms_and_messages(self):
         user = client.upsert_user(17, display="Zoë", custom={"plan": None})["id"]
         self.assertEqual(client.user(user)["custom"], {"plan": None})

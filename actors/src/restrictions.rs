@@ -75,6 +75,18 @@ pub trait RestrictionSource: Send + Sync {
 
     /// Whether the room's online count would reveal a concealed member. `None` until it is loaded; the caller asks again later.
     fn hides_online_count(&self, room: RoomId) -> Option<bool>;
+
+    /// Whether any user may be a customer, that is, denied the directory. The answer must not change while the node runs.
+    #[doc(hidden)]
+    fn has_customers(&self) -> bool {
+        false
+    }
+
+    /// The workspaces among `rooms` if the user is a customer, and otherwise none.
+    #[doc(hidden)]
+    fn customer_workspaces(&self, _user: UserId, _rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
 }
 
 /// The node's source, shared by its services. It is weak, because the source holds the node.

@@ -40,10 +40,11 @@ class Client(Transport):
         disabled: bool | None = None,
         issuer: str | None = None,
         password_hash: str | None = None,
+        workspace_member: bool | None = None,
     ) -> User:
         """Create or update the user with this id in your system. Omitted fields keep their values."""
         identity = {"external_id": str(external_id), "issuer": issuer, "password_hash": password_hash}
-        body = {**identity, "name": name, "display": display, "custom": custom, "disabled": disabled}
+        body = {**identity, "name": name, "display": display, "custom": custom, "disabled": disabled, "workspace_member": workspace_member}
         return cast(User, self.request("POST", "/v1/server/users", body, retry=True))
 
     def user(self, user: str) -> User:

@@ -155,7 +155,7 @@ impl Round<'_> {
     ) -> Result<bool, store::Error> {
         let session_room = match listed {
             Some(listed) => listed,
-            None => match self.ctx.reader.role(deferred.session_room.room, user).await? {
+            None => match self.ctx.reader.visible_role(deferred.session_room.room, user).await? {
                 Some(role) => SessionRoom { role, ..deferred.session_room },
                 None => return Ok(false),
             },

@@ -215,7 +215,7 @@ async fn unlisted(
     let missing = resume.iter().map(|resume| resume.room).filter(|room| !listed.contains(room));
     let missing: BTreeSet<RoomId> = missing.take(UNLISTED_MAX).collect();
     let lookups = missing.clone().into_iter().map(|room| async move {
-        let lookup = pin!(ctx.reader.role(room, user));
+        let lookup = pin!(ctx.reader.visible_role(room, user));
         slots.attempt(ctx, room, lookup).await
     });
     let roles = try_join_all(lookups).await?;
@@ -258,10 +258,16 @@ pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
                 response => return response,
             },
             Some(owner) => {
-                if let Some(rooms) = ctx.sessions.fetch_rooms(owner, user, &request).await {
+                if let Some(mut rooms) = ctx.sessions.fetch_rooms(owner, user, &request).await {
                     // The connection may have closed, and its detach may have reached the session owner before this attach.
                     if !ctx.presence.has(user, attachment.connection) {
                         ctx.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });
+                    }
+                    // The session owner may run another release or configuration.
+                    let lookup = ctx.reader.find_hidden(user, rooms.iter().map(|entry| (entry.room, entry.role)));
+                    if let Some(lookup) = lookup {
+                        let hidden = lookup.await.map_err(code_of)?;
+                        rooms.retain(|entry| !hidden.contains(&entry.room));
                     }
                     return Ok(rooms);
                 }

@@ -134,6 +134,21 @@ impl Delivery {
         }
     }
 
+    /// A room that becomes hidden has no removal event to end its subscriptions, and only `ready` can tell a client that it is gone. The
+    /// local `connections` are therefore closed, also if the check fails.
+    pub(crate) fn close_if_hidden(self: &Arc<Self>, user: UserId, room: RoomId, connections: Vec<ConnectionId>) {
+        if connections.is_empty() || !self.reader.has_customers() {
+            return;
+        }
+        let ctx = self.clone();
+        tokio::spawn(async move {
+            let is_visible = ctx.reader.without_hidden(user, vec![room]).await.is_ok_and(|rooms| !rooms.is_empty());
+            if !is_visible {
+                connections.into_iter().for_each(|connection| ctx.subscribers.close(connection, CloseCode::Busy));
+            }
+        });
+    }
+
     pub(crate) fn typing(self: &Arc<Self>, room: RoomId, user: UserId, on: bool) {
         self.if_member(room, user, move |ctx| ctx.relay.typing(room, user, on, ctx.router.elapsed_ms()));
     }

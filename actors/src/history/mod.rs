@@ -12,6 +12,7 @@ mod confirm;
 mod expired;
 mod floor;
 mod heads;
+mod hidden;
 mod inbox;
 mod lookup;
 mod mentions;

@@ -64,7 +64,10 @@ impl Reader {
 
     /// Returns whether the user may read the room, using the role cache.
     pub(crate) async fn has_member(&self, room: RoomId, view: &View, user: UserId) -> Result<bool, store::Error> {
-        let role = self.cache.role(room, view, user, self.role(room, user)).await?;
+        let role = match self.may_hide(view) {
+            true => Box::pin(self.visible_role(room, user)).await?,
+            false => self.cache.role(room, view, user, self.role(room, user)).await?,
+        };
         Ok(decide(Principal::of(user), Action::Read, &Facts::of(Context::member(role))).is_ok())
     }
 

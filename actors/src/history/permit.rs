@@ -17,6 +17,12 @@ fn failure(error: store::Error) -> RequestError {
 impl Reader {
     pub(crate) async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
         let role = self.role(room, user).await.map_err(failure)?;
+        if let Some(role) = role
+            && matches!(action, Action::Read | Action::Export | Action::Report | Action::Signal)
+            && self.is_hidden(user, room, role).await.map_err(failure)?
+        {
+            return Err(ErrorCode::NotFound.into());
+        }
         if matches!(action, Action::Read | Action::Export | Action::Report) {
             return decide(Principal::of(user), action, &Facts::of(Context::member(role))).map_err(RequestError::from);
         }
@@ -45,6 +51,7 @@ impl Reader {
     /// role used can be lower than the real one or out of date, but every member may signal.
     pub(crate) async fn may_signal(&self, user: UserId, room: RoomId, view: &View, has_joined: bool) -> bool {
         let role = match has_joined && view.removed == Some(0) {
+            _ if self.may_hide(view) => Box::pin(self.visible_role(room, user)).await.unwrap_or(None),
             true => Some(Role::Guest),
             // Boxed, because every typing notice is a task of this size.
             false => Box::pin(self.cache.role(room, view, user, self.role(room, user))).await.unwrap_or(None),

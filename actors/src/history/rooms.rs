@@ -132,7 +132,7 @@ impl Reader {
     /// Returns those `rooms` whose owner confirms that the user is not a member. Absence from the room list is no proof, because it omits
     /// the tail of a slot that is between owners. A room whose owner is unavailable is not returned.
     pub(crate) async fn departed_rooms(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> Vec<RoomId> {
-        let checks = stream::iter(rooms).map(async |room| (room, self.role(room, user).await));
+        let checks = stream::iter(rooms).map(async |room| (room, self.visible_role(room, user).await));
         let roles = checks.buffer_unordered(CONCURRENT_ROLE_CHECKS);
         roles.filter_map(|(room, role)| std::future::ready(matches!(role, Ok(None)).then_some(room))).collect().await
     }
@@ -145,11 +145,13 @@ impl Reader {
         rooms_in(&rows, recent)
     }
 
-    /// Like `rooms_of`, but asks every owner. It repairs sessions that may have missed notifications, so it must not rely on them.
+    /// Like `rooms_of` without hidden rooms, but asks every owner, because it repairs sessions that may have missed notifications.
     pub(crate) async fn rooms_from_all_owners(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
         let recent = self.recent_memberships(user, false).await;
         let rows = self.room_list_rows(user).await?;
-        rooms_in(&rows, recent)
+        let mut rooms = rooms_in(&rows, recent)?;
+        self.remove_hidden(user, &mut rooms).await?;
+        Ok(rooms)
     }
 
     /// Asks every owner, and fails if a slot does not answer, because a room that was just joined could then be missing.

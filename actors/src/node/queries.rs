@@ -226,7 +226,8 @@ impl Node {
     /// The presence of `users` as `user` may see it, which requires a shared room. Costs one store lookup and one RPC per node in all.
     pub async fn presence_of(&self, user: UserId, users: &[UserId]) -> Result<Vec<UserStatus>, ErrorCode> {
         self.services.shed.check(Class::Presence).map_err(|refused| refused.code)?;
-        let rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
+        let mut rooms = self.services.reader.rooms_of(user).await.map_err(code_of)?;
+        self.services.reader.remove_hidden(user, &mut rooms).await.map_err(code_of)?;
         let rooms: Vec<RoomId> = rooms.into_keys().collect();
         let mut statuses = self.presence_among(user, rooms.clone(), users).await;
         let Some(source) = self.reader().restrictions.get() else { return Ok(statuses) };

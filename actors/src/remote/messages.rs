@@ -92,7 +92,10 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Send { .. } => {}
         PeerMessage::Enter { user, room, connections } => handle_enter(ctx.clone(), user, room, connections),
         // The removal event ends the subscriptions, and may still be on its way.
-        PeerMessage::Exit { user, room, .. } => ctx.delivery.update_online_counts(ctx.presence.remove_room(subscribers, user, room)),
+        PeerMessage::Exit { user, room, connections } => {
+            ctx.delivery.update_online_counts(ctx.presence.remove_room(subscribers, user, room));
+            ctx.delivery.close_if_hidden(user, room, connections);
+        }
         PeerMessage::Notice { kind, data, .. } if kind == PRESSURE_NOTICE => subscribers.record_remote_pressure(from, &data),
         PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
         PeerMessage::Receipts { room, batch } => subscribers.handle_remote_receipts(room, batch),

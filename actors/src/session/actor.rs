@@ -8,7 +8,7 @@ use cluster::NodeId;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use schema::peer::PeerMessage;
 use schema::record::MentionRow;
-use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+use schema::{ConnectionId, Role, RoomId, ServerEvent, UserId};
 use store::Write;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
@@ -158,6 +158,9 @@ impl Actor for SessionActor {
                 let _ = answer.send(rooms);
             }
             SessionMessage::Rooms { answer } => drop(answer.send(state.core().rooms())),
+            SessionMessage::Event(Input::Joined { room, role, seq }) if state.ctx.reader.has_customers() => {
+                Box::pin(state.join_unless_hidden(&myself, room, role, seq)).await;
+            }
             SessionMessage::Event(input) => state.step(input).await,
             // The new owner would never learn of this change. Dropping the message responds `unavailable`, and the client retries there.
             SessionMessage::Said { owed: Some(_), .. } if state.moved_during_load || state.is_new_owner_unreachable() => {}
@@ -232,6 +235,19 @@ impl State {
                 if matches!(error, store::Error::Unknown(_)) {
                     drop(myself.send_after(RELOAD_RETRY_DELAY, || SessionMessage::Reload));
                 }
+            }
+        }
+    }
+
+    async fn join_unless_hidden(&mut self, myself: &ActorRef<SessionMessage>, room: RoomId, role: Role, seq: u64) {
+        match self.ctx.reader.is_hidden(self.user, room, role).await {
+            Ok(false) => self.step(Input::Joined { room, role, seq }).await,
+            // A moderator was demoted.
+            Ok(true) if self.core().is_subscribed(room) => self.step(Input::Left { room, seq }).await,
+            Ok(true) => {}
+            Err(error) => {
+                tracing::warn!(%error, "failed to check a session's new room; reloading its room list later");
+                drop(myself.send_after(RELOAD_RETRY_DELAY, || SessionMessage::Reload));
             }
         }
     }
@@ -324,7 +340,8 @@ impl State {
             Effect::Exit { room, connections } => {
                 ctx.delivery.update_online_counts(ctx.presence.remove_room(&ctx.subscribers, user, room));
                 // The removal event ends the subscriptions. It takes another path, and unsubscribing here could overtake it.
-                let (_, remote) = self.split_by_node(connections);
+                let (local, remote) = self.split_by_node(connections);
+                ctx.delivery.close_if_hidden(user, room, local);
                 for (node, connections) in remote {
                     ctx.subscribers.send_to_node(node, &PeerMessage::Exit { user, room, connections });
                 }

@@ -184,6 +184,10 @@ impl Core {
     pub fn room(&self, room: RoomId) -> Option<SessionRoom> {
         self.rooms.session_room(room)
     }
+    /// Whether a connection may be subscribed to the room.
+    pub(crate) fn is_subscribed(&self, room: RoomId) -> bool {
+        self.rooms.has(room) || self.subscribed_rooms.contains(&room)
+    }
     pub fn snapshot(&self) -> SessionSnapshot {
         self.rooms.snapshot(self.presence.chosen)
     }

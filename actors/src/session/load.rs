@@ -23,7 +23,7 @@ const RECEIPTS_MAX: usize = 256;
 pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
     metrics().session_cache_hits.increment(u64::from(snapshot.is_some()));
     let cached = match snapshot {
-        Some(SessionSnapshot { personal, told: Some(told) }) => return Ok(from_snapshot(ctx, user, personal, told)),
+        Some(SessionSnapshot { personal, told: Some(told) }) => return from_snapshot(ctx, user, personal, told).await,
         snapshot => snapshot.map(|snapshot| snapshot.personal),
     };
     let any_room = RoomId::default();
@@ -71,7 +71,7 @@ fn take_read_mentions(user: UserId, loaded: &mut Loaded) -> Vec<Write> {
 /// Loads the user's rooms and chosen status. Read markers and drafts are included only if `snapshot` has them.
 pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
     let cached = match snapshot {
-        Some(SessionSnapshot { personal, told: Some(told) }) => return Ok(from_snapshot(ctx, user, personal, told)),
+        Some(SessionSnapshot { personal, told: Some(told) }) => return from_snapshot(ctx, user, personal, told).await,
         snapshot => snapshot.map(|snapshot| snapshot.personal),
     };
     let chosen = cached.is_none().then(|| Range::one(ChosenStatus::key_of(user)));
@@ -83,13 +83,17 @@ pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<Sess
     Ok(loaded)
 }
 
-fn from_snapshot(ctx: &Sessions, user: UserId, personal: UserState, RoomUpdates { roles, mentions }: RoomUpdates) -> Loaded {
-    Loaded {
+async fn from_snapshot(ctx: &Sessions, user: UserId, personal: UserState, updates: RoomUpdates) -> Result<Loaded, Error> {
+    let RoomUpdates { roles, mentions } = updates;
+    let mut loaded = Loaded {
         rooms: roles.into_iter().map(|(room, role, seq)| (room, (role, seq))).collect(),
         mentions: mentions.into_iter().map(|(room, seqs)| (room, seqs.into_iter().collect())).collect(),
         personal,
         ..connection_state(ctx, user)
-    }
+    };
+    // The snapshot may come from a node with another release or configuration.
+    ctx.reader.remove_hidden(user, &mut loaded.rooms).await?;
+    Ok(loaded)
 }
 
 fn connection_state(ctx: &Sessions, user: UserId) -> Loaded {
@@ -105,7 +109,8 @@ async fn load_with(ctx: &Arc<Sessions>, user: UserId, ranges: Vec<Range>) -> Res
     let ranges = [room_list(user)].into_iter().chain(ranges).collect();
     let mut found = ctx.reader.records.scan_all(ranges).await?.into_iter();
     let rows = with_remaining_rows(&*ctx.reader.records, found.next().unwrap_or_default()).await?;
-    let rooms = rooms_in(&rows, recent)?;
+    let mut rooms = rooms_in(&rows, recent)?;
+    ctx.reader.remove_hidden(user, &mut rooms).await?;
     Ok((Loaded { rooms, ..local }, found.collect()))
 }
 

@@ -61,12 +61,14 @@ impl KeyServer {
             self.host.authorize(caller, room, Action::Read).await?;
             return Ok(self.host.roles(room, users).await?.iter().map(Option::is_some).collect());
         }
-        let own: BTreeSet<RoomId> = self.host.routed_rooms_of(caller).await?.into_iter().flatten().collect();
+        let routed = self.host.routed_rooms_of(caller).await?.unwrap_or_default();
+        let own: BTreeSet<RoomId> = self.host.without_hidden(caller, routed).await?.into_iter().collect();
         let calls: Vec<_> = users.iter().map(|user| self.is_in_any(*user, &own)).collect();
         let mut shared = batches::in_batches(calls).await?;
         if shared.contains(&false) {
             // The session owners may not yet know of a room that was just created, so every node is asked before a refusal.
-            let own: BTreeSet<RoomId> = self.host.all_rooms_of(caller).await?.into_iter().collect();
+            let all = self.host.all_rooms_of(caller).await?;
+            let own: BTreeSet<RoomId> = self.host.without_hidden(caller, all).await?.into_iter().collect();
             let calls: Vec<_> = users.iter().zip(shared).map(|(user, is_known)| self.confirm_in_any(*user, &own, is_known)).collect();
             shared = batches::in_batches(calls).await?;
         }

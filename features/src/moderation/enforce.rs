@@ -36,7 +36,7 @@ pub struct Enforcer {
     admission: Arc<Admission>,
     audit: Audit,
     flags: Flags,
-    tenants: Tenants,
+    pub(super) tenants: Tenants,
     /// Whether an open room belongs to another tenant than a viewer who writes to it.
     foreign_viewers: Arc<Cache<(RoomId, UserId), bool>>,
     /// The time and id of each user's last post in a room with slow mode.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use futures_util::future::try_join_all;
+use futures_util::future::{BoxFuture, try_join_all};
 use schema::authz::{Action, Block, Denial, Denials, Impact, PostingMode, Restrictions, Right};
 use schema::record::RequestState;
 use schema::rest::{PostingLimits, Sanction, SanctionKind};
@@ -91,6 +91,15 @@ impl RestrictionSource for Enforcer {
             return Some(false);
         }
         self.blocks.hidden.peek_or_load(room.0).map(|is_hidden| *is_hidden)
+    }
+
+    fn has_customers(&self) -> bool {
+        self.tenants.has_customers()
+    }
+
+    fn customer_workspaces(&self, user: UserId, rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {
+        let tenants = self.tenants.clone();
+        Box::pin(async move { tenants.customer_workspaces(user, rooms).await })
     }
 }
 

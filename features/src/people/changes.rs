@@ -52,7 +52,7 @@ async fn signal(host: &Host, user: UserId) -> Result<(), store::Error> {
     let stored = if host.is_upgraded() { host.records().fetch::<BlockList>(BlockList::key_of(user)).await? } else { None };
     let blocked = stored.map(|(list, _)| list.blocked).unwrap_or_default();
     let mut rooms = Vec::new();
-    for id in host.joined_rooms(user).await?.into_iter().take(ROOMS_READ_MAX) {
+    for id in host.visible_rooms(user).await?.into_iter().take(ROOMS_READ_MAX) {
         let Some(view) = host.cached_room(id).await? else { continue };
         let is_blocked = view.peer(user).is_some_and(|peer| blocked.binary_search(&peer).is_ok());
         if !is_blocked && !host.is_concealed_in(user, id).await {

@@ -66,7 +66,12 @@ impl Tenants {
         if users.is_empty() || !self.is_confined(entry.sender).await? {
             return Ok(true);
         }
-        let strangers = self.outside(&self.workspaces_of(entry.sender).await?, users).await?;
+        let mut strangers = Vec::new();
+        for user in self.outside(&self.workspaces_of(entry.sender).await?, users).await? {
+            if !self.serves(entry.sender, user).await? && !self.serves(user, entry.sender).await? {
+                strangers.push(user);
+            }
+        }
         if strangers.is_empty() || rows::get::<User>(&self.host, User::key_of(entry.sender)).await?.is_some_and(|user| user.admin) {
             return Ok(true);
         }

@@ -23,19 +23,20 @@ impl Tenants {
     /// Those of `users` whose profile, picture and keys `viewer` may read.
     ///
     /// Besides contacts, a confined user sees the authors in their rooms: current and former members, and viewers who wrote there.
+    /// A customer sees only those, whatever the policy.
     pub async fn visible(&self, viewer: UserId, users: &[UserId]) -> Result<HashSet<UserId>, Error> {
         let mut visible: HashSet<UserId> = users.iter().copied().collect();
         let others: Vec<UserId> = visible.iter().copied().filter(|user| ![viewer, UserId::ASSISTANT].contains(user)).collect();
-        if others.is_empty() || !self.is_confined(viewer).await? {
+        if others.is_empty() || !(self.is_confined(viewer).await? || self.is_customer(viewer).await?) {
             return Ok(visible);
         }
-        let workspaces = self.workspaces_of(viewer).await?;
+        let workspaces = self.host.without_hidden(viewer, self.workspaces_of(viewer).await?).await?;
         let strangers = self.outside(&workspaces, others).await?;
-        let rooms = if strangers.is_empty() { Vec::new() } else { self.host.joined_rooms(viewer).await? };
+        let rooms = if strangers.is_empty() { Vec::new() } else { self.host.visible_rooms(viewer).await? };
         for users in strangers.chunks(READS_AT_ONCE) {
-            let checks: Vec<_> = users.iter().map(|user| self.has_met(*user, &rooms)).collect();
-            for (user, has_met) in users.iter().zip(try_join_all(checks).await?) {
-                if !has_met {
+            let checks: Vec<_> = users.iter().map(|user| self.knows(viewer, *user, &rooms)).collect();
+            for (user, is_known) in users.iter().zip(try_join_all(checks).await?) {
+                if !is_known {
                     visible.remove(user);
                 }
             }
@@ -98,6 +99,11 @@ impl Tenants {
             users = remaining;
         }
         Ok(users)
+    }
+
+    /// `rooms` are the viewer's, sorted.
+    async fn knows(&self, viewer: UserId, user: UserId, rooms: &[RoomId]) -> Result<bool, Error> {
+        Ok(self.has_met(user, rooms).await? || self.serves(viewer, user).await?)
     }
 
     /// Whether the user is or was in one of the rooms, or wrote to one as a viewer. `rooms` is sorted.

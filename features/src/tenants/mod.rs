@@ -7,7 +7,9 @@
 
 mod additions;
 mod contacts;
+mod customers;
 mod names;
+mod outside;
 mod policy;
 
 use std::sync::Arc;

@@ -6,10 +6,10 @@ use schema::UserId;
 use schema::record::ManagedAccount;
 use schema::refusal::{Reason, RequestError};
 use serde::{Deserialize, Serialize};
+use store::RecordsExt;
 
 use super::{Tenants, split_issuer};
 use crate::Error;
-use crate::platform::rows;
 
 /// Whom a user may contact and look up.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -59,7 +59,7 @@ impl Policy {
         self.denied.get(split_issuer(stored_issuer).1).unwrap_or(&self.denied_by_default).contains(&permission)
     }
 
-    fn ever_denies(&self, permission: Permission) -> bool {
+    pub(super) fn ever_denies(&self, permission: Permission) -> bool {
         self.denied_by_default.contains(&permission) || self.denied.values().any(|denied| denied.contains(&permission))
     }
 }
@@ -67,11 +67,15 @@ impl Policy {
 impl Tenants {
     /// An account with several identities needs the permission from the issuer of each. One without any has all permissions.
     pub async fn permits(&self, user: UserId, permission: Permission) -> Result<bool, Error> {
+        Ok(!self.is_denied(user, permission).await?)
+    }
+
+    pub(super) async fn is_denied(&self, user: UserId, permission: Permission) -> Result<bool, store::Error> {
         if !self.policy.ever_denies(permission) || !self.host.is_upgraded() {
-            return Ok(true);
+            return Ok(false);
         }
-        let account = rows::get::<ManagedAccount>(&self.host, ManagedAccount::key_of(user)).await?;
-        Ok(!account.iter().flat_map(|account| &account.identities).any(|identity| self.policy.denies(&identity.issuer, permission)))
+        let account = self.host.records().fetch::<ManagedAccount>(ManagedAccount::key_of(user)).await?;
+        Ok(account.iter().flat_map(|(account, _)| &account.identities).any(|identity| self.policy.denies(&identity.issuer, permission)))
     }
 
     /// Errors: `Forbidden`.

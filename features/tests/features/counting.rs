@@ -6,7 +6,7 @@ use std::sync::Arc;
 use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::record::{Key, Table};
-use store::{Embedded, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
+use store::{Embedded, Error, Expect, Journal, Put, Range, Records, Row, StoreFuture, Write};
 
 use crate::fixture::Store;
 
@@ -19,14 +19,14 @@ pub struct Counts {
     pub conditional: Vec<Table>,
 }
 
-pub struct Counting {
-    pub inner: Arc<Embedded>,
+pub struct Counting<S = Embedded> {
+    pub inner: Arc<S>,
     counts: Mutex<Counts>,
     failing: Mutex<Option<Bytes>>,
 }
 
-impl Counting {
-    pub fn new(inner: Arc<Embedded>) -> Arc<Self> {
+impl<S: Journal + Records> Counting<S> {
+    pub fn new(inner: Arc<S>) -> Arc<Self> {
         Arc::new(Self { inner, counts: Mutex::default(), failing: Mutex::default() })
     }
 
@@ -46,7 +46,7 @@ impl Counting {
     }
 }
 
-impl Records for Counting {
+impl<S: Records> Records for Counting<S> {
     fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
         self.counts.lock().reads.push(key.table);
         Records::get(&*self.inner, key)

@@ -3,6 +3,7 @@
 mod chat;
 mod clock;
 mod counting;
+mod customers;
 mod failover;
 mod feed;
 mod fixture;

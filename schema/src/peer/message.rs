@@ -136,7 +136,7 @@ pub enum PeerMessage {
     Send { connection: ConnectionId, event: ServerEvent },
     /// From a session owner to an entry node: the user joined a room. Subscribes these connections to it and sends them its state.
     Enter { user: UserId, room: SessionRoom, connections: Vec<ConnectionId> },
-    /// From a session owner to an entry node: the user left a room. Only releases before 0.4 use `connections`.
+    /// From a session owner to an entry node: the user left a room, or it is now hidden from them.
     Exit { user: UserId, room: RoomId, connections: Vec<ConnectionId> },
 
     /// To every peer: the login was revoked, so its tokens must be rejected and its connections closed.

@@ -49,6 +49,15 @@ impl Record for TenantEntry {
     }
 }
 
+/// Extends the [`TenantEntry`] of a user.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TenantEntryExtra {
+    /// The user does not join the tenant's workspace.
+    #[serde(default)]
+    pub outside: bool,
+}
+
 /// A workspace in which the user has had a sanction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SanctionedIn {

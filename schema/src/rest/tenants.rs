@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::ApiScope;
+use crate::content::Custom;
 
 // It extends the released `CreateApiKey` without breaking its literals, and takes its name in the API documents.
 
@@ -18,4 +19,36 @@ pub struct NewApiKey {
     /// Limits the key to one workspace, given by its id or external id. Such a key cannot have the scopes `webhooks` and `bots`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workspace: Option<String>,
+}
+
+// It repeats the released `UpsertUser`, because a flattened struct cannot refuse unknown fields.
+
+/// `POST /v1/server/users`: omitted fields keep their values.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "UpsertUser"))]
+#[serde(deny_unknown_fields)]
+pub struct UserUpsert {
+    /// The user's id in your system. It equals the `sub` claim of your JWTs.
+    #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 512)))]
+    pub external_id: String,
+    /// Defaults to `jwt.issuer`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub issuer: Option<String>,
+    /// The preferred username of a new account. It is adjusted if it is invalid or taken.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub name: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub display: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub custom: Option<Custom>,
+    /// A disabled user is signed out and gets no tokens.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub disabled: Option<bool>,
+    /// A bcrypt hash to import. It needs the `tokens` scope too, and never replaces a password that was set on this server.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub password_hash: Option<String>,
+    /// For a tenant's user. `false` keeps them out of its workspace, or removes them from it and its channels. A new user joins by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub workspace_member: Option<bool>,
 }

@@ -41,7 +41,7 @@ macro_rules! with_integration_routes {
 
         post "/v1/server/users" => integration::users::upsert,
             operation("upsertUser", "server", Rate::ApiKey, "Create or update a user by your own id")
-            .request::<UpsertUser>().response::<ServerUser>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
+            .request::<UserUpsert>().response::<ServerUser>().errors(&[Forbidden, NotFound, ReadOnly, NameTaken])
             .description("Requires an API key with the `users` scope.");
         get "/v1/server/users" => integration::lists::users,
             operation("serverUsers", "server", Rate::ApiKey, "List users")

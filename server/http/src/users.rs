@@ -59,7 +59,7 @@ pub async fn users(
             if let Some(tenants) = tenants::tenants_of(&http) {
                 tenants.require(who.user, Permission::SearchDirectory).await?;
             }
-            let among = directory::visible_users(&http, who, query.workspace).await?;
+            let among = directory::visible_users(&http, who, query.workspace, &text).await?;
             let limit = query.limit.unwrap_or(LIMIT_DEFAULT).min(limits::PAGE_MAX);
             let users = http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;
             users.into_iter().map(profile_of).collect()

@@ -19,6 +19,16 @@ impl Host {
         Ok(self.node.reader().rooms_of(user).await?.into_keys().collect())
     }
 
+    /// `rooms` without the workspaces in which the user is a customer, in the same order.
+    pub(crate) async fn without_hidden(&self, user: UserId, rooms: Vec<RoomId>) -> Result<Vec<RoomId>, Error> {
+        Box::pin(self.node.reader().without_hidden(user, rooms)).await
+    }
+
+    /// Those of `joined_rooms` that the user can see.
+    pub(crate) async fn visible_rooms(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
+        self.without_hidden(user, self.joined_rooms(user).await?).await
+    }
+
     /// The room list of the user's session, which this call wakes.
     pub(crate) async fn room_states(&self, user: UserId) -> Result<Vec<RoomState>, ErrorCode> {
         Box::pin(self.node.rooms(user)).await

@@ -1,9 +1,9 @@
 //! Record samples for tenants and for sanctions that outlast an erasure.
 
 use schema::UserId;
-use schema::record::{CarryoverKey, FormerAccount, SanctionedIn, Tenancy, TenancyKind, TenantEntry};
+use schema::record::{CarryoverKey, Extended, FormerAccount, SanctionedIn, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
 
-use crate::golden::record::check;
+use crate::golden::record::{check, check_extended};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -11,6 +11,7 @@ pub fn records() {
     let tenancy = Tenancy { kind: TenancyKind::User, id: user.0, workspace: workspace() };
     check("tenancy", &tenancy);
     check("tenant_entry", &TenantEntry(tenancy));
+    check_extended("tenant_entry_extra", &Extended { record: TenantEntry(tenancy), extra: TenantEntryExtra { outside: true } });
     let sanctioned = SanctionedIn { user, scope: workspace() };
     check("sanctioned_in", &sanctioned);
     check("former_account", &FormerAccount { identity: [8; 32], sanctioned: vec![sanctioned] });

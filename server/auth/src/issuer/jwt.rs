@@ -10,6 +10,8 @@ use super::settings::{IssuerSettings, JwtSettings};
 use super::verify::{Expected, Vouched, invalid, malformed};
 use crate::{Error, ExternalUser};
 
+const MEMBER_CLAIM: &str = "hubbub_workspace_member";
+
 pub struct JwtIssuers(Vec<Issuer>);
 
 struct Issuer {
@@ -83,7 +85,20 @@ impl JwtIssuers {
 impl Issuer {
     fn user(&self, claims: &Value) -> Result<Vouched, Error> {
         let IssuerSettings { issuer, claims: rules, keep_email, .. } = &self.settings;
-        Vouched::of(issuer, rules, claims, rules.verified_email(claims).filter(|_| *keep_email))
+        let mut vouched = Vouched::of(issuer, rules, claims, rules.verified_email(claims).filter(|_| *keep_email))?;
+        vouched.workspace_member = self.workspace_member(claims)?;
+        Ok(vouched)
+    }
+
+    /// Some providers can issue custom claims only as text.
+    fn workspace_member(&self, claims: &Value) -> Result<Option<bool>, Error> {
+        match &claims[MEMBER_CLAIM] {
+            _ if self.settings.workspace_claim.is_empty() => Ok(None),
+            Value::Null => Ok(None),
+            Value::Bool(is_member) => Ok(Some(*is_member)),
+            Value::String(text) if text == "true" || text == "false" => Ok(Some(text == "true")),
+            _ => Err(invalid(&format!("`{MEMBER_CLAIM}` must be true or false"))),
+        }
     }
 
     fn workspace(&self, claims: &Value) -> Result<Option<String>, Error> {

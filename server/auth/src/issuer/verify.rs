@@ -84,6 +84,7 @@ pub struct Vouched {
     /// For a new account only, because the user may be able to edit these claims.
     other_display: Option<String>,
     expires_at_s: u64,
+    pub(super) workspace_member: Option<bool>,
 }
 
 impl Vouched {
@@ -97,13 +98,19 @@ impl Vouched {
         let user = ExternalUser { issuer: issuer.to_owned(), subject, name: rules.username(claims), display: rules.display(claims) };
         // RFC 7519, 2: a date may have a fraction.
         let expires_at_s = claims["exp"].as_f64().map_or(0, |exp| exp as u64);
-        Ok(Self { user, email, other_display: other_display(claims), expires_at_s })
+        Ok(Self { user, email, other_display: other_display(claims), expires_at_s, workspace_member: None })
     }
 
     /// The token's `exp`, or 0 if the issuer sent none.
     #[doc(hidden)]
     pub fn expires_at_s(&self) -> u64 {
         self.expires_at_s
+    }
+
+    /// Whether the user is to be a member of their tenant's workspace, if the token says so.
+    #[doc(hidden)]
+    pub fn workspace_member(&self) -> Option<bool> {
+        self.workspace_member
     }
 
     pub fn for_new_account(&self) -> ExternalUser {

@@ -130,7 +130,8 @@ pub async fn emoji(
     Service(files): Service<Files>,
     Params(workspace): Params<RoomId>,
 ) -> Result<Json<CustomEmojiList>, Problem> {
-    http.0.node.authorize(who.user, workspace, Action::Read).await?;
+    // A customer cannot read the workspace, but needs its emoji in its channels.
+    http.0.node.role(workspace, who.user).await?.ok_or(ErrorCode::NotFound)?;
     Ok(Json(CustomEmojiList { emoji: files.emoji(workspace).await? }))
 }
 

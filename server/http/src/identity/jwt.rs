@@ -22,7 +22,10 @@ pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): 
     vouched.user.issuer = issuer_in(workspace, &vouched.user.issuer);
     let user = super::upsert(&http, &vouched).await?;
     // A disabled account may be in the middle of its erasure, so it must not join. It gets no token either.
-    if workspace.is_some() && !http.0.auth.is_disabled(user.id).await? && !tenants::join(&http, workspace, user.id).await? {
+    if workspace.is_some()
+        && !http.0.auth.is_disabled(user.id).await?
+        && !tenants::place(&http, workspace, user.id, vouched.workspace_member()).await?
+    {
         return Err(RequestError::from(Denial::Sanctioned(SanctionKind::Ban)).into());
     }
     let origin = client.origin(body.device.unwrap_or_default(), body.label);

@@ -8,7 +8,7 @@ use axum::http::StatusCode;
 use features::tenants::{issuer_in, split_issuer};
 use hubbub_auth::{ACCESS_S, Delegation, ExternalUser, Origin, SERVER_API_LABEL, check_password_hash};
 use schema::record::User;
-use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UpsertUser};
+use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UserUpsert};
 use schema::{DeviceId, ErrorCode, UserId};
 use uuid::Uuid;
 
@@ -21,10 +21,14 @@ pub async fn upsert(
     State(http): State<Http>,
     key: ServerKey,
     Service(api): Api,
-    Body(body): Body<UpsertUser>,
+    Body(body): Body<UserUpsert>,
 ) -> Result<Json<ServerUser>, Problem> {
     key.require(ApiScope::Users)?;
-    let UpsertUser { external_id, issuer, name, display, custom, disabled, password_hash } = body;
+    let UserUpsert { external_id, issuer, name, display, custom, disabled, password_hash, workspace_member } = body;
+    if workspace_member.is_some() && key.workspace().is_none() {
+        let detail = "field `workspace_member`: needs a key that is limited to a workspace, or the header `Hubbub-Workspace`";
+        return Err(Problem::new(ErrorCode::BadRequest, detail));
+    }
     let (auth, issuer) = (&http.0.auth, issuer_in(key.workspace(), issuer.as_ref().unwrap_or(&api.issuer)));
     if let Some(hash) = &password_hash {
         // A known password is as good as a token.
@@ -39,7 +43,7 @@ pub async fn upsert(
         }
     }
     let (user, created) = auth.upsert_external(ExternalUser { issuer, subject: external_id.clone(), name, display }).await?;
-    tenants::place(&http, key.workspace(), user.id).await?;
+    tenants::place(&http, key.workspace(), user.id, workspace_member).await?;
     if let Some(hash) = password_hash {
         auth.import_password_hash(user.id, &hash).await?;
     }

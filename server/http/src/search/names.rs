@@ -34,7 +34,7 @@ impl<'a> Names<'a> {
         if text.len() > TEXT_BYTES_MAX || normalize(&text).trim().is_empty() {
             return Ok(Vec::new());
         }
-        let among = directory::visible_users(self.http, self.caller, None).await?;
+        let among = directory::visible_users(self.http, self.caller, None, &text).await?;
         let users = self.http.0.auth.search(UserQuery { text, among, order: UserOrder::Relevance, limit }).await?;
         Ok(users.into_iter().map(profile_of).collect())
     }

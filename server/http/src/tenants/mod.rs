@@ -10,10 +10,12 @@ use axum::extract::{FromRequestParts, RawPathParams, Request, State};
 use axum::http::request::Parts;
 use axum::middleware::Next;
 use axum::response::Response;
+use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
 use hubbub_auth::Identity;
 use schema::client::RoomCommand;
 use schema::refusal::{Reason, RequestError};
+use schema::rest::SanctionKind;
 use schema::{ErrorCode, RoomId, UserId};
 use uuid::Uuid;
 
@@ -69,15 +71,17 @@ pub(super) fn no_user() -> Problem {
     Problem::new(ErrorCode::NotFound, "no user has this id")
 }
 
-/// Makes a tenant's user a member of the workspace, unless they are banned from it.
-pub(super) async fn place(http: &Http, workspace: Option<RoomId>, user: UserId) -> Result<(), Problem> {
-    join(http, workspace, user).await.map(drop)
-}
-
-/// Like `place`. Returns `false` if the user is banned.
-pub(super) async fn join(http: &Http, workspace: Option<RoomId>, user: UserId) -> Result<bool, Problem> {
+/// Makes a tenant's user a member of the workspace, unless this or an earlier `member` keeps them outside it.
+///
+/// Returns `false` if the user is banned from the workspace.
+pub(super) async fn place(http: &Http, workspace: Option<RoomId>, user: UserId, member: Option<bool>) -> Result<bool, Problem> {
     let Some(workspace) = workspace else { return Ok(true) };
-    if http.0.node.role(workspace, user).await?.is_some() {
+    let is_member = http.0.node.role(workspace, user).await?.is_some();
+    if (member.is_some() || !is_member) && Box::pin(http.service::<Tenants>()?.place_outside(workspace, user, member)).await? {
+        let sanction = http.service::<Moderation>()?.settings.sanction(workspace, None, user).await?;
+        return Ok(sanction.is_none_or(|sanction| sanction.kind != SanctionKind::Ban));
+    }
+    if is_member {
         return Ok(true);
     }
     let key = Key::internal(Uuid::now_v7().to_string());

@@ -3560,6 +3560,8 @@ export interface UpsertUser {
   name?: string;
   /** A bcrypt hash to import. It needs the `tokens` scope too, and never replaces a password that was set on this server. */
   password_hash?: string;
+  /** For a tenant's user. `false` keeps them out of its workspace, or removes them from it and its channels. A new user joins by default. */
+  workspace_member?: boolean;
 }
 
 /** A user. */

@@ -1,0 +1,63 @@
+//! Finds the workspaces that the core may hide from a customer: a user who is denied the directory.
+
+use schema::record::RoomRow;
+use schema::{RoomId, RoomKind, UserId};
+use store::Error;
+use tokio::time::Instant;
+
+use super::{Permission, Tenants};
+use crate::platform::rows;
+
+const ROWS_PER_CALL: usize = 256;
+
+impl Tenants {
+    pub(crate) fn has_customers(&self) -> bool {
+        self.policy.ever_denies(Permission::SearchDirectory)
+    }
+
+    pub(super) async fn is_customer(&self, user: UserId) -> Result<bool, Error> {
+        if !self.has_customers() || !self.host.is_upgraded() {
+            return Ok(false);
+        }
+        let cache = &self.host.tenancies.is_customer;
+        if let Some(is_customer) = cache.get(&user) {
+            return Ok(is_customer);
+        }
+        let read_at = Instant::now();
+        let is_customer = self.is_denied(user, Permission::SearchDirectory).await?;
+        cache.insert(user, is_customer, read_at);
+        Ok(is_customer)
+    }
+
+    /// The workspaces among `rooms` if the user is a customer, and otherwise none.
+    ///
+    /// Sessions wait for it. It therefore asks a room's owner, which may be unavailable, only if the room is too new to have a row.
+    pub(crate) async fn customer_workspaces(&self, user: UserId, rooms: Vec<RoomId>) -> Result<Vec<RoomId>, Error> {
+        let mut workspaces = Vec::new();
+        if !self.is_customer(user).await? {
+            return Ok(workspaces);
+        }
+        let cache = &self.host.tenancies.is_workspace;
+        let mut unknown = Vec::new();
+        for room in rooms {
+            match cache.get(&room) {
+                Some(is_workspace) => workspaces.extend(is_workspace.then_some(room)),
+                None => unknown.push(room),
+            }
+        }
+        for batch in unknown.chunks(ROWS_PER_CALL) {
+            let keys = batch.iter().copied().map(RoomRow::key_of).collect();
+            let stored = rows::get_all::<RoomRow>(&self.host, keys).await?;
+            for (&room, row) in batch.iter().zip(stored) {
+                let kind = match row {
+                    Some(row) => Some(row.kind),
+                    None => self.host.cached_room(room).await?.map(|view| view.kind),
+                };
+                let Some(kind) = kind else { continue };
+                cache.insert(room, kind == RoomKind::Workspace);
+                workspaces.extend((kind == RoomKind::Workspace).then_some(room));
+            }
+        }
+        Ok(workspaces)
+    }
+}

@@ -1,0 +1,88 @@
+//! A tenant's users who stay outside its workspace. Each costs a flag in their own row, and no event, member or frame of the workspace.
+//!
+//! Their contacts are the workspace's staff: the members who are neither guests nor customers.
+
+use schema::client::RoomCommand;
+use schema::level::FeatureLevel;
+use schema::record::{Extended, Record, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
+use schema::{ErrorCode, Role, RoomId, UserId};
+use store::{Range, RecordsExt};
+
+use super::Tenants;
+use crate::platform::rows;
+use crate::{Error, Rejected};
+
+type StoredEntry = Extended<TenantEntry, TenantEntryExtra>;
+
+fn entry(workspace: RoomId, user: UserId) -> StoredEntry {
+    let tenancy = Tenancy { kind: TenancyKind::User, id: user.0, workspace };
+    Extended { record: TenantEntry(tenancy), extra: TenantEntryExtra::default() }
+}
+
+impl Tenants {
+    /// Stores `is_member`, if given, and returns whether the user stays outside. `Some(false)` also removes a member.
+    ///
+    /// `workspace` must be the user's tenant. Errors: `Unavailable` during a rolling upgrade, because an older node would add the user.
+    #[doc(hidden)]
+    pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, Error> {
+        let Some(is_member) = is_member else { return self.is_outside(workspace, user).await };
+        let may_exclude = !self.host.has_older_nodes();
+        let change = move |row: &mut StoredEntry| {
+            if !is_member && !row.extra.outside && !may_exclude {
+                return Err(Error::new(ErrorCode::Unavailable, "users can stay outside a workspace once every node is upgraded"));
+            }
+            row.extra.outside = !is_member;
+            Ok(())
+        };
+        rows::modify(&self.host, entry(workspace, user), change).await?;
+        if !is_member && self.host.roles(workspace, &[user]).await? != [None] {
+            match self.host.submit_new(UserId::SYSTEM, workspace, RoomCommand::Kick { user }).await {
+                Ok(_) => {}
+                Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => {}
+                Err(rejected) => return Err(rejected.into()),
+            }
+        }
+        Ok(!is_member)
+    }
+
+    async fn is_outside(&self, workspace: RoomId, user: UserId) -> Result<bool, Error> {
+        Ok(rows::load(&self.host, entry(workspace, user)).await?.extra.outside)
+    }
+
+    /// Whether the user may find and contact the workspace's outside users. For a tenant's user, only the tenant counts.
+    #[doc(hidden)]
+    pub async fn is_staff(&self, workspace: RoomId, user: UserId) -> Result<bool, Error> {
+        if !self.host.has_level(FeatureLevel::APPLICATIONS) || self.of_user(user).await?.is_some_and(|own| own != workspace) {
+            return Ok(false);
+        }
+        let role = self.host.roles(workspace, &[user]).await?.pop().flatten();
+        Ok(role >= Some(Role::Member) && !self.host.without_hidden(user, vec![workspace]).await?.is_empty())
+    }
+
+    /// Whether `user` is an outside user of a workspace in which `staff` is staff.
+    pub(super) async fn serves(&self, staff: UserId, user: UserId) -> Result<bool, Error> {
+        let Some(workspace) = self.of_user(user).await? else { return Ok(false) };
+        Ok(self.is_staff(workspace, staff).await? && self.is_outside(workspace, user).await?)
+    }
+
+    /// The outside users among the tenant's first `limit` users, and whether it may have further users.
+    #[doc(hidden)]
+    pub async fn first_outside_users(&self, workspace: RoomId, limit: usize) -> Result<(Vec<UserId>, bool), Error> {
+        let range = Range::all(entry(workspace, UserId::default()).key(), limit);
+        let entries = self.host.records().list::<StoredEntry>(range).await?;
+        let has_more = entries.len() == limit;
+        Ok((outside_users(entries.into_iter().map(|(row, _)| row)), has_more))
+    }
+
+    /// Those of `users` who are outside users of the workspace.
+    #[doc(hidden)]
+    pub async fn outside_users_among(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<UserId>, Error> {
+        let keys = users.iter().map(|user| entry(workspace, *user).key()).collect();
+        let entries = rows::get_all::<StoredEntry>(&self.host, keys).await?;
+        Ok(outside_users(entries.into_iter().flatten()))
+    }
+}
+
+fn outside_users(entries: impl Iterator<Item = StoredEntry>) -> Vec<UserId> {
+    entries.filter(|row| row.extra.outside).map(|row| UserId(row.record.0.id)).collect()
+}
