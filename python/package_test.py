@@ -88,6 +88,12 @@ class PackageTest(unittest.TestCase):
         acting.unhide(room["id"])
         self.assertEqual(acting.inbox(labels=["closed", "vip"])["rooms"][0]["labels"], ["closed", "vip"])
 
+    def test_a_tenant_is_suspended_and_resumed(self):
+        workspace = client.ensure_room("tenant/7", kind="workspace", name="Acme")["id"]
+        self.assertEqual(client.suspend_tenant(workspace), {"workspace": workspace, "suspended": True})
+        self.assertTrue(client.tenant(workspace)["suspended"])
+        self.assertFalse(client.resume_tenant(workspace)["suspended"])
+
     def test_open_rooms_and_viewer_tokens(self):
         room = client.ensure_room("webinar")["id"]
         self.assertEqual(client.access(room), {"viewers": "closed", "post": False, "react": False})

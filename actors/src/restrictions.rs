@@ -37,7 +37,8 @@ pub struct Explanation {
 }
 
 impl Explanation {
-    pub(crate) fn into_error(self, denial: Denial) -> RequestError {
+    #[doc(hidden)]
+    pub fn into_error(self, denial: Denial) -> RequestError {
         RequestError { message: self.message, retry_after_ms: self.retry_after_ms, ..denial.into() }
     }
 }
@@ -63,6 +64,12 @@ pub trait RestrictionSource: Send + Sync {
 
     /// Describes a denial that a restriction caused. `is_final` is false if the same request will be decided again.
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation;
+
+    /// What the decision calls instead of [`Self::explain`]. A source overrides it to give a denial a more specific reason.
+    #[doc(hidden)]
+    fn refuse(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> RequestError {
+        self.explain(subject, denial, is_final).into_error(denial)
+    }
 
     /// `None` if the answer is not in memory. The source then loads it and calls `Node::refresh_presence`, as it does after every change.
     fn concealed(&self, user: UserId, viewer: UserId) -> Option<Concealed>;

@@ -16,6 +16,8 @@ pub mod later;
 pub mod mail;
 pub mod moderation;
 pub mod notify;
+#[doc(hidden)]
+pub mod offboarding;
 pub mod people;
 pub mod platform;
 pub mod previews;

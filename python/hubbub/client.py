@@ -15,9 +15,11 @@ from .models import (
     Message,
     Page,
     Position,
+    RetentionPolicy,
     Role,
     Room,
     RoomAccess,
+    TenantStatus,
     Tokens,
     Transcript,
     User,
@@ -189,6 +191,30 @@ class Client(Transport):
 
     def delete_message(self, room: str, seq: int) -> Position:
         return cast(Position, self.request("DELETE", f"/v1/server/rooms/{room}/messages/{seq}", key=uuid4().hex, retry=True))
+
+    def retention(self, room: str) -> RetentionPolicy:
+        """The key needs the `privacy` scope."""
+        return cast(RetentionPolicy, self.request("GET", f"/v1/rooms/{room}/retention", retry=True))
+
+    def update_retention(self, room: str, *, max_age_s: int | None = None, disappear_after_s: int | None = None) -> RetentionPolicy:
+        """`max_age_s` also deletes existing messages, and on a workspace it covers the whole tenant. 0 turns a setting off."""
+        body = {"max_age_s": max_age_s, "disappear_after_s": disappear_after_s}
+        return cast(RetentionPolicy, self.request("PATCH", f"/v1/rooms/{room}/retention", body, retry=True))
+
+    def tenant(self, workspace: str) -> TenantStatus:
+        """Return whether the tenant is suspended, and the progress of its erasure."""
+        return cast(TenantStatus, self.request("GET", f"/v1/server/tenants/{workspace}", retry=True))
+
+    def suspend_tenant(self, workspace: str) -> TenantStatus:
+        """Sign the tenant's users out, and refuse its tokens, new rooms and posts. The client must not be limited to a workspace."""
+        return cast(TenantStatus, self.request("PATCH", f"/v1/server/tenants/{workspace}", {"suspended": True}, retry=True))
+
+    def resume_tenant(self, workspace: str) -> TenantStatus:
+        return cast(TenantStatus, self.request("PATCH", f"/v1/server/tenants/{workspace}", {"suspended": False}, retry=True))
+
+    def erase_tenant(self, workspace: str) -> TenantStatus:
+        """Start to erase the tenant's keys, rooms and users for good. Poll `tenant` until its `erasure` has `finished_at`."""
+        return cast(TenantStatus, self.request("DELETE", f"/v1/server/tenants/{workspace}", retry=True))
 
     def create_bot(self, name: str, *, display: str = "") -> Bot:
         return cast(Bot, self.request("POST", "/v1/bots", {"name": name, "display": display}))

@@ -122,6 +122,25 @@ class BatchResults(TypedDict):
     failed: int
 
 
+class RetentionPolicy(TypedDict):
+    max_age_s: int
+    workspace_max_age_s: int
+    disappear_after_s: int
+
+
+class TenantErasure(TypedDict):
+    requested_at: int
+    finished_at: NotRequired[int]
+    rooms: int
+    users: int
+
+
+class TenantStatus(TypedDict):
+    workspace: str
+    suspended: bool
+    erasure: NotRequired[TenantErasure]
+
+
 class Bot(TypedDict):
     id: str
     name: str

@@ -69,12 +69,16 @@ pub enum Reason {
     ModerationRule,
     NotPermitted,
     NotAContact,
+    #[doc(hidden)]
+    Suspended,
 }
 
 impl Reason {
     pub const RULE_MESSAGE: &'static str = "blocked by a moderation rule";
     pub const NOT_PERMITTED_MESSAGE: &'static str = "your application does not permit this";
     pub const NOT_A_CONTACT_MESSAGE: &'static str = "this user is not in your workspace";
+    #[doc(hidden)]
+    pub const SUSPENDED_MESSAGE: &'static str = "this tenant is suspended";
 
     /// `None` if no restriction is the cause.
     #[doc(hidden)]
@@ -108,6 +112,7 @@ impl Reason {
             (Self::RULE_MESSAGE, Self::ModerationRule),
             (Self::NOT_PERMITTED_MESSAGE, Self::NotPermitted),
             (Self::NOT_A_CONTACT_MESSAGE, Self::NotAContact),
+            (Self::SUSPENDED_MESSAGE, Self::Suspended),
         ];
         known.into_iter().find_map(|(text, reason)| (text == fixed).then_some(reason))
     }

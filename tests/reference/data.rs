@@ -1,7 +1,7 @@
 //! The fate of each table.
 
 use schema::fate::Fate;
-use schema::record::Table;
+use schema::record::{Prefix, Table};
 
 use super::{check, table};
 
@@ -24,13 +24,13 @@ fn describe(fate: Fate) -> String {
 
 #[test]
 fn the_page_is_current() {
-    let mut tables = Table::ALL.to_vec();
-    tables.sort_by_key(|table| table.name());
-    let rows = tables.into_iter().map(|table| {
-        let fate = table.fate();
-        assert!(!fate.holds_text || fate.erasure != Fate::Unrelated, "{} holds text, so erasure applies", table.name());
+    let mut fates: Vec<_> = Table::ALL.iter().map(|table| (table.name().to_owned(), table.fate())).collect();
+    fates.extend(Prefix::ALL.iter().map(|prefix| (format!("{}/{prefix:?}", prefix.table().name()), prefix.fate())));
+    fates.sort_by_key(|(name, _)| name.clone());
+    let rows = fates.into_iter().map(|(name, fate)| {
+        assert!(!fate.holds_text || fate.erasure != Fate::Unrelated, "{name} holds text, so erasure applies");
         [
-            format!("`{}`", table.name()),
+            format!("`{name}`"),
             if fate.holds_text { "Yes" } else { "" }.to_owned(),
             describe(fate.erasure),
             describe(fate.room_deletion),

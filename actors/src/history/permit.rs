@@ -113,7 +113,7 @@ impl Reader {
 
 fn explain(source: Option<&dyn RestrictionSource>, subject: &Subject<'_>, denial: Denial) -> RequestError {
     match source.filter(|_| denial.is_restriction()) {
-        Some(source) => source.explain(subject, denial, true).into_error(denial),
+        Some(source) => source.refuse(subject, denial, true),
         None => denial.code().into(),
     }
 }

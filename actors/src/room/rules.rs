@@ -246,7 +246,7 @@ impl Evaluation<'_> {
             (Ok(()), _) => Ok(()),
             (Err(Cause::RoomType(right)), _) => Err(Verdict::Review(Ruling::Deny(RequestError::denied_by_type(right)))),
             (Err(Cause::Denial(denial)), Some(source)) if denial.is_restriction() => {
-                Err(Verdict::Review(Ruling::Deny(source.explain(&subject, denial, self.rules.is_final).into_error(denial))))
+                Err(Verdict::Review(Ruling::Deny(source.refuse(&subject, denial, self.rules.is_final))))
             }
             (Err(Cause::Denial(denial)), _) => refuse(denial.code()),
         }

@@ -1,6 +1,6 @@
 //! The audit log: who performed which administrative or moderator action on what. Entries hold ids, never names or message text.
 //!
-//! Every entry is in the server's log. One that concerns a workspace or its channels is in that workspace's log too.
+//! Every entry is in the server's log. One that concerns a workspace, its channels or its tenant's rooms is in that workspace's log too.
 
 mod expiry;
 mod query;
@@ -10,10 +10,10 @@ mod rooms;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
+use schema::RoomId;
 use schema::level::FeatureLevel;
 use schema::record::{AuditDay, AuditRow, Record};
 use schema::rest::{AuditActor, AuditEntry};
-use schema::{RoomId, RoomKind};
 use store::Write;
 use uuid::Uuid;
 
@@ -21,6 +21,7 @@ pub use self::query::Query;
 use crate::platform::SERVER;
 use crate::platform::retry::back_off;
 use crate::platform::shard::Shard;
+use crate::tenants::Tenants;
 use crate::{Host, now_ms};
 
 const DAY_MS: u64 = 86_400_000;
@@ -66,11 +67,8 @@ impl Audit {
     }
 
     async fn workspace_of(&self, room: Option<RoomId>) -> Result<Option<RoomId>, store::Error> {
-        let view = match room {
-            Some(room) => self.host.room(room).await?,
-            None => None,
-        };
-        Ok(view.and_then(|view| if view.kind == RoomKind::Workspace { room } else { view.settings.workspace }))
+        let Some(room) = room else { return Ok(None) };
+        Tenants::new(self.host.clone()).workspace_of(room).await
     }
 
     async fn write(&self, room: Option<RoomId>, entries: &[AuditEntry]) -> Result<(), store::Error> {

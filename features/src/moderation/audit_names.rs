@@ -11,6 +11,7 @@ use super::Settings;
 use crate::Error;
 use crate::integrations::Registry;
 use crate::platform::SERVER;
+use crate::tenants::Tenants;
 
 #[derive(Clone)]
 pub struct AuditNames {
@@ -62,8 +63,9 @@ impl AuditNames {
     async fn room(&self, reader: UserId, scope: RoomId, room: RoomId) -> Result<Option<String>, Error> {
         let host = &self.registry.host;
         let Some(view) = host.room(room).await?.filter(|view| !view.settings.name.is_empty()) else { return Ok(None) };
-        let is_listed = match view.settings.workspace {
-            Some(workspace) if workspace == scope || (scope == SERVER && view.settings.public) => true,
+        let is_public = view.kind == RoomKind::Channel && view.settings.public;
+        let is_listed = match Tenants::new(host.clone()).of_room(room).await?.filter(|workspace| *workspace != room) {
+            Some(workspace) if workspace == scope || (scope == SERVER && is_public) => true,
             Some(workspace) => self.may(reader, workspace, Action::ReviewModeration).await?,
             None => view.kind == RoomKind::Workspace && (scope == SERVER || scope == room),
         };

@@ -4,10 +4,12 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
-use schema::record::RequestState;
+use schema::authz::Action;
+use schema::record::{RequestState, TenancyKind};
 use schema::refusal::{Reason, RequestError};
 use schema::rest::{AuditActor, ModerationRule, PutSanction, RuleAction, SanctionKind};
 use schema::{Cmid, ErrorCode, EventBody, RoomId, RoomKind, UserId};
+use uuid::Uuid;
 
 use super::admission::{Addition, Admission};
 use super::flags::{Flag, Flags};
@@ -17,7 +19,7 @@ use super::rules::{History, Post};
 use super::scope::Scope;
 use super::{Blocks, SERVER, Settings};
 use crate::audit::Audit;
-use crate::platform::host::access::{Candidate, Load, Policy, Review, Ruling};
+use crate::platform::host::access::{Candidate, Load, Policy, Review, Ruling, Subject};
 use crate::tenants::Tenants;
 use crate::{Error, Host, now_ms};
 
@@ -25,7 +27,7 @@ const SENDERS_TRACKED: usize = 50_000;
 
 /// An error ends the review with that result.
 type Check = Result<(), Ruling>;
-/// The room's workspace, if any, and the server.
+/// The room's workspace or tenant, if any, and the server.
 pub type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
 
 pub struct Enforcer {
@@ -81,7 +83,11 @@ impl Enforcer {
 
     fn check(&self, candidate: &Candidate<'_>, now: u64) -> Check {
         let Candidate { event, room, .. } = *candidate;
-        let scopes = self.scopes(room.settings.workspace, now).map_err(Ruling::Wait)?;
+        let workspace = match room.kind {
+            Some(RoomKind::Group | RoomKind::Direct) => self.tenant(TenancyKind::Room, event.room.0).map_err(Ruling::Wait)?,
+            _ => room.settings.workspace,
+        };
+        let scopes = self.scopes(workspace, now).map_err(Ruling::Wait)?;
         let needs_consent = scopes[1].as_ref().is_some_and(|(_, server)| server.message_requests);
         let added = |workspace, users, creates| Addition { sender: event.user, room: event.room, workspace, users, creates };
         match &event.body {
@@ -112,7 +118,24 @@ impl Enforcer {
         Ok(())
     }
 
-    pub(super) fn scopes(&self, workspace: Option<RoomId>, now: u64) -> Result<Scopes, Load> {
+    /// A room that is being created has no tenant yet, so its creator's applies.
+    pub(super) fn scopes_of(&self, subject: &Subject<'_>, now: u64) -> Result<Scopes, Load> {
+        let workspace = match (subject.workspace, subject.action) {
+            (Some(workspace), _) => Some(workspace),
+            (None, Action::CreateRoom) => self.tenant(TenancyKind::User, subject.user.0)?,
+            (None, _) => self.tenant(TenancyKind::Room, subject.room.0)?,
+        };
+        self.scopes(workspace, now)
+    }
+
+    fn tenant(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, Load> {
+        self.tenants.peek(kind, id).ok_or_else(|| {
+            let tenants = self.tenants.clone();
+            load(async move { tenants.cached(kind, id).await.map(drop).map_err(Error::from) })
+        })
+    }
+
+    fn scopes(&self, workspace: Option<RoomId>, now: u64) -> Result<Scopes, Load> {
         let scope = |id: RoomId| match self.settings.cache.peek(id.0, now) {
             Some(scope) => Ok((id, scope)),
             None => {

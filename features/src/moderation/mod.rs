@@ -3,7 +3,8 @@
 //! Settings belong to a *scope*: a workspace, or [`SERVER`]. Each node caches them. `restrictions` supplies them to the permission decision,
 //! and `enforce` applies content rules and consent inside the room. Callers check permissions.
 //!
-//! A sanction or posting limit for a single room is stored in the room's workspace, or in the server scope if the room is a group.
+//! A workspace's scope covers its channels, and its tenant's groups and direct rooms. A sanction or posting limit for a single room is
+//! stored in the channel's workspace, or in the server scope if the room is a group, where nodes of 0.3.0 look for it.
 
 mod admission;
 mod affiliations;

@@ -40,9 +40,12 @@ impl Reports {
         let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         let text = text.filter(|text| view.encrypted_since.is_some() && !text.is_empty());
         text.as_deref().map_or(Ok(()), revealed::check)?;
-        let id = self
-            .file(view.settings.workspace.filter(|_| !escalate).unwrap_or(SERVER), room, seq, Some(&Reporter { user, category }), &[])
-            .await?;
+        let scope = match Tenants::new(self.host.clone()).of_room(room).await? {
+            // A tenant's groups outlast its workspace, whose queue nobody can read any more.
+            Some(workspace) if !escalate && !self.host.is_deleted(workspace).await? => workspace,
+            _ => SERVER,
+        };
+        let id = self.file(scope, room, seq, Some(&Reporter { user, category }), &[]).await?;
         if let Some(text) = text {
             revealed::add(&self.host, &self.get(id).await?, user, &text).await?;
         }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, try_join_all};
 use schema::authz::{Action, Block, Denial, Denials, Impact, PostingMode, Restrictions, Right};
 use schema::record::RequestState;
+use schema::refusal::{Reason, RequestError};
 use schema::rest::{PostingLimits, Sanction, SanctionKind};
 use schema::{RoomId, UserId};
 
@@ -25,7 +26,7 @@ impl RestrictionSource for Enforcer {
             return Ok(Restrictions::default());
         }
         let now = now_ms();
-        let scopes = self.scopes(subject.workspace, now)?;
+        let scopes = self.scopes_of(subject, now)?;
         self.restrictions_in(&scopes, subject, now)
     }
 
@@ -36,14 +37,14 @@ impl RestrictionSource for Enforcer {
             return Ok((restrictions, Denials::default()));
         }
         let now = now_ms();
-        let scopes = self.scopes(subject.workspace, now)?;
+        let scopes = self.scopes_of(subject, now)?;
         let restrictions = if is_private { Restrictions::default() } else { self.restrictions_in(&scopes, subject, now)? };
         Ok((restrictions, self.room_types.denials(subject.room, &scopes, now)?))
     }
 
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation {
         let now = now_ms();
-        let scopes = self.scopes(subject.workspace, now).unwrap_or_default();
+        let scopes = self.scopes_of(subject, now).unwrap_or_default();
         let (cause, detail, wait_ms) = match denial {
             Denial::Sanctioned(kind) => {
                 let sanction = sanction(&scopes, subject, now);
@@ -68,6 +69,13 @@ impl RestrictionSource for Enforcer {
         }
         let message = if detail.is_empty() { denial.message().to_owned() } else { format!("{}: {detail}", denial.message()) };
         Explanation { message, retry_after_ms: wait_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX)) }
+    }
+
+    fn refuse(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> RequestError {
+        if matches!(denial, Denial::Sanctioned(_)) && self.scopes_of(subject, now_ms()).is_ok_and(|scopes| is_suspended(&scopes)) {
+            return RequestError::forbidden(Reason::Suspended, Reason::SUSPENDED_MESSAGE);
+        }
+        self.explain(subject, denial, is_final).into_error(denial)
     }
 
     fn concealed(&self, user: UserId, viewer: UserId) -> Option<Concealed> {
@@ -122,7 +130,9 @@ impl Enforcer {
             Some(limits) if self.wait_ms(subject, &limits, now) > 0 => PostingMode::Waiting,
             _ => PostingMode::Open,
         };
-        let sanction = sanction(scopes, subject, now).map(|sanction| sanction.kind);
+        // A suspension refuses what a ban refuses.
+        let sanction =
+            if is_suspended(scopes) { Some(SanctionKind::Ban) } else { sanction(scopes, subject, now).map(|sanction| sanction.kind) };
         Ok(Restrictions { sanction, block: self.block(subject, now)?, posting, target_banned })
     }
 
@@ -160,7 +170,11 @@ impl Enforcer {
 
 /// The assistant only answers posts that have passed the limits themselves.
 pub(super) fn limits(scopes: &Scopes, room: RoomId, user: UserId) -> Option<PostingLimits> {
-    scopes.iter().flatten().next()?.1.items.limits(room).filter(|_| user != UserId::ASSISTANT)
+    scopes.iter().flatten().find_map(|(_, scope)| scope.items.limits(room)).filter(|_| user != UserId::ASSISTANT)
+}
+
+fn is_suspended(scopes: &Scopes) -> bool {
+    scopes.iter().flatten().any(|(_, scope)| scope.is_suspended)
 }
 
 fn sanction(scopes: &Scopes, subject: &Subject<'_>, now: u64) -> Option<Sanction> {

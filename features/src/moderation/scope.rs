@@ -16,7 +16,7 @@ use super::rules::RuleSet;
 use super::scope_items::{ScopeItems, ends_at, is_limiting};
 use crate::platform::cache::Source;
 use crate::platform::rows;
-use crate::{Error, Host, now_ms};
+use crate::{Error, Host, now_ms, tenants};
 
 const PAGE: usize = 500;
 
@@ -29,6 +29,8 @@ pub struct Scope {
     pub room_types: HashMap<String, Denials>,
     /// Set only in the server scope.
     pub message_requests: bool,
+    /// Set only in the scope of a tenant.
+    pub is_suspended: bool,
 }
 
 pub struct Scopes {
@@ -80,6 +82,7 @@ impl Source for Scopes {
         self.track(id, &scope.items);
         scope.message_requests = id == SERVER.0 && rows::load(host, ServerSettings::default()).await?.message_requests;
         scope.room_types = super::room_types::load_scope(host, RoomId(id)).await?;
+        scope.is_suspended = id != SERVER.0 && tenants::is_suspended(host, RoomId(id)).await?;
         while let Some(from) = next {
             let rows = host.records().list::<ModerationRow>(Range::all(ModerationRow::rules_key(RoomId(id)), PAGE).from(from)).await?;
             next = rows.get(PAGE - 1).map(|(last, _)| [&last.key().sort[..], &[0]].concat());

@@ -21,6 +21,7 @@ use super::scope::Scopes;
 use super::scope_items::{ends_at, is_limiting};
 use crate::platform::cache::Cache;
 use crate::platform::rows;
+use crate::tenants::Tenants;
 use crate::{Error, Host, now_ms};
 
 const SLOW_MODE_SECONDS_MAX: u32 = 6 * 3600;
@@ -52,6 +53,16 @@ impl Settings {
         let (_, settings) = rows::edit(&self.host, ServerSettings::default(), change).await?;
         self.cache.invalidate(SERVER.0);
         Ok(settings)
+    }
+
+    /// From the node's cache.
+    pub(crate) async fn is_suspended(&self, workspace: RoomId) -> Result<bool, Error> {
+        Ok(self.cache.get(workspace.0).await?.is_suspended)
+    }
+
+    /// Must follow a tenant's suspension or resumption.
+    pub(crate) fn reload(&self, workspace: RoomId) {
+        self.cache.invalidate(workspace.0);
     }
 
     pub async fn rules(&self, scope: RoomId) -> Result<Vec<ModerationRule>, Error> {
@@ -191,8 +202,8 @@ impl Settings {
 
     pub async fn posting_status(&self, room: RoomId, user: UserId) -> Result<PostingStatus, Error> {
         let (mut limits, mut sanctions) = (None, Vec::<Sanction>::new());
-        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
-        let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
+        self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        let workspace = Tenants::new(self.host.clone()).of_room(room).await?;
         for id in workspace.into_iter().chain([SERVER]) {
             let scope = self.cache.get(id.0).await?;
             limits = limits.or(scope.items.limits(room));

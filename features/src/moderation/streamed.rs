@@ -9,7 +9,7 @@ use crate::Error;
 impl Moderation {
     /// Whether no content rule would refuse the text. It has no side effects.
     pub(crate) async fn allows_text(&self, user: UserId, room: RoomId, text: &str) -> Result<bool, Error> {
-        let workspace = self.host.cached_room(room).await?.and_then(|view| view.settings.workspace);
+        let workspace = self.tenants.of_room(room).await?;
         for id in workspace.into_iter().chain([SERVER]) {
             let scope = self.settings.cache.get(id.0).await?;
             let Some(rules) = &scope.rules else { continue };

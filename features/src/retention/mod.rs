@@ -14,10 +14,11 @@ mod wake;
 
 pub use purge::Purger;
 use schema::authz::Action;
-use schema::record::RetentionRow;
+use schema::level::FeatureLevel;
+use schema::record::{RetentionRow, TenantState};
 use schema::rest::{RetentionPolicy, UpdateRetention};
 use schema::wire::to_msgpack;
-use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use serde::{Deserialize, Serialize};
 use store::{Expect, RecordsExt};
 pub(crate) use wake::Waker;
@@ -25,6 +26,7 @@ pub(crate) use wake::Waker;
 use crate::jobs::{self, Queue};
 use crate::platform::host::View;
 use crate::platform::rows;
+use crate::tenants::{self, Tenants};
 use crate::{Error, Host};
 
 /// The number of events that a sweep reads at once.
@@ -40,7 +42,7 @@ enum Task {
     Sweep(RoomId),
     /// Sweep, and poll for new messages for a while.
     Wake(RoomId),
-    /// Wake the workspace's channels whose ids follow `after`.
+    /// Wake the workspace's channels, and its tenant's other rooms, whose ids follow `after`.
     WakeChannels {
         workspace: RoomId,
         after: RoomId,
@@ -51,11 +53,12 @@ enum Task {
 pub struct Retention {
     host: Host,
     queue: Queue,
+    tenants: Tenants,
 }
 
 impl Retention {
     pub fn new(host: Host) -> Self {
-        Self { queue: Queue::new(host.clone(), "retention"), host }
+        Self { queue: Queue::new(host.clone(), "retention"), tenants: Tenants::new(host.clone()), host }
     }
 
     /// Deletes expired messages until the future is dropped.
@@ -98,20 +101,45 @@ impl Retention {
             Ok(row.clone())
         };
         let row = rows::modify(&self.host, RetentionRow { room, ..RetentionRow::default() }, change).await?;
+        if view.kind == RoomKind::Workspace && max_age_s.is_some() {
+            self.cover_groups(room).await?;
+        }
         self.schedule(0, task).await?;
         self.host.signal_room(room, POLICY_SIGNAL, "");
         self.describe(&row, &view).await
     }
 
+    /// Extends the workspace's maximum age to its tenant's groups and direct rooms, unless an older node would ignore that.
+    ///
+    /// It must follow the write of the new age, so that an earlier one never applies to them.
+    async fn cover_groups(&self, workspace: RoomId) -> Result<(), store::Error> {
+        if self.host.has_level(FeatureLevel::APPLICATIONS) && !self.host.has_older_nodes() {
+            rows::edit(&self.host, TenantState::initial(workspace), |state: &mut TenantState| state.retention_covers_groups = true).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the messages and other data of a room that cannot be deleted, as a deletion would.
+    pub(crate) async fn clear(&self, room: RoomId) -> Result<(), store::Error> {
+        rows::edit(&self.host, RetentionRow { room, ..RetentionRow::default() }, |row: &mut RetentionRow| row.max_age_s = Some(0)).await?;
+        self.schedule(0, Task::Wake(room)).await?;
+        purge::schedule(&self.host, room, 1).await
+    }
+
     async fn describe(&self, row: &RetentionRow, view: &View) -> Result<RetentionPolicy, Error> {
         Ok(RetentionPolicy {
             max_age_s: row.max_age_s.unwrap_or(0),
-            workspace_max_age_s: self.workspace_max_age(view.settings.workspace).await?.unwrap_or(0),
+            workspace_max_age_s: self.workspace_max_age(row.room, view.kind, &view.settings).await?.unwrap_or(0),
             disappear_after_s: plan::current_timer(row).unwrap_or(0),
         })
     }
 
-    async fn workspace_max_age(&self, workspace: Option<RoomId>) -> Result<Option<u32>, store::Error> {
+    async fn workspace_max_age(&self, room: RoomId, kind: RoomKind, settings: &RoomSettings) -> Result<Option<u32>, store::Error> {
+        let tenant = if matches!(kind, RoomKind::Group | RoomKind::Direct) { self.tenants.creator_of(room).await? } else { None };
+        let workspace = match tenant {
+            Some(tenant) if tenants::state_of(&self.host, tenant).await?.retention_covers_groups => Some(tenant),
+            _ => settings.workspace,
+        };
         let Some(workspace) = workspace else { return Ok(None) };
         Ok(self.load(workspace).await?.0.max_age_s)
     }

@@ -15,12 +15,12 @@ use tokio::time::Instant;
 use super::floor_jobs::FloorTask;
 use super::wake::POLL_FOR_MS;
 use super::{PAGE_EVENTS, Retention, Task, floor, misdated, plan};
-use crate::feed;
 use crate::jobs::{Handler, Job};
 use crate::platform::host::View;
 use crate::platform::rows;
+use crate::{feed, tenants};
 
-const PAGE_CHANNELS: usize = 100;
+const PAGE_ROOMS: usize = 100;
 /// A room with a backlog yields to other rooms after this long.
 const TIME_SLICE: Duration = Duration::from_secs(2);
 const YIELD_MS: u64 = 500;
@@ -35,24 +35,39 @@ impl Handler for Retention {
         match from_msgpack(&job.payload)? {
             Task::Sweep(room) => self.sweep(room, 0).await,
             Task::Wake(room) => self.sweep(room, self.host.steady_ms() + POLL_FOR_MS).await,
-            Task::WakeChannels { workspace, after } => self.wake_channels(workspace, after).await,
+            Task::WakeChannels { workspace, after } => self.wake_rooms(workspace, after).await,
         }
     }
 }
 
 impl Retention {
-    async fn wake_channels(&self, workspace: RoomId, after: RoomId) -> anyhow::Result<()> {
+    async fn wake_rooms(&self, workspace: RoomId, after: RoomId) -> anyhow::Result<()> {
         // The cascade lists new channels ahead of the projection.
         feed::barrier(&self.host, "workspaces").await?;
-        let range = Range::all(Channel::key_of(workspace, after), PAGE_CHANNELS).from([&after.as_bytes()[..], &[0]].concat());
-        let channels = self.host.records().list::<Channel>(range).await?;
-        for (channel, _) in &channels {
-            self.schedule(0, Task::Wake(channel.room)).await?;
+        let range = Range::all(Channel::key_of(workspace, after), PAGE_ROOMS).from([&after.as_bytes()[..], &[0]].concat());
+        let channels: Vec<RoomId> = self.host.records().list::<Channel>(range).await?.into_iter().map(|(row, _)| row.room).collect();
+        let mut rooms = channels.clone();
+        if tenants::state_of(&self.host, workspace).await?.retention_covers_groups {
+            rooms.extend(self.tenants.rooms(workspace, Some(after), PAGE_ROOMS).await?);
+            rooms.sort_unstable();
+            rooms.dedup();
+            rooms.truncate(PAGE_ROOMS);
         }
-        if let Some((last, _)) = channels.get(PAGE_CHANNELS - 1) {
-            self.schedule(0, Task::WakeChannels { workspace, after: last.room }).await?;
+        for &room in &rooms {
+            if channels.contains(&room) || self.exists(room).await? {
+                self.schedule(0, Task::Wake(room)).await?;
+            }
+        }
+        if let Some(&last) = rooms.get(PAGE_ROOMS - 1) {
+            self.schedule(0, Task::WakeChannels { workspace, after: last }).await?;
         }
         Ok(())
+    }
+
+    /// A tenant's index lists a room before it is created. If the creation succeeds, it wakes the room itself.
+    async fn exists(&self, room: RoomId) -> Result<bool, store::Error> {
+        self.host.read_barrier(room).await?;
+        Ok(self.host.room(room).await?.is_some())
     }
 
     async fn sweep(&self, room: RoomId, poll_until: u64) -> anyhow::Result<()> {
@@ -111,7 +126,7 @@ impl Retention {
         let view = self.host.room(row.room).await?.context("the room does not exist")?;
         let max_age = match self.host.is_deleted(row.room).await? {
             true => Some(0),
-            false => self.workspace_max_age(view.settings.workspace).await?.into_iter().chain(row.max_age_s).min(),
+            false => self.workspace_max_age(row.room, view.kind, &view.settings).await?.into_iter().chain(row.max_age_s).min(),
         };
         // A maximum age is a timer that has applied since the room's first event.
         let mut whole_room = max_age.map(|seconds| MessageTimer { seconds, cursor: row.cursor, ..MessageTimer::default() });

@@ -43,7 +43,7 @@ impl Waker {
                 continue;
             }
             let wakes = match &event.body {
-                EventBody::Created { settings, .. } => self.retention.workspace_max_age(settings.workspace).await?.is_some(),
+                EventBody::Created { kind, settings, .. } => self.retention.workspace_max_age(room, *kind, settings).await?.is_some(),
                 EventBody::RoomDeleted { .. } => {
                     super::purge::schedule(&self.retention.host, room, 1).await?;
                     true
@@ -53,7 +53,7 @@ impl Waker {
                     self.retention.schedule_floor_task(0, purge).await?;
                     false
                 }
-                // Every wake stores the row, also in a channel that only inherits its policy.
+                // Every wake stores the row, also in a room that only inherits its policy.
                 _ => self.retention.load(room).await?.1 != Expect::Absent,
             };
             if wakes {

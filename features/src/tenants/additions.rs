@@ -5,7 +5,7 @@
 use futures_util::future::try_join_all;
 use schema::record::{InviteLink, TenancyKind, User};
 use schema::refusal::{Reason, RequestError};
-use schema::{InviteId, RoomId, RoomKind, UserId};
+use schema::{ErrorCode, InviteId, RoomId, RoomKind, UserId};
 
 use super::{Permission, Tenants, assign};
 use crate::Error;
@@ -57,7 +57,10 @@ impl Tenants {
             return Ok(Some(RequestError::forbidden(Reason::NotAContact, Reason::NOT_A_CONTACT_MESSAGE)));
         }
         if let Some(tenant) = tenant.filter(|_| creates.is_some()) {
-            assign(&self.host, TenancyKind::Room, room.0, tenant).await?;
+            match assign(&self.host, TenancyKind::Room, room.0, tenant).await {
+                Err(error) if error.code == ErrorCode::Forbidden => return Ok(Some(error.into())),
+                assigned => assigned?,
+            }
         }
         Ok(None)
     }

@@ -11,6 +11,7 @@ mod customers;
 mod names;
 mod outside;
 mod policy;
+mod state;
 
 use std::sync::Arc;
 
@@ -20,6 +21,7 @@ pub use policy::{Contacts, Permission, Policy};
 use schema::level::FeatureLevel;
 use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
 use schema::{ErrorCode, IntegrationId, RoomId, RoomKind, UserId};
+pub(crate) use state::{is_suspended, state_of, suspension_error};
 use store::{Expect, Range, RecordsExt};
 use uuid::Uuid;
 
@@ -52,7 +54,8 @@ impl Tenants {
         Ok(self.cached(TenancyKind::ApiKey, key.0).await?)
     }
 
-    /// A workspace itself, a channel's workspace, or the tenant of a group or direct room. `None` also if the room does not exist.
+    /// The room's scope for moderation, the audit log, retention and deletion: a workspace itself, a channel's workspace, or the tenant of
+    /// a group or direct room. `None` also if the room does not exist.
     pub async fn of_room(&self, room: RoomId) -> Result<Option<RoomId>, Error> {
         Ok(self.workspace_of(room).await?)
     }
@@ -70,7 +73,7 @@ impl Tenants {
         cached.flatten()
     }
 
-    async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, store::Error> {
+    pub(crate) async fn workspace_of(&self, room: RoomId) -> Result<Option<RoomId>, store::Error> {
         if let Some(workspace) = self.host.tenancies.workspaces.get(&room) {
             return Ok(workspace);
         }
@@ -114,15 +117,20 @@ impl Tenants {
         Ok(self.page(TenancyKind::Room, workspace, after.map(|room| room.0), limit).await?.into_iter().map(RoomId).collect())
     }
 
-    async fn page(&self, kind: TenancyKind, workspace: RoomId, after: Option<Uuid>, limit: usize) -> Result<Vec<Uuid>, Error> {
+    pub(crate) async fn page(&self, kind: TenancyKind, workspace: RoomId, after: Option<Uuid>, limit: usize) -> Result<Vec<Uuid>, Error> {
         let last = TenantEntry(Tenancy { kind, id: after.unwrap_or_default(), workspace }).key();
         let from = [&last.sort[..], &[0]].concat();
         let entries = self.host.records().list::<TenantEntry>(Range::all(last, limit).from(from)).await?;
         Ok(entries.into_iter().map(|(entry, _)| entry.0.id).collect())
     }
 
-    async fn cached(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, store::Error> {
-        if let Some(workspace) = self.host.tenancies.assigned.get(&(kind, id)) {
+    /// `None` until `cached` has loaded the answer.
+    pub(crate) fn peek(&self, kind: TenancyKind, id: Uuid) -> Option<Option<RoomId>> {
+        self.host.tenancies.assigned.get(&(kind, id))
+    }
+
+    pub(crate) async fn cached(&self, kind: TenancyKind, id: Uuid) -> Result<Option<RoomId>, store::Error> {
+        if let Some(workspace) = self.peek(kind, id) {
             return Ok(workspace);
         }
         // Another node can raise the level first, and a limited key that it creates must not count as unlimited here.
@@ -141,8 +149,13 @@ pub(crate) async fn share_of(host: &Host, user: UserId) -> Option<RoomId> {
 }
 
 /// Gives a user, room or key its tenant. It must run before the subject is created, and can be repeated.
+///
+/// Errors: `Forbidden` if the tenant is suspended.
 pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId) -> Result<(), Error> {
     require_level(host)?;
+    if is_suspended(host, workspace).await? {
+        return Err(suspension_error());
+    }
     let tenancy = Tenancy { kind, id, workspace };
     if rows::update(host, tenancy.key(), move |stored: Option<Tenancy>| Ok(stored.unwrap_or(tenancy))).await? != tenancy {
         return Err(ErrorCode::IdConflict.into());

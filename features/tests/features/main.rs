@@ -21,6 +21,7 @@ mod scheduled;
 mod server_api;
 mod server_lists;
 mod streams;
+mod tenant_scope;
 mod threads;
 mod viewers;
 mod views;

@@ -4,6 +4,7 @@
 #![deny(clippy::wildcard_enum_match_arm)]
 
 mod events;
+mod prefixes;
 mod tables;
 
 /// A reason to remove data.

@@ -15,7 +15,7 @@ const fn text([erasure, room_deletion, retention]: [Fate; 3], export: Option<&'s
     TableFate { holds_text: true, erasure, room_deletion, retention, export, limit }
 }
 
-const fn ids(fates: [Fate; 3], export: Option<&'static str>, limit: &'static str) -> TableFate {
+pub(super) const fn ids(fates: [Fate; 3], export: Option<&'static str>, limit: &'static str) -> TableFate {
     TableFate { holds_text: false, ..text(fates, export, limit) }
 }
 

@@ -42,6 +42,7 @@ mod member;
 mod moderation;
 mod node;
 mod notify;
+mod prefix;
 mod privacy;
 mod profile;
 mod rules;
@@ -81,6 +82,8 @@ pub use member::{
 pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;
+#[doc(hidden)]
+pub use prefix::Prefix;
 pub use privacy::*;
 pub use profile::{
     DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, StatusExpiry, StoredUserSettings, UserIndexState, UserSettings,

@@ -4,7 +4,8 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use super::account::hash_bytes;
-use super::{Key, Record, Table};
+use super::{Key, Prefix, Record, Table};
+use crate::rest::TenantErasure;
 use crate::{RoomId, UserId};
 
 /// The workspace that a user, a room or an API key belongs to. It is stored before its subject exists, and never changes.
@@ -56,6 +57,32 @@ pub struct TenantEntryExtra {
     /// The user does not join the tenant's workspace.
     #[serde(default)]
     pub outside: bool,
+}
+
+/// What a tenant's operator has decided for all of it.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TenantState {
+    pub workspace: RoomId,
+    pub suspended: bool,
+    /// Whether the workspace's maximum age also applies to the tenant's groups and direct rooms. One that 0.3.0 saved does not.
+    pub retention_covers_groups: bool,
+    pub erasure: Option<TenantErasure>,
+}
+
+impl TenantState {
+    /// The state of a workspace that has no row.
+    pub fn initial(workspace: RoomId) -> Self {
+        Self { workspace, suspended: false, retention_covers_groups: false, erasure: None }
+    }
+}
+
+impl Record for TenantState {
+    const TABLE: Table = Prefix::TenantState.table();
+    codec!();
+    fn key(&self) -> Key {
+        Prefix::TenantState.key(self.workspace.as_bytes(), &[])
+    }
 }
 
 /// A workspace in which the user has had a sanction.

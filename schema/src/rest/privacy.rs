@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::UserId;
+use crate::{RoomId, UserId};
 
 /// The state of a data export. `none`: no export was requested, or its archive has expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -52,13 +52,19 @@ request_bodies! {
         #[cfg_attr(feature = "generate", schemars(range(max = 4_294_967_295_u32)))]
         disappear_after_s: Option<u32>,
     }
+    /// `PATCH /v1/server/tenants/{room}`
+    #[doc(hidden)]
+    UpdateTenant {
+        /// `true` suspends the tenant, and `false` resumes it.
+        suspended: bool,
+    }
 }
 
 response_bodies! {
     /// When a room's messages are deleted, in seconds. 0 means never; the shortest other value applies.
     RetentionPolicy {
         max_age_s: u32,
-        /// The maximum age set by a channel's workspace.
+        /// The maximum age set by the room's workspace or tenant.
         workspace_max_age_s: u32,
         /// The timer for new messages.
         disappear_after_s: u32,
@@ -95,6 +101,27 @@ response_bodies! {
         rooms_handed_over: u64,
         /// The other kinds of data that are erased, such as `files`.
         erased: Vec<String>,
+    }
+    /// Whether a tenant is suspended or erased.
+    #[doc(hidden)]
+    TenantStatus {
+        workspace: RoomId,
+        /// Also `true` once the workspace is deleted or the erasure is requested.
+        suspended: bool,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        erasure: Option<TenantErasure>,
+    }
+    /// The progress of a tenant's erasure. It is complete when `finished_at` is set.
+    #[doc(hidden)]
+    TenantErasure {
+        /// Unix time in milliseconds.
+        requested_at: u64,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        finished_at: Option<u64>,
+        /// The tenant's rooms that are deleted so far. They come first.
+        rooms: u64,
+        /// The tenant's users who are erased so far.
+        users: u64,
     }
     /// Erasures, newest first.
     ErasureReceipts {

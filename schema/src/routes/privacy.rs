@@ -42,13 +42,29 @@ macro_rules! with_privacy_routes {
             .query(&[optional("cursor", "string", "The `cursor` of the previous page."), optional("limit", "integer", "The page size.")])
             .response::<ErasureReceipts>().errors(&[Forbidden]).description("Administrators only.");
 
+        get "/v1/server/tenants/{room}" => tenants::lifecycle::show,
+            operation("tenantStatus", "server", Rate::ApiKey, "Get a tenant's state and the progress of its erasure")
+            .response::<TenantStatus>().errors(&[Forbidden, NotFound])
+            .description("Requires an API key with the `rooms` scope. `room` is the tenant's workspace, which may be deleted.");
+        patch "/v1/server/tenants/{room}" => tenants::lifecycle::update,
+            operation("updateTenant", "server", Rate::ApiKey, "Suspend or resume a tenant")
+            .audited().request::<UpdateTenant>().response::<TenantStatus>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("Requires an unlimited API key with the `rooms` scope. A suspended tenant keeps its data, but its users are \
+                signed out, and it has no new tokens, users, rooms or posts.");
+        delete "/v1/server/tenants/{room}" => tenants::lifecycle::erase,
+            operation("eraseTenant", "server", Rate::ApiKey, "Erase a tenant")
+            .audited().response::<TenantStatus>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("Requires an unlimited API key with the `rooms` and `privacy` scopes. It suspends the tenant, and then revokes \
+                its keys, deletes its rooms and workspace, and erases its users in the background. This cannot be undone.");
+
         get "/v1/rooms/{room}/retention" => privacy::retention::show,
             operation("retention", "privacy", Rate::Read, "Get the retention policy of a room or workspace")
-            .response::<RetentionPolicy>().errors(&[NotFound]);
+            .response::<RetentionPolicy>().errors(&[Forbidden, NotFound]).description("An API key needs the `privacy` scope.");
         patch "/v1/rooms/{room}/retention" => privacy::retention::update,
             operation("updateRetention", "privacy", Rate::Event, "Change the retention policy of a room or workspace")
             .audited().request::<UpdateRetention>().response::<RetentionPolicy>().errors(&[Forbidden, NotFound, Archived])
-            .description("Owners set the maximum age, and moderators the timer. In a direct room, both members can set either.");
+            .description("Owners set the maximum age, and moderators the timer. In a direct room, both members can set either. \
+                An API key needs the `privacy` scope. A workspace's maximum age also covers its tenant's groups and direct rooms.");
     } };
 }
 

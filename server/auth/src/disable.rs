@@ -2,9 +2,11 @@
 //! and each can undo only its own decision.
 
 use features::platform::SERVER;
+use features::tenants::Tenants;
 use features::webhooks::AccountChange;
 use schema::UserId;
 use schema::record::{DisabledAccount, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
+use schema::refusal::Reason;
 use schema::rest::{Sanction, SanctionKind};
 use store::{Expect, RecordsExt};
 
@@ -81,7 +83,18 @@ impl Auth {
     pub(super) async fn check_enabled(&self, user: UserId) -> Result<(), Error> {
         match self.is_disabled(user).await? {
             true => Err(DISABLED),
-            false => Ok(()),
+            false => self.check_tenant(user).await,
         }
+    }
+
+    pub(super) async fn is_suspended(&self, user: UserId) -> Result<bool, Error> {
+        let Some(host) = self.0.host.get() else { return Ok(false) };
+        let tenants = Tenants::new(host.clone());
+        Ok(Box::pin(tenants.locks_out(user)).await?)
+    }
+
+    /// Errors: `Forbidden` if the user's tenant is suspended.
+    pub(super) async fn check_tenant(&self, user: UserId) -> Result<(), Error> {
+        if self.is_suspended(user).await? { Err(Error::Forbidden(Reason::SUSPENDED_MESSAGE)) } else { Ok(()) }
     }
 }

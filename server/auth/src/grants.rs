@@ -48,11 +48,12 @@ impl Auth {
         Ok(credentials::is_valid(self.records(), grant).await?)
     }
 
-    /// Errors: `Forbidden` for a disabled account or the assistant.
+    /// Errors: `Forbidden` for a disabled account, a suspended tenant's user or the assistant.
     pub(super) async fn new_grant(&self, user: UserId, Delegation { issuer, ceiling }: Delegation) -> Result<Grant, Error> {
         if user == UserId::ASSISTANT {
             return Err(Error::Forbidden("nobody can sign in as the assistant"));
         }
+        self.check_tenant(user).await?;
         match credentials::standing(self.records(), user).await? {
             (_, true) => Err(super::disable::DISABLED),
             (basis, false) => Ok(Grant { account: Some(basis), issuer, ceiling, proved_at: self.now() }),

@@ -64,7 +64,10 @@ impl Auth {
         if claim.rotation > login.rotation || secret::hash(token) != login.token_hash || now > login.expires_at {
             return Err(Error::Unauthenticated);
         }
-        if !self.is_valid(&grant).await? || Box::pin(self.outlives_totp_rule(login.user, &grant)).await? {
+        if !self.is_valid(&grant).await?
+            || self.is_suspended(login.user).await?
+            || Box::pin(self.outlives_totp_rule(login.user, &grant)).await?
+        {
             self.end_login(login.user, login.id).await?;
             return Err(Error::LoginRevoked);
         }

@@ -17,6 +17,7 @@ use features::files::Files;
 use features::later::{Reminders, Scheduled};
 use features::moderation::{AuditNames, Blocks, Moderation};
 use features::notify::Notifier;
+use features::offboarding::Offboarding;
 use features::people::Groups;
 use features::previews::Previews;
 use features::privacy::{Erasures, Exports};
@@ -102,6 +103,7 @@ services! {
         key_server: KeyServer,
         moderation: Moderation,
         notifier: Arc<Notifier>,
+        offboarding: Offboarding,
         oidc_providers: Arc<OidcProviders>,
         previews: Previews,
         reminders: Reminders,

@@ -47,6 +47,10 @@ impl Dispatcher {
         {
             return Err(Refusal::new(id, ErrorCode::NotFound));
         }
+        if user.is_some() {
+            // Loads the room's tenant, so that a ban in that tenant finds this subscription.
+            self.tenants.peek_room(room);
+        }
         match token.as_deref().map(|token| self.auth.check_viewer_token(token)) {
             Some(Ok(granted)) if granted != room => Err(refusal(ErrorCode::Unauthenticated, "field `token`: it is for another room")),
             Some(Err(code)) => Err(refusal(code, "field `token`: the viewer token is invalid or has expired; request a new one")),

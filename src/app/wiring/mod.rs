@@ -11,6 +11,7 @@ mod integration;
 mod later;
 mod moderation;
 pub mod notify;
+mod offboarding;
 mod people;
 mod previews;
 mod privacy;
@@ -59,6 +60,7 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> 
     let documents = documents::start(cx, &moderation);
     let key_server = e2ee::start(cx, &notifier);
     let transfers = transfer::start(cx, &files, &notifier)?;
+    let offboarding = offboarding::start(cx, &moderation, &server_api.keys);
     let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &files)).await?;
     Ok(Services {
         gate: Arc::new(Gate::new(node, before_send.clone(), queues)),
@@ -82,6 +84,7 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> 
         key_server,
         moderation,
         notifier,
+        offboarding,
         oidc_providers,
         previews,
         reminders,

@@ -16,6 +16,7 @@ import type {
   Landed,
   Members,
   Page,
+  RetentionPolicy,
   RoomAccess,
   RoomId,
   RoomKind,
@@ -26,9 +27,11 @@ import type {
   ServerUser,
   ServerUsers,
   SystemMessage,
+  TenantStatus,
   Tokens,
   Transcript,
   UpdateMessage,
+  UpdateRetention,
   UpdateRoom,
   UpsertUser,
   UserId,
@@ -227,6 +230,35 @@ export class ServerClient {
 
   deleteMessage(room: RoomId, seq: number): Promise<Landed> {
     return this.request(`/v1/server/rooms/${room}/messages/${seq}`, { method: 'DELETE', key: uuidv7() });
+  }
+
+  /** The key needs the `privacy` scope. */
+  retention(room: RoomId): Promise<RetentionPolicy> {
+    return this.request(`/v1/rooms/${room}/retention`);
+  }
+
+  /** `max_age_s` also deletes existing messages, and on a workspace it covers the whole tenant. 0 turns a setting off. */
+  updateRetention(room: RoomId, body: UpdateRetention): Promise<RetentionPolicy> {
+    return this.request(`/v1/rooms/${room}/retention`, { method: 'PATCH', body });
+  }
+
+  /** Whether the tenant is suspended, and the progress of its erasure. */
+  tenant(workspace: RoomId): Promise<TenantStatus> {
+    return this.request(`/v1/server/tenants/${workspace}`);
+  }
+
+  /** Signs the tenant's users out, and refuses its tokens, new rooms and posts. The client must not be limited to a workspace. */
+  suspendTenant(workspace: RoomId): Promise<TenantStatus> {
+    return this.request(`/v1/server/tenants/${workspace}`, { method: 'PATCH', body: { suspended: true } });
+  }
+
+  resumeTenant(workspace: RoomId): Promise<TenantStatus> {
+    return this.request(`/v1/server/tenants/${workspace}`, { method: 'PATCH', body: { suspended: false } });
+  }
+
+  /** Starts to erase the tenant's keys, rooms and users for good. Poll `tenant` until `erasure.finished_at` is set. */
+  eraseTenant(workspace: RoomId): Promise<TenantStatus> {
+    return this.request(`/v1/server/tenants/${workspace}`, { method: 'DELETE' });
   }
 
   private async *pages<T extends { cursor?: string }>(path: string, query: Asking['query']): AsyncGenerator<T> {

@@ -220,12 +220,13 @@ impl Subscribers {
         self.shard(room).lock().get(&room).map_or(0, |entry| entry.viewers)
     }
 
-    /// Ends the user's local subscriptions to the room `scope`, or to the channels of that workspace.
+    /// Ends the user's local subscriptions to the room `scope`, or to the channels and groups of that workspace.
     pub(crate) fn end_viewing(&self, user: UserId, scope: RoomId) {
         for shard in &self.shards {
             for (room, entry) in shard.lock().iter_mut() {
                 let Some(audience) = entry.audience.as_deref_mut() else { continue };
-                if *room == scope || entry.view.as_deref().is_some_and(|view| view.settings.workspace == Some(scope)) {
+                let workspace = entry.view.as_deref().and_then(|view| view.settings.workspace);
+                if *room == scope || workspace.or_else(|| self.tenant_of(*room)) == Some(scope) {
                     audience.bans += 1;
                     let ban = WorkerCommand::Viewer(ViewerCommand::Ban { room: *room, user });
                     entry.workers.iter().for_each(|(worker, _)| self.queues[usize::from(*worker)].push(ban.clone()));

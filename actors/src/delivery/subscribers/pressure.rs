@@ -44,12 +44,16 @@ impl Subscribers {
         if pressure < PRESSURE_MIN {
             return Ok(());
         }
-        let tenant = self.pressure.tenant_of.get().and_then(Weak::upgrade).and_then(|tenant_of| tenant_of(room));
-        let request = Request { room, tenant, audience: self.audience(room) };
+        let request = Request { room, tenant: self.tenant_of(room), audience: self.audience(room) };
         let mut overload = self.pressure.overload.lock();
         let decision = overload.admit(request, pressure, now_ms);
         self.pressure.overloaded_until_ms.store(overload.until_ms(), Relaxed);
         decision
+    }
+
+    /// `None` also while the room's tenant is not in memory.
+    pub(super) fn tenant_of(&self, room: RoomId) -> Option<RoomId> {
+        self.pressure.tenant_of.get().and_then(Weak::upgrade).and_then(|tenant_of| tenant_of(room))
     }
 
     pub(crate) fn is_overloaded(&self) -> bool {

@@ -1,7 +1,10 @@
 //! Record samples for tenants and for sanctions that outlast an erasure.
 
 use schema::UserId;
-use schema::record::{CarryoverKey, Extended, FormerAccount, SanctionedIn, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
+use schema::record::{
+    CarryoverKey, Extended, FormerAccount, SanctionedIn, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra, TenantState,
+};
+use schema::rest::TenantErasure;
 
 use crate::golden::record::{check, check_extended};
 use crate::golden::sample::*;
@@ -12,6 +15,8 @@ pub fn records() {
     check("tenancy", &tenancy);
     check("tenant_entry", &TenantEntry(tenancy));
     check_extended("tenant_entry_extra", &Extended { record: TenantEntry(tenancy), extra: TenantEntryExtra { outside: true } });
+    let erasure = Some(TenantErasure { requested_at: AT, finished_at: Some(AT), rooms: 2, users: 3 });
+    check("tenant_state", &TenantState { workspace: workspace(), suspended: true, retention_covers_groups: true, erasure });
     let sanctioned = SanctionedIn { user, scope: workspace() };
     check("sanctioned_in", &sanctioned);
     check("former_account", &FormerAccount { identity: [8; 32], sanctioned: vec![sanctioned] });

@@ -19,6 +19,7 @@ use crate::{Http, Problem, tenants};
 pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): Body<ExchangeToken>) -> Result<Json<Tokens>, Problem> {
     let (mut vouched, claimed) = http.service::<Arc<JwtIssuers>>()?.identify(&body.token).await?;
     let workspace = if let Some(name) = claimed { Some(http.service::<Tenants>()?.find(&name).await?) } else { None };
+    tenants::lifecycle::require_active(&http, workspace).await?;
     vouched.user.issuer = issuer_in(workspace, &vouched.user.issuer);
     let user = super::upsert(&http, &vouched).await?;
     // A disabled account may be in the middle of its erasure, so it must not join. It gets no token either.

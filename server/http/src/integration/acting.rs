@@ -45,6 +45,7 @@ async fn prepare(http: &Http, route: &Route, parts: &mut Parts) -> Result<(), Pr
     let key = ServerKey::authenticate(http, &parts.headers).await?;
     let closed = || Problem::new(ErrorCode::Forbidden, "an API key cannot call this route as a user; remove `Hubbub-User`");
     key.require(route.acting_scope().ok_or_else(closed)?)?;
+    crate::tenants::lifecycle::admit_key(http, route, &key).await?;
     let resolver = Resolver::new(http, &key)?;
     let user = match header.to_str().ok().filter(|_| parts.headers.get_all(HEADER).iter().count() == 1) {
         Some(value) => resolver.user_in_header(value).await?,

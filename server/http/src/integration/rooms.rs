@@ -56,7 +56,9 @@ pub async fn delete(State(http): State<Http>, key: ServerKey, Params(room): Para
     if key.workspace() == Some(room) {
         return Err(Problem::new(ErrorCode::Forbidden, "a key cannot delete the workspace to which it is limited"));
     }
-    http.submit(UserId::SYSTEM, room, header, None, RoomCommand::DeleteRoom).await
+    let ack = http.submit(UserId::SYSTEM, room, header, None, RoomCommand::DeleteRoom).await?;
+    crate::tenants::lifecycle::after_deletion(&http, room).await;
+    Ok(ack)
 }
 
 pub async fn custom(Caller(who): Caller, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<CustomData>, Problem> {

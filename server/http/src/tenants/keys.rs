@@ -60,6 +60,7 @@ fn rule(route: &Route) -> Option<Rule> {
         "serverUsers" | "signalUser" | "updateServerRoom" | "deleteServerRoom" | "signalRoom" => Rule::Own,
         "postSystemMessage" | "serverEdit" | "removeServerRoomPicture" => Rule::Own,
         "roomTypes" | "putRoomType" | "deleteRoomType" => Rule::Own,
+        "tenantStatus" | "updateTenant" | "eraseTenant" | "retention" | "updateRetention" => Rule::Own,
         "serverRooms" | "ensureRoom" | "changeMembers" => Rule::Members,
         "putSanction" | "bulkDelete" | "postingStatus" | "setPostingLimits" | "setServerRoomPicture" => Rule::Path,
         "sanctions" | "liftSanction" | "auditLog" | "reports" | "report" | "resolveReport" => Rule::Scoped,
@@ -73,6 +74,7 @@ pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Req
     let Some(rule) = rule(route).filter(|_| !request.headers().contains_key("hubbub-user")) else { return Ok(request) };
     let (mut parts, mut body) = request.into_parts();
     let key = ServerKey::authenticate(http, &parts.headers).await?;
+    super::lifecycle::admit_key(http, route, &key).await?;
     if let Some(workspace) = key.workspace().filter(|_| rule != Rule::Scoped) {
         let check = Check { tenants: http.service()?, workspace, rule };
         // An external id is not a UUID, and is resolved in the tenant's namespace.

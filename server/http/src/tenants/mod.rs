@@ -3,6 +3,7 @@
 //! Rooms check creations and additions themselves, so those rules also hold over the WebSocket.
 
 mod keys;
+pub mod lifecycle;
 
 use std::collections::HashSet;
 

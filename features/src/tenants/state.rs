@@ -1,0 +1,36 @@
+//! A tenant's stored state. These reads bypass every cache, and do not depend on the node that owns the workspace.
+
+use schema::level::FeatureLevel;
+use schema::record::{RoomTombstone, TenancyKind, TenantState, User};
+use schema::refusal::Reason;
+use schema::{ErrorCode, RoomId, UserId};
+use store::RecordsExt;
+
+use super::Tenants;
+use crate::platform::rows;
+use crate::{Error, Host};
+
+pub(crate) async fn state_of(host: &Host, workspace: RoomId) -> Result<TenantState, store::Error> {
+    rows::load_from_level(host, FeatureLevel::APPLICATIONS, TenantState::initial(workspace)).await
+}
+
+/// The tombstone covers a workspace that was deleted under an earlier release, which stored no state.
+pub(crate) async fn is_suspended(host: &Host, workspace: RoomId) -> Result<bool, store::Error> {
+    Ok(state_of(host, workspace).await?.suspended || host.records().get(RoomTombstone::key_of(workspace)).await?.is_some())
+}
+
+pub(crate) fn suspension_error() -> Error {
+    Error::new(ErrorCode::Forbidden, Reason::SUSPENDED_MESSAGE)
+}
+
+impl Tenants {
+    /// Whether the user's tenant is suspended. An API key can suspend a tenant, so that never locks an administrator out.
+    #[doc(hidden)]
+    pub async fn locks_out(&self, user: UserId) -> Result<bool, store::Error> {
+        let Some(workspace) = self.cached(TenancyKind::User, user.0).await? else { return Ok(false) };
+        if !is_suspended(&self.host, workspace).await? {
+            return Ok(false);
+        }
+        Ok(self.host.records().fetch::<User>(User::key_of(user)).await?.is_none_or(|(account, _)| !account.admin))
+    }
+}

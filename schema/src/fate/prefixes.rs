@@ -1,0 +1,15 @@
+//! The fate of each kind of record that shares a table.
+
+use super::Fate::{IdsRemain, Unrelated};
+use super::TableFate;
+use super::tables::ids;
+use crate::record::Prefix;
+
+impl Prefix {
+    #[doc(hidden)]
+    pub const fn fate(self) -> TableFate {
+        match self {
+            Self::TenantState => ids([Unrelated, IdsRemain, Unrelated], None, "One per workspace"),
+        }
+    }
+}

@@ -1,0 +1,29 @@
+//! The kinds of record that were added after [`Table`] was frozen. Each has a prefix of the partition key in an existing table.
+
+use super::{Key, Table};
+
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Prefix {
+    TenantState,
+}
+
+impl Prefix {
+    pub const ALL: &[Self] = &[Self::TenantState];
+
+    /// No other partition key of the table may start with these bytes.
+    const fn location(self) -> (Table, &'static [u8]) {
+        match self {
+            Self::TenantState => (Table::Tenants, b"state"),
+        }
+    }
+
+    pub const fn table(self) -> Table {
+        self.location().0
+    }
+
+    pub fn key(self, partition: &[u8], sort: &[u8]) -> Key {
+        let (table, prefix) = self.location();
+        Key::new(table, &[prefix, partition], &[sort])
+    }
+}

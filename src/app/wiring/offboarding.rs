@@ -1,0 +1,25 @@
+//! Starts the suspension and erasure of tenants.
+
+use std::sync::Arc;
+
+use features::moderation::Moderation;
+use features::offboarding::{Offboarding, SignOut, Worker};
+use features::server_api::ApiKeys;
+use futures_util::FutureExt;
+use schema::UserId;
+
+use super::context::Wiring;
+use crate::auth::Auth;
+
+pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, keys: &ApiKeys) -> Offboarding {
+    let offboarding = Offboarding::new(cx.host.clone(), moderation);
+    let auth = cx.auth.clone();
+    let sign_out: SignOut = Arc::new(move |user| log_out(auth.clone(), user).boxed());
+    cx.room_data.push(Arc::new(offboarding.clone()));
+    cx.tasks.spawn(Worker::new(offboarding.clone(), keys.clone(), sign_out).work().boxed());
+    offboarding
+}
+
+async fn log_out(auth: Auth, user: UserId) -> anyhow::Result<()> {
+    Ok(auth.log_out_all(user, None).await?)
+}
