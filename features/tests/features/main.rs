@@ -16,6 +16,7 @@ mod notify;
 mod push_budget;
 mod retention;
 mod room_list;
+mod room_types;
 mod rows;
 mod scheduled;
 mod server_api;

@@ -127,3 +127,22 @@ fn a_message_for_the_next_minute_costs_one_job_and_seven_conditional_writes() {
     assert_eq!(sending, [list, list, job, index]);
     assert_eq!(node.runtime.block_on(node.host.room(room)).unwrap().unwrap().ordinal, 1);
 }
+
+#[test]
+fn a_room_type_refuses_a_message_when_it_is_scheduled_and_when_it_is_due() {
+    let folder = tempfile::tempdir().unwrap();
+    let store = Counting::new(crate::embedded(&folder));
+    let cluster = Cluster::start(1, || store.store());
+    let (node, author, at) = (&cluster.nodes[0], user(2), features::now_ms() + 3_600_000);
+    let (room, scheduled) = (group(node, user(1), vec![author]), serve(node));
+    let request = ScheduleMessage { room, at, text: "later".into(), reply: None, attachments: Vec::new(), thread: None, custom: None };
+    node.runtime.block_on(async {
+        let moderation = features::moderation::Moderation::start(&node.host);
+        scheduled.put(author, ScheduledId::from_bytes([7; 16]), request.clone()).await.unwrap();
+        crate::room_types::limit(&node.host, &moderation, room, serde_json::json!({ "member": { "deny": ["post"] } })).await;
+        assert_eq!(scheduled.put(author, ScheduledId::from_bytes([8; 16]), request).await.unwrap_err().code, ErrorCode::Forbidden);
+        scheduled.send_due(author, at).await.unwrap();
+        let failure = scheduled.list(author).await.unwrap().messages.remove(0).failure.unwrap();
+        assert!(failure.detail.contains("denies `post`"), "{}", failure.detail);
+    });
+}

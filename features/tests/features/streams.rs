@@ -148,3 +148,14 @@ fn only_bots_stream_a_room_has_a_limit_and_removing_the_bot_ends_its_streams() {
     until("the streams end", || scene.visible().is_empty());
     assert_eq!((scene.call(json!({ "open": {} })), scene.stored()), (Err(ErrorCode::NotFound), Vec::new()));
 }
+
+#[test]
+fn a_room_type_that_denies_posting_ends_a_stream_and_refuses_new_ones() {
+    let scene = Scene::start(1, NEVER);
+    scene.call(json!({ "open": { "text": "Half an" } })).unwrap();
+    assert_eq!(scene.visible().len(), 1);
+    let Process { host, runtime, .. } = &scene.cluster.nodes[0];
+    runtime.block_on(crate::room_types::limit(host, &scene.moderation, scene.room, json!({ "member": { "deny": ["post"] } })));
+    until("the stream ends", || scene.visible().is_empty());
+    assert_eq!((scene.call(json!({ "open": {} })), scene.stored()), (Err(ErrorCode::Forbidden), Vec::new()));
+}
