@@ -33,6 +33,20 @@ class PackageTest(unittest.TestCase):
         shop.upsert_user("customer", workspace_member=False)
         self.assertEqual(client.room(workspace["id"])["members"], 1)
 
+    def test_room_types(self) -> None:
+        saved = client.put_room_type("muted", member={"deny": ["post"]})
+        self.assertEqual(client.room_types(), [{"name": "muted", "member": {"deny": ["post"]}}])
+        self.assert_shape(saved, models.RoomType)
+        user = client.upsert_user("muted-user")["id"]
+        room = client.ensure_room("muted-room", members=[user], room_type="muted")["id"]
+        with self.assertRaises(ApiError) as raised:
+            client.post(room, user, "hello")
+        self.assertEqual(raised.exception.reason, "not_permitted")
+        self.assertNotIn("room_type", client.update_room(room, room_type=""))
+        self.assertEqual(client.post(room, user, "hello")["seq"], 2)
+        client.delete_room_type("muted")
+        self.assertEqual(client.room_types(), [])
+
     def test_users_rooms_and_messages(self):
         user = client.upsert_user(17, display="Zoë", custom={"plan": None})["id"]
         self.assertEqual(client.user(user)["custom"], {"plan": None})

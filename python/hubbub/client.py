@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 from typing import Any, Literal, cast
-from urllib.parse import unquote
+from urllib.parse import quote, unquote
 from uuid import uuid4
 
 from .acting import ActingUser, label_list
@@ -17,8 +17,10 @@ from .models import (
     Position,
     RetentionPolicy,
     Role,
+    RoleRights,
     Room,
     RoomAccess,
+    RoomType,
     TenantStatus,
     Tokens,
     Transcript,
@@ -82,9 +84,10 @@ class Client(Transport):
         members: Sequence[str] = (),
         custom: Json | None = None,
         labels: Sequence[str] = (),
+        room_type: str | None = None,
     ) -> Room:
         """Return the room with this id in your system. The other arguments apply only if it has to be created."""
-        room = {"external_id": str(external_id), "kind": kind, "settings": {"name": name, **(settings or {})}}
+        room = {"external_id": str(external_id), "kind": kind, "settings": {"name": name, **(settings or {})}, "room_type": room_type}
         body = {**room, "owner": owner, "members": list(members), "custom": custom, "labels": label_list(labels) or None}
         return cast(Room, self.request("POST", "/v1/server/rooms", body, retry=True))
 
@@ -106,10 +109,17 @@ class Client(Transport):
         return self._entries("rooms", q=q, kind=kind, archived=archived, workspace=workspace, member=member)
 
     def update_room(
-        self, room: str, *, name: str | None = None, topic: str | None = None, public: bool | None = None, archived: bool | None = None
+        self,
+        room: str,
+        *,
+        name: str | None = None,
+        topic: str | None = None,
+        public: bool | None = None,
+        archived: bool | None = None,
+        room_type: str | None = None,
     ) -> Room:
-        """Rename, archive or restore a room. Omitted fields keep their values."""
-        body = {"name": name, "topic": topic, "public": public, "archived": archived}
+        """Rename, archive or restore a room, or set its type. Omitted fields keep their values, and an empty `room_type` removes it."""
+        body = {"name": name, "topic": topic, "public": public, "archived": archived, "room_type": room_type}
         return cast(Room, self.request("PATCH", f"/v1/server/rooms/{room}", body, retry=True))
 
     def delete_room(self, room: str) -> Position:
@@ -130,6 +140,27 @@ class Client(Transport):
     def set_room_labels(self, room: str, labels: Sequence[str]) -> None:
         """Replace the labels by which members filter their inboxes: at most 16, of up to 64 bytes without commas or white space."""
         self.request("PUT", f"/v1/server/rooms/{room}/labels", {"labels": label_list(labels)}, retry=True)
+
+    def put_room_type(
+        self,
+        name: str,
+        *,
+        owner: RoleRights | None = None,
+        moderator: RoleRights | None = None,
+        member: RoleRights | None = None,
+        guest: RoleRights | None = None,
+    ) -> RoomType:
+        """Create or replace a type of the tenant, or of the server. An omitted role is limited like the next higher one."""
+        body = {"owner": owner, "moderator": moderator, "member": member, "guest": guest}
+        return cast(RoomType, self.request("PUT", f"/v1/server/room-types/{quote(name, safe='')}", body, retry=True))
+
+    def room_types(self) -> list[RoomType]:
+        """Return the tenant's own types, or without a tenant the server's."""
+        return cast(list[RoomType], self.request("GET", "/v1/server/room-types", retry=True)["room_types"])
+
+    def delete_room_type(self, name: str) -> None:
+        """Delete a type. Its rooms are no longer limited by it."""
+        self.request("DELETE", f"/v1/server/room-types/{quote(name, safe='')}")
 
     def access(self, room: str) -> RoomAccess:
         return cast(RoomAccess, self.request("GET", f"/v1/server/rooms/{room}/access", retry=True))

@@ -4,6 +4,28 @@ from typing import Any, Literal, NotRequired, TypedDict
 
 Json = dict[str, Any]
 Role = Literal["guest", "member", "moderator", "owner"]
+RoomRight = Literal[
+    "post",
+    "mention_all",
+    "edit",
+    "delete",
+    "delete_others",
+    "react",
+    "pin",
+    "upload",
+    "run_command",
+    "click_button",
+    "edit_documents",
+    "call",
+    "summarize",
+    "leave",
+    "invite",
+    "remove_members",
+    "change_roles",
+    "change_settings",
+    "archive",
+    "delete_room",
+]
 ViewerPolicy = Literal["closed", "token", "signed_in", "anyone"]
 
 
@@ -35,6 +57,22 @@ class Room(TypedDict):
     custom: Json
     labels: NotRequired[list[str]]
     created: bool
+    room_type: NotRequired[str]
+
+
+class RoleRights(TypedDict):
+    """The limits of one role. If `allow` is present, every other right is denied."""
+
+    allow: NotRequired[list[RoomRight]]
+    deny: NotRequired[list[RoomRight]]
+
+
+class RoomType(TypedDict):
+    name: str
+    owner: NotRequired[RoleRights]
+    moderator: NotRequired[RoleRights]
+    member: NotRequired[RoleRights]
+    guest: NotRequired[RoleRights]
 
 
 class RoomAccess(TypedDict):

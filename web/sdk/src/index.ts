@@ -16,6 +16,7 @@ export { Connection, type ConnectionState } from './connection';
 export { FilesApi } from './files';
 export { FileCache } from './file-cache';
 export { canManage, canModerate, hasPeer, withEffectiveRole } from './roles';
+export { watchRights } from './room-rights';
 export { watchResource } from './watch-resource';
 export { FolderApi, type PutFileOptions } from './folder';
 export type { UploadOptions } from './upload';

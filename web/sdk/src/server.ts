@@ -16,10 +16,13 @@ import type {
   Landed,
   Members,
   Page,
+  PutRoomType,
   RetentionPolicy,
   RoomAccess,
   RoomId,
   RoomKind,
+  RoomType,
+  RoomTypeList,
   SendSignal,
   ServerMessage,
   ServerRoom,
@@ -145,7 +148,7 @@ export class ServerClient {
     for await (const page of this.pages<ServerRoomList>('/v1/server/rooms', query)) yield* page.rooms;
   }
 
-  /** Renames, archives or restores a room. Omitted fields keep their values. */
+  /** Renames, archives or restores a room, or sets its type. Omitted fields keep their values. */
   updateRoom(room: RoomId, body: UpdateRoom): Promise<ServerRoom> {
     return this.request(`/v1/server/rooms/${room}`, { method: 'PATCH', body });
   }
@@ -172,6 +175,21 @@ export class ServerClient {
   /** Replaces the labels by which members filter their inboxes: at most 16, of up to 64 bytes without commas or white space. */
   setRoomLabels(room: RoomId, labels: readonly string[]): Promise<void> {
     return this.request(`/v1/server/rooms/${room}/labels`, { method: 'PUT', body: { labels } });
+  }
+
+  /** Creates or replaces a type of the tenant, or of the server. It applies to every room that has it. */
+  putRoomType(name: string, roles: PutRoomType): Promise<RoomType> {
+    return this.request(`/v1/server/room-types/${encodeURIComponent(name)}`, { method: 'PUT', body: roles });
+  }
+
+  /** The tenant's own types, or without a tenant the server's. */
+  async roomTypes(): Promise<RoomType[]> {
+    return (await this.request<RoomTypeList>('/v1/server/room-types')).room_types;
+  }
+
+  /** Its rooms are no longer limited by it. */
+  deleteRoomType(name: string): Promise<void> {
+    return this.request(`/v1/server/room-types/${encodeURIComponent(name)}`, { method: 'DELETE' }, 0);
   }
 
   getAccess(room: RoomId): Promise<RoomAccess> {

@@ -65,6 +65,9 @@ test.each<[string, Partial<Membership>, string]>([
   ['a timed-out moderator', { ...room({ role: 'moderator' }), ...posting({ sanction: { kind: 'timeout' } }) }, 'delete report unreact'],
   ['a user who blocked the peer', { blocked: true }, 'delete report unreact'],
   ['a reader of announcements', posting({ limits: { announcement_only: true } }), 'click delete react report unreact'],
+  ['a customer', posting({ denied: ['edit', 'delete', 'upload'] }), 'click post react report unreact'],
+  ['a member who may not post', posting({ denied: ['post', 'click_button'] }), 'delete edit react report unreact'],
+  ['a limited moderator', { ...room({ role: 'moderator' }), ...posting({ denied: ['delete_others'] }) }, MEMBER],
   ['an exempt member', posting({ limits: { announcement_only: true }, exempt: true }), MEMBER],
 ])('the rights of %s', (_, changes, expected) => {
   expect(granted(memberRights({ ...room({}), me: user(0), blocked: false, encrypted: false, ...changes }))).toBe(expected);

@@ -4,6 +4,7 @@ import { RequestError, SYSTEM_USER } from '@hubbub/sdk';
 import { buttonsOf, clickButton, type Button } from '@hubbub/sdk/bots';
 import { useState, type ReactNode } from 'react';
 import { useIsBot } from '../integrations/BotBadge';
+import { useMay } from '../model/moderation';
 import { toast } from '../model/state';
 import { useEngine } from '../model/use';
 import type { MessagePartProps } from '../room/extensions';
@@ -13,6 +14,7 @@ import { t } from '../words/features/bots';
 export default function BotMessage({ event, message }: MessagePartProps): ReactNode {
   const { client } = useEngine();
   const isBot = useIsBot(event.user);
+  const may = useMay(event.room);
   const [isBusy, setBusy] = useState(false);
   if (!isBot && event.user !== SYSTEM_USER) return null;
 
@@ -35,7 +37,7 @@ export default function BotMessage({ event, message }: MessagePartProps): ReactN
             <button
               key={index}
               type="button"
-              disabled={button.disabled === true}
+              disabled={button.disabled === true || !may('click_button')}
               className={`btn max-w-full ${classOf(button)}`}
               onClick={() => click(button)}
             >

@@ -5,6 +5,7 @@ import { CallsApi } from '@hubbub/sdk/calls';
 import type { ReactNode } from 'react';
 import { Avatar } from '../components/Avatar';
 import { ProfileTrigger } from '../components/ProfileTrigger';
+import { useMay } from '../model/moderation';
 import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { t } from '../words/features/calls';
@@ -14,6 +15,7 @@ import { useCalls } from './store';
 
 export default function JoinBar({ room, call }: { room: RoomId; call: Call }): ReactNode {
   const { client } = useEngine();
+  const may = useMay(room);
   const isStream = call.kind === 'stream';
   const canPresent = useLoad(call.id, async () => isStream && (await new CallsApi(client).options(room)).can_present).data;
   const check = (): void => useCalls.setState({ checking: room });
@@ -31,13 +33,15 @@ export default function JoinBar({ room, call }: { room: RoomId; call: Call }): R
           {t('present')}
         </button>
       )}
-      <button
-        type="button"
-        className="btn btn-accent"
-        onClick={isStream ? () => joinCall(client, room, { call: call.id, watch: true }) : check}
-      >
-        {t(isStream ? 'watch' : 'join')}
-      </button>
+      {(isStream || may('call')) && (
+        <button
+          type="button"
+          className="btn btn-accent"
+          onClick={isStream ? () => joinCall(client, room, { call: call.id, watch: true }) : check}
+        >
+          {t(isStream ? 'watch' : 'join')}
+        </button>
+      )}
     </div>
   );
 }

@@ -3,6 +3,7 @@
 import type { RoomId, RoomState } from '@hubbub/sdk';
 import { callRecordOf } from '@hubbub/sdk/calls';
 import { useEffect, type ReactNode } from 'react';
+import { useMay } from '../model/moderation';
 import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { Boundary } from '../shell/Boundary';
@@ -44,7 +45,8 @@ export function CallLayer(): ReactNode {
 export function CallButton({ room }: { room: RoomState }): ReactNode {
   const hasCall = useCalls(({ states, active }) => Boolean(states[room.room]?.call) || active?.session.room === room.room);
   const alone = useApp(({ me }) => room.peer === me);
-  if (hasCall || alone || room.settings.archived || room.kind === 'workspace') return null;
+  const may = useMay(room.room);
+  if (hasCall || alone || !may('call') || room.settings.archived || room.kind === 'workspace') return null;
   return (
     <button
       type="button"

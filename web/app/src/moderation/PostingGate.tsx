@@ -2,7 +2,7 @@
 
 import type { PostingStatus, RoomState } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
-import { useClosedRoom, useIsBlocked, useLive } from '../model/moderation';
+import { useClosedRoom, useDenials, useIsBlocked, useLive } from '../model/moderation';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
 
@@ -13,7 +13,9 @@ export function PostingGate({ room, children }: { room: RoomState; children: Rea
   useLive(`/v1/rooms/${room.room}/posting`, 'posting', (value: PostingStatus) => setStatus(value), room.role);
   const blocked = useIsBlocked(room.peer);
   const limits = status?.exempt ? undefined : status?.limits;
-  const closed = Boolean(blocked || status?.sanction || limits?.announcement_only);
+  const denied = status?.denied;
+  const closed = Boolean(blocked || status?.sanction || limits?.announcement_only || denied?.includes('post'));
+  useEffect(() => useDenials.setState({ room: room.room, denied }), [denied, room.room]);
   useEffect(() => useClosedRoom.setState({ room: closed ? room.room : undefined }), [closed, room.room]);
   return (
     <>

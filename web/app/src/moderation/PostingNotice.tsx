@@ -21,12 +21,13 @@ export default function PostingNotice({
   onExpired: () => void;
 }): ReactNode {
   const { sanction, limits } = status ?? {};
+  const isReadOnly = !blocked && !sanction && status?.denied?.includes('post');
   const until = sanction?.until;
   useEffect(() => {
     const timer = until ? setTimeout(onExpired, Math.min(until - Date.now(), TIMER_MS_MAX)) : undefined;
     return () => clearTimeout(timer);
   }, [until, onExpired]);
-  if (!blocked && !sanction && !limits?.announcement_only)
+  if (!blocked && !sanction && !isReadOnly && !limits?.announcement_only)
     return (
       <p className="flex items-center gap-1.5 px-5 pb-2 text-xs text-ink-2 md:px-7">
         <Icon name="clock" size={14} />
@@ -41,7 +42,9 @@ export default function PostingNotice({
       <p>
         {until
           ? t('timeout.notice', { time: exactOf(until) })
-          : say(sanction ? 'denied.ban' : blocked ? 'denied.ownBlock' : 'denied.announcement')}{' '}
+          : isReadOnly
+            ? t('readOnly.notice')
+            : say(sanction ? 'denied.ban' : blocked ? 'denied.ownBlock' : 'denied.announcement')}{' '}
         {sanction?.reason && say('message.reason', { reason: sanction.reason })}
       </p>
       {blocked && <UnblockButton user={blocked} />}

@@ -7,7 +7,7 @@ import { useApi } from '../model/api';
 import { isEncrypted } from '../model/encryption';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
-import { useCanPublish } from '../model/moderation';
+import { useCanPublish, useMay } from '../model/moderation';
 import type { MessagePartProps } from '../room/extensions';
 import { t } from '../words/features/previews';
 import { previewedLinks, withoutPreview } from './links';
@@ -23,7 +23,8 @@ const cache = new Map<string, LinkPreview | null>();
 export default function LinkPreviews({ event, text, pending }: MessagePartProps): ReactNode {
   const { client } = useEngine();
   const mine = useApp((state) => state.me === event.user);
-  const canEdit = useCanPublish(event.room) && mine;
+  const may = useMay(event.room);
+  const canEdit = useCanPublish(event.room) && mine && may('edit');
   const urls = pending || isEncrypted(event.room) ? [] : previewedLinks(text).filter((url) => !url.startsWith(`${location.origin}/`));
   return urls.map((url) => (
     <Card key={url} url={url} onRemove={canEdit ? (): void => void client.edit(event.room, event.seq, withoutPreview(text, url)) : null} />

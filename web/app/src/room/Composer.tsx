@@ -10,6 +10,7 @@ import { fromWire, toWire, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE } from '../model/directory';
 import { isEncrypted } from '../model/encryption';
 import { contentOf } from '../model/message';
+import { useMay } from '../model/moderation';
 import { roomName } from '../model/names';
 import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overlay';
 import { getApp, toast, useApp } from '../model/state';
@@ -40,6 +41,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   const [text, setText] = useState('');
   const [emoji, setEmoji] = useState<DOMRect | null>(null);
   const name = useApp((state) => roomName(room, state.people, state.members[id], state.me));
+  const may = useMay(id);
   const editing = mode?.kind === 'edit';
   const show = useCallback((wire: string) => {
     const shown = fromWire(wire, getApp().people);
@@ -155,10 +157,10 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         <Completion completion={completion} />
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
-        {!editing && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
+        {!editing && may('upload') && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
         {!editing && slot('composerTray', { composer: key, onRestore: restore })}
         <div className="composer-row flex flex-wrap items-end gap-1 p-1">
-          {!editing && slot('composerButton', buttonProps)}
+          {!editing && may('upload') && slot('composerButton', buttonProps)}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
           <MessageField
             field={field} text={text} onText={change} completion={completion} onKeyDown={onKey} onBlur={() => draft.leave()} onPaste={(event) => { pasted.current = event.clipboardData.getData('text/plain').replaceAll('\r\n', '\n'); }}

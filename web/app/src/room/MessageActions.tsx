@@ -7,7 +7,7 @@ import { Icon, type IconName } from '../components/Icon';
 import { marksWith } from '../model/overlay';
 import { canModerate } from '../model/permissions';
 import { useApp } from '../model/state';
-import { useCanPublish } from '../model/moderation';
+import { useCanPublish, useMay } from '../model/moderation';
 import { slot } from '../shell/registry';
 import { say } from '../words';
 import { useActions } from './actions';
@@ -20,9 +20,11 @@ export function MessageActions({ view, shown, onShow }: { view: View; shown: Sho
   const actions = useActions();
   const me = useApp((state) => state.me);
   const canPublish = useCanPublish(event.room);
+  const may = useMay(event.room);
   const [confirming, setConfirming] = useState(false);
   const marks = marksWith(view.room, view.marks, event.seq);
   const [exists, mine, pinned] = [!marks.deleted, event.user === me, isPinned(marks)];
+  const canPin = canPublish && may('pin');
   const closing = (act: () => void) => (): void => {
     onShow(null);
     act();
@@ -40,7 +42,7 @@ export function MessageActions({ view, shown, onShow }: { view: View; shown: Sho
     <>
       {exists && (
         <div className="menu-group">
-          <div className="flex justify-between px-1 pb-1">
+          <div className={may('react') ? 'flex justify-between px-1 pb-1' : 'hidden'}>
             {recentEmoji()
               .slice(0, 5)
               .map((emoji) => (
@@ -60,7 +62,7 @@ export function MessageActions({ view, shown, onShow }: { view: View; shown: Sho
           </div>
           {item('reply', say('reply'), () => actions.reply(event))}
           {registered('respond')}
-          {mine && canPublish && item('pen', say('edit'), () => actions.edit(event))}
+          {mine && canPublish && may('edit') && item('pen', say('edit'), () => actions.edit(event))}
         </div>
       )}
       <div className="menu-group">
@@ -68,7 +70,7 @@ export function MessageActions({ view, shown, onShow }: { view: View; shown: Sho
         {item('link', say('message.link'), () => actions.link(event))}
         {item('dot', say('message.unread'), () => actions.unreadFrom(event))}
         {registered('organise')}
-        {exists && canPublish && item('pin', say(pinned ? 'message.unpin' : 'message.pin'), () => actions.pin(event, !pinned))}
+        {exists && canPin && item('pin', say(pinned ? 'message.unpin' : 'message.pin'), () => actions.pin(event, !pinned))}
       </div>
       <div className="menu-group">
         {item('eye', say('receipts.title'), () => onShow({ ...shown, what: 'receipts' }))}
@@ -76,7 +78,7 @@ export function MessageActions({ view, shown, onShow }: { view: View; shown: Sho
       </div>
       <div className="menu-group">
         {registered('moderate')}
-        {exists && (mine || canModerate(view.room.state, me)) && (
+        {exists && (mine ? may('delete') : canModerate(view.room.state, me) && may('delete_others')) && (
           <button
             type="button"
             className="menu-item text-danger"

@@ -3,6 +3,7 @@
 import type { Event, Reaction } from '@hubbub/sdk';
 import { useEffect, useState } from 'react';
 import { Icon } from '../components/Icon';
+import { useMay } from '../model/moderation';
 import { personName } from '../model/names';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
@@ -16,6 +17,7 @@ const SHOWN_MAX = 24;
 
 export function Reactions({ event, reactions, me }: { event: Event; reactions: Reaction[]; me: string }) {
   const actions = useActions();
+  const may = useMay(event.room);
   const [all, setAll] = useState(false);
   const hidden = all ? 0 : Math.max(0, reactions.length - SHOWN_MAX);
   return (
@@ -25,7 +27,7 @@ export function Reactions({ event, reactions, me }: { event: Event; reactions: R
         return <Chip key={emoji} emoji={emoji} users={users} me={me} own={own} onClick={() => actions.react(event, emoji, !own)} />;
       })}
       {hidden > 0 && <button type="button" aria-expanded={false} onClick={() => setAll(true)} className="relative flex h-7 items-center rounded-full border border-line px-2.5 text-xs font-semibold text-ink-2 hover:border-ink-3 hover:text-ink pointer-coarse:h-9 pointer-coarse:px-3 pointer-coarse:after:absolute pointer-coarse:after:-inset-1.25">{say('more', { count: hidden })}</button>}
-      <button type="button" aria-label={say('react')} className="flex h-7 items-center rounded-full border border-line px-2 relative text-ink-3 hover:border-ink-3 hover:text-ink pointer-coarse:h-9 pointer-coarse:px-3 pointer-coarse:after:absolute pointer-coarse:after:-inset-1.25" onClick={(click) => actions.show('emoji', event, click.currentTarget.getBoundingClientRect())}><Icon name="smile" size={16} /></button>
+      {may('react') && <button type="button" aria-label={say('react')} className="flex h-7 items-center rounded-full border border-line px-2 relative text-ink-3 hover:border-ink-3 hover:text-ink pointer-coarse:h-9 pointer-coarse:px-3 pointer-coarse:after:absolute pointer-coarse:after:-inset-1.25" onClick={(click) => actions.show('emoji', event, click.currentTarget.getBoundingClientRect())}><Icon name="smile" size={16} /></button>}
     </div>
   );
 }

@@ -9,6 +9,7 @@ import { Icon, type IconName } from '../components/Icon';
 import { PictureField } from '../files/PictureField';
 import { useManagement } from '../model/api';
 import { channelName, checkNameIsFree, checkSettings } from '../model/channels';
+import { useMay } from '../model/moderation';
 import { canAddMembers, canBrowse, canDelete, canManage, withEffectiveRole } from '../model/permissions';
 import { getApp, toast, useApp } from '../model/state';
 import { useEngine } from '../model/use';
@@ -49,6 +50,7 @@ export function RoomSettings({
   const [dialog, confirm] = useConfirm();
   const [moderating, setModerating] = useState(false);
   const { busy, error, run } = useBusy();
+  const may = useMay(room);
   const effective = withEffectiveRole(state, workspace);
   const manages = canManage(effective) && !workspace?.settings.archived;
   const hasModeration = useHasModeration(state, manages);
@@ -62,7 +64,7 @@ export function RoomSettings({
       </>
     );
 
-  const edits = manages && !settings.archived;
+  const edits = manages && !settings.archived && may('change_settings');
   const name = `${kind === 'channel' ? '#' : ''}${settings.name || say('names.group')}`;
   // The event replaces all settings, so it starts from the newest ones.
   const update = async (changes: Settings): Promise<void> => {
@@ -112,13 +114,13 @@ export function RoomSettings({
   return (
     <>
       <div className="mb-5 flex flex-wrap gap-2 empty:hidden">
-        {onAddPeople && canAddMembers(effective) && (
+        {onAddPeople && canAddMembers(effective) && may('invite') && (
           <button type="button" className="btn btn-quiet" onClick={onAddPeople}>
             <Icon name="plus" size={18} />
             {say('invite.people')}
           </button>
         )}
-        {kind !== 'workspace' && (
+        {kind !== 'workspace' && may('leave') && (
           <button type="button" className="btn btn-danger" onClick={leave}>
             <Icon name="out" size={18} />
             {t(`leave.${kind}`)}
@@ -155,7 +157,7 @@ export function RoomSettings({
       <AudienceSettings room={effective} />
       <div className="mt-6 divide-y divide-line overflow-hidden rounded-xl border border-line bg-raised empty:hidden">
         {hasModeration && <Action icon="shield" label={moderationText('moderation')} onClick={() => setModerating(true)} />}
-        {manages && (
+        {manages && may('archive') && (
           <Action
             icon="archive"
             label={t(`${settings.archived ? 'unarchive' : 'archive'}.${kind}`)}
@@ -163,7 +165,7 @@ export function RoomSettings({
           />
         )}
         {kind === 'workspace' && <Action icon="out" danger label={t('leave.workspace')} onClick={leave} />}
-        {canDelete(effective, workspace) && (
+        {canDelete(effective, workspace) && may('delete_room') && (
           <Action icon="trash" danger label={deletionText(kind)} onClick={() => confirm(deleteConfirmation(kind, name, remove))} />
         )}
       </div>

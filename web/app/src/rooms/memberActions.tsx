@@ -7,6 +7,7 @@ import { useConfirm } from '../components/Confirm';
 import type { MenuItem } from '../components/Menu';
 import { useManagement } from '../model/api';
 import { openDirectRoom } from '../model/direct';
+import { useMay } from '../model/moderation';
 import { assignableRoles, canRemove, canTransfer, withEffectiveRole } from '../model/permissions';
 import { useApp } from '../model/state';
 import { useEngine, useFreshProfile } from '../model/use';
@@ -43,9 +44,11 @@ export function useMemberActions(
   const [dialog, confirm] = useConfirm();
   const { room, kind } = state;
   const workspace = useApp((app) => app.rooms[state.settings.workspace ?? '']?.state);
+  const may = useMay(room);
   const effective = withEffectiveRole(state, workspace);
   const [moderating, setModerating] = useState<ReactNode>(null);
   const moderationFor = useUserActions(state, (render) => setModerating(render(() => setModerating(null))));
+  const canHandOver = canTransfer(state) && canTransfer(effective) && may('change_roles');
   const actionsFor = ({ user, role }: MemberEntry, name: string): (MenuItem | false)[] => {
     if (user === me || kind === 'direct') return [];
     const transfer = (): void =>
@@ -70,14 +73,14 @@ export function useMemberActions(
         icon: 'chat',
         onSelect: () => void openDirectRoom(engine, user).then((direct) => go(`/r/${direct}`), toastError),
       },
-      ...assignableRoles(effective, role).map((to): MenuItem => ({
+      ...(may('change_roles') ? assignableRoles(effective, role) : []).map((to): MenuItem => ({
         label: t(`assign.${to}`),
         icon: to === 'moderator' ? 'shield' : 'person',
         onSelect: () => void client.now(room, { role: { user, role: to } }).catch(toastError),
       })),
-      canTransfer(state) && canTransfer(effective) && { label: t('transfer.action'), icon: 'transfer', onSelect: transfer },
+      canHandOver && { label: t('transfer.action'), icon: 'transfer', onSelect: transfer },
       ...moderationFor(user, role),
-      canRemove(effective, role) && { label: t(`remove.${kind}`), icon: 'out', danger: true, onSelect: remove },
+      may('remove_members') && canRemove(effective, role) && { label: t(`remove.${kind}`), icon: 'out', danger: true, onSelect: remove },
     ];
   };
   return [dialog ?? moderating, actionsFor];

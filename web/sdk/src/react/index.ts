@@ -8,6 +8,7 @@ export { useMessages, type MessageActions, type MessagesOptions } from './messag
 export { usePresence } from './presence';
 export { useDisplayName, useProfile } from './profiles';
 export { HubbubProvider, useClient, type HubbubProviderProps } from './provider';
+export { useRoomRights } from './rights';
 export { useRoom, useRooms, useTotalUnread, useUnreadCount, type RoomSummary } from './rooms';
 export { useStreams } from './streams';
 export type { TimelineState } from './timeline';

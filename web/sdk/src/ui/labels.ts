@@ -47,6 +47,7 @@ const ENGLISH = {
   timedOut: 'A moderator has stopped you from writing for a while.',
   blocked: 'You have blocked this user.',
   announcementOnly: 'Only moderators can write here.',
+  readOnly: 'You cannot write in this conversation.',
   encrypted: 'This conversation is end-to-end encrypted, and cannot be used here.',
 
   sending: 'Sending…',

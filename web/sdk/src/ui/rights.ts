@@ -1,14 +1,14 @@
 // Which controls a member or a viewer is shown, after docs/reference/permissions.md. Pure. The server enforces the same rules.
 
 import { canModerate } from '../roles';
-import type { PostingStatus, RoomAccess, RoomState, UserId } from '../types';
+import type { PostingStatus, RoomAccess, RoomRight, RoomState, UserId } from '../types';
 
 /** Something that a user may do. `delete` is for their own messages, `moderate` deletes other users', and `click` is for bots' buttons. */
 export type Right = 'post' | 'attach' | 'edit' | 'delete' | 'moderate' | 'react' | 'unreact' | 'click' | 'report';
 export type Rights = Readonly<Partial<Record<Right, boolean>>>;
 
 /** Why a member cannot post. Each is the name of a label. */
-export type Restriction = 'archived' | 'banned' | 'timedOut' | 'blocked' | 'encrypted' | 'announcementOnly';
+export type Restriction = 'archived' | 'banned' | 'timedOut' | 'blocked' | 'encrypted' | 'announcementOnly' | 'readOnly';
 
 export interface Membership {
   /** With the effective role. */
@@ -25,17 +25,30 @@ export function restrictionOf({ room, posting, blocked, encrypted }: Membership)
   if (posting?.sanction) return posting.sanction.kind === 'ban' ? 'banned' : 'timedOut';
   if (blocked) return 'blocked';
   if (encrypted) return 'encrypted';
-  return posting?.limits.announcement_only && !posting.exempt ? 'announcementOnly' : undefined;
+  if (posting?.limits.announcement_only && !posting.exempt) return 'announcementOnly';
+  return posting?.denied?.includes('post') ? 'readOnly' : undefined;
 }
 
 export function memberRights(membership: Membership): Rights {
   const { room, me, posting } = membership;
   const restriction = restrictionOf(membership);
+  const may = (right: RoomRight): boolean => !posting?.denied?.includes(right);
   const post = !restriction;
-  const respond = post || restriction === 'announcementOnly';
+  const publish = post || restriction === 'readOnly';
+  const respond = publish || restriction === 'announcementOnly';
   const withdraw = restriction !== 'archived';
   const moderate = withdraw && !posting?.sanction && canModerate(room, me);
-  return { post, attach: post, edit: post, react: respond, click: respond, delete: withdraw, unreact: withdraw, moderate, report: true };
+  return {
+    post,
+    attach: post && may('upload'),
+    edit: publish && may('edit'),
+    react: respond && may('react'),
+    click: respond && may('click_button'),
+    delete: withdraw && may('delete'),
+    unreact: withdraw,
+    moderate: moderate && may('delete_others'),
+    report: true,
+  };
 }
 
 /** `active`: signed in and subscribed to a room that is not archived. */

@@ -7,6 +7,7 @@ import { Notice } from '../../components/Form';
 import { Icon } from '../../components/Icon';
 import { List } from '../../components/List';
 import { Toggle } from '../../components/Toggle';
+import { useMay } from '../../model/moderation';
 import { t } from '../../words/features/folder';
 import { MediaIcon } from '../MediaIcon';
 import { SyncDialog } from './SyncDialog';
@@ -37,6 +38,7 @@ export default function FolderView({ room, encrypted }: { room: RoomId; encrypte
   const [directory, setDirectory] = useState('');
   const [showDeleted, setShowDeleted] = useState(false);
   const [openPath, setOpenPath] = useState<string>();
+  const may = useMay(room);
   const [showSync, setShowSync] = useState(false);
   const [confirmation, confirm] = useConfirm();
   const below = (listing.data ?? []).filter(({ path }) => path.startsWith(directory));
@@ -61,7 +63,7 @@ export default function FolderView({ room, encrypted }: { room: RoomId; encrypte
         <Notice>{t('encrypted')}</Notice>
       ) : (
         <div className="flex flex-wrap gap-2">
-          <UploadButton api={api} label={t('upload')} multiple target={target} onChange={listing.reload} />
+          {may('upload') && <UploadButton api={api} label={t('upload')} multiple target={target} onChange={listing.reload} />}
           <button type="button" className="btn btn-quiet" onClick={() => setShowSync(true)}>
             {t('sync')}
           </button>
@@ -104,7 +106,7 @@ export default function FolderView({ room, encrypted }: { room: RoomId; encrypte
           api={api}
           room={room}
           latest={opened}
-          canAdd={!encrypted}
+          canAdd={!encrypted && may('upload')}
           onChange={listing.reload}
           onClose={() => setOpenPath(undefined)}
         />
