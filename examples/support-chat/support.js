@@ -11,6 +11,8 @@ const hubbub = new ServerClient({ base, apiKey });
 
 const bots = await Promise.all((await hubbub.bots.list()).map((id) => hubbub.user(id)));
 const bot = bots.find(({ name }) => name === 'support-bot') ?? (await hubbub.bots.create({ name: 'support-bot', display: 'Support bot' }));
+// Customers are members. They cannot rewrite a conversation, leave it or call the agent.
+await hubbub.putRoomType('ticket', { member: { deny: ['edit', 'delete', 'leave', 'call'] } });
 const tenants = await Promise.all(SHOPS.map(openTenant));
 
 /** @param {import('./shops.js').Shop} shop */
@@ -28,12 +30,14 @@ async function openTenant(shop) {
  */
 export async function chatSession(account) {
   const { shop, api, agent } = tenants[SHOPS.indexOf(account.shop)];
-  const user = await api.upsertUser({ external_id: account.id, display: account.name });
+  // Members of a workspace are colleagues, so customers stay outside it.
+  const user = await api.upsertUser({ external_id: account.id, display: account.name, workspace_member: account.id === AGENT_ID });
   const session = { base, shop: shop.name, agent, token: (await api.issueToken(user.id)).access };
   if (user.id === agent) return session;
   const room = await api.ensureRoom({
     external_id: `support/${account.id}`,
     settings: { name: user.display },
+    room_type: 'ticket',
     owner: agent,
     members: [bot.id, user.id],
     custom: { customer: user.id },

@@ -196,6 +196,11 @@ test('neither a stranger nor a second customer learns of a customer or her conve
   expect(await ben.status('POST /rooms', { kind: 'direct', members: [grace.id] })).toBe(403);
   expect(await ben.status(`PUT /rooms/${own}/members/${grace.id}`, {})).toBe(403);
   expect(await ben.status('PATCH /me', { display: 'Sam' })).toBe(403);
+
+  const seq = await ben.post(own, 'I agree to the fee');
+  expect(await ben.status(`DELETE /rooms/${own}/messages/${seq}`)).toBe(403);
+  expect(await ben.status(`POST /rooms/${own}/leave`)).toBe(403);
+  await eventually(() => ben.texts(own)).toEqual(['I agree to the fee', expect.stringContaining('shortly')]);
 });
 
 test('the guide has a working inbox in 15 lines', async () => {
