@@ -44,9 +44,9 @@ impl Change {
 
     fn limits(self) -> Limits {
         match self {
-            Self::Grow => Limits { reconnects: 1.5, store_reads: 20.0, peer_messages: 60.0 },
-            Self::Shrink => Limits { reconnects: 1.0, store_reads: 20.0, peer_messages: 60.0 },
-            Self::Restart => Limits { reconnects: 3.0, store_reads: 40.0, peer_messages: 120.0 },
+            Self::Grow => Limits { reconnects: 1.5, store_reads: 22.0, peer_messages: 25.0 },
+            Self::Shrink => Limits { reconnects: 0.75, store_reads: 15.0, peer_messages: 20.0 },
+            Self::Restart => Limits { reconnects: 2.5, store_reads: 40.0, peer_messages: 30.0 },
         }
     }
 
