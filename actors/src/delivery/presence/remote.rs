@@ -65,6 +65,7 @@ impl Presence {
             let were_online: Vec<UserId> = were_online.collect();
             were_online.iter().for_each(|user| shard.reset_notified(*user));
             shard.unreported.extend(were_online);
+            shard.outbox.discard(&filter);
             deltas.extend(shard.reset_ownership(&filter, &is_local, |_, _| false));
         }
         deltas
@@ -125,8 +126,16 @@ impl Presence {
             if !shard.watchers.contains_key(&user) || !is_from_session_owner() {
                 return OnlineDeltas::new();
             }
+            let rooms = self.interner.acquire(rooms);
+            if status == Status::Offline {
+                // A user who has left comes without rooms, so the watchers are told while they may still see that user.
+                shard.store_status(subscribers, user, status, last_seen);
+                let deltas = shard.replace_rooms(subscribers, user, rooms);
+                shard.recheck_visibility(subscribers, user);
+                return deltas;
+            }
             shard.users.entry(user).or_default();
-            let deltas = shard.replace_rooms(subscribers, user, self.interner.acquire(rooms));
+            let deltas = shard.replace_rooms(subscribers, user, rooms);
             shard.store_status(subscribers, user, status, last_seen);
             deltas
         })
