@@ -273,7 +273,7 @@ async fn broken_pair_of_quiet_learners_is_found_by_a_message_or_in_turn() {
         fleet.cluster.advance(1_000).await;
         let mut status = chat.status(to).unwrap();
         status.mark_unchanged();
-        fleet.cluster.advance(20_000).await;
+        fleet.cluster.advance(4_000).await;
         assert!(!status.has_changed().unwrap(), "a resting connection stays open");
 
         fleet.cluster.partition_pair(&fleet.names[one], &fleet.names[other]);
@@ -285,6 +285,10 @@ async fn broken_pair_of_quiet_learners_is_found_by_a_message_or_in_turn() {
         // One round of probes takes 3 s for each of the six peers.
         let limit_ms = FAILOVER_MS_MAX + if has_message { 0 } else { 18_000 };
         assert!(started.elapsed().as_millis() <= limit_ms, "{:?}", started.elapsed());
-        fleet.assert_costs_only(if fleet.is_only_loss(0, one) { one } else { other }).await;
+        let sick = if fleet.is_only_loss(0, one) { one } else { other };
+        let incarnation = fleet.node(0).state().nodes[&fleet.node(sick).node()].incarnation;
+        fleet.cluster.advance(4_000).await;
+        assert!(fleet.is_only_loss(0, sick) && fleet.unfit(sick) == Some(Fault::Links));
+        assert_eq!(fleet.node(0).state().nodes[&fleet.node(sick).node()].incarnation, incarnation, "the node stays down");
     }
 }

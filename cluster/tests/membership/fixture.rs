@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
+use cluster::fitness::Environment;
 use cluster::link::{Lane, Limits, Listener, Mesh, SimNet};
 use cluster::membership::{ClusterStatus, Config, Error, Identity, Membership, RaftStorage};
 use cluster::{Command, NodeId, Outcome, Spec, Status};
@@ -22,6 +23,23 @@ pub struct TestCluster {
     dirs: BTreeMap<String, TempDir>,
     pub nodes: BTreeMap<String, Membership>,
     listeners: BTreeMap<String, Listener>,
+    clock: Arc<PausedClock>,
+}
+
+/// A wall clock that follows the paused one. On a slow machine, the system's would make the nodes' reports seem far apart.
+struct PausedClock {
+    started: tokio::time::Instant,
+    started_wall: SystemTime,
+}
+
+impl Environment for PausedClock {
+    fn reaches_store(&self) -> bool {
+        true
+    }
+
+    fn wall_ms(&self) -> u64 {
+        (self.started_wall + self.started.elapsed()).duration_since(SystemTime::UNIX_EPOCH).unwrap().as_millis() as u64
+    }
 }
 
 pub fn spec(name: &str) -> Spec {
@@ -49,7 +67,15 @@ pub async fn start(net: &SimNet, dir: &Path, name: &str, newcomer: Identity, abo
 
 impl TestCluster {
     pub fn empty() -> Self {
-        Self { net: SimNet::default(), cuts: Mutex::default(), dirs: BTreeMap::new(), nodes: BTreeMap::new(), listeners: BTreeMap::new() }
+        let clock = Arc::new(PausedClock { started: tokio::time::Instant::now(), started_wall: SystemTime::now() });
+        Self {
+            net: SimNet::default(),
+            cuts: Mutex::default(),
+            dirs: BTreeMap::new(),
+            nodes: BTreeMap::new(),
+            listeners: BTreeMap::new(),
+            clock,
+        }
     }
 
     /// Starts a cluster that n1 founds and the other nodes join one by one.
@@ -84,6 +110,7 @@ impl TestCluster {
     pub async fn start(&mut self, name: &str, newcomer: Identity) -> Result<Membership, Error> {
         let dir = self.dirs.entry(name.into()).or_insert_with(temp_dir).path().to_owned();
         let (node, listener) = start(&self.net, &dir, name, newcomer, 0).await?;
+        node.set_environment(self.clock.clone());
         self.nodes.insert(name.into(), node.clone());
         self.listeners.insert(name.into(), listener);
         Ok(node)
