@@ -44,12 +44,15 @@ impl Tenants {
         Ok(visible)
     }
 
-    /// Those of `mentioned` whose names may be shown in the room. An author can write any id, including that of another tenant's user.
+    /// Those of `mentioned` whose names may be shown in the room. An author can write any id, also a customer's or another tenant's.
     pub(crate) async fn nameable(&self, room: RoomId, mentioned: Vec<UserId>) -> Result<Vec<UserId>, store::Error> {
         let mut nameable = Vec::with_capacity(mentioned.len());
         for user in mentioned {
-            let tenant = self.cached(TenancyKind::User, user.0).await?;
-            if tenant.is_none() || self.workspace_of(room).await? == tenant || self.host.roles(room, &[user]).await? != [None] {
+            let is_known = match self.cached(TenancyKind::User, user.0).await? {
+                None => true,
+                Some(tenant) => self.workspace_of(room).await? == Some(tenant) && !self.is_customer_of(tenant, user).await?,
+            };
+            if is_known || self.host.roles(room, &[user]).await? != [None] {
                 nameable.push(user);
             }
         }
@@ -99,6 +102,11 @@ impl Tenants {
             users = remaining;
         }
         Ok(users)
+    }
+
+    /// Whether the user stays outside the workspace, or it is hidden from them.
+    async fn is_customer_of(&self, workspace: RoomId, user: UserId) -> Result<bool, store::Error> {
+        Ok(self.is_outside(workspace, user).await? || self.host.without_hidden(user, vec![workspace]).await?.is_empty())
     }
 
     /// `rooms` are the viewer's, sorted.

@@ -25,7 +25,7 @@ impl Tenants {
     /// `workspace` must be the user's tenant. Errors: `Unavailable` during a rolling upgrade, because an older node would add the user.
     #[doc(hidden)]
     pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, Error> {
-        let Some(is_member) = is_member else { return self.is_outside(workspace, user).await };
+        let Some(is_member) = is_member else { return Ok(self.is_outside(workspace, user).await?) };
         let may_exclude = !self.host.has_older_nodes();
         let change = move |row: &mut StoredEntry| {
             if !is_member && !row.extra.outside && !may_exclude {
@@ -45,7 +45,7 @@ impl Tenants {
         Ok(!is_member)
     }
 
-    async fn is_outside(&self, workspace: RoomId, user: UserId) -> Result<bool, Error> {
+    pub(super) async fn is_outside(&self, workspace: RoomId, user: UserId) -> Result<bool, store::Error> {
         Ok(rows::load(&self.host, entry(workspace, user)).await?.extra.outside)
     }
 

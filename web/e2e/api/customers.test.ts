@@ -7,6 +7,7 @@ import { SignJWT } from 'jose';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { HubbubNode } from '../src/node';
 import { until } from '../src/notified';
+import { unzip } from '../src/unzip';
 import { Actor, anonymous } from './support/actor';
 import { appRoom, appUser, createKey, createTenant, outcome, RequestSocket, send } from './support/tenant';
 
@@ -122,6 +123,18 @@ test('a user outside the workspace adds no event to it, and is a contact of its 
     expect([await sees(other, cat), await direct(other, cat)]).toEqual([false, 'not_a_contact']);
     expect(await other.read('/users?q=cather')).not.toContain(cat.id);
   }
+});
+
+test('a mention does not reveal the name of a customer who is not in the room', async () => {
+  const named = [
+    await appUser(key, 'm1', { ...FREE, display: 'Colleague' }),
+    await appUser(key, 'm2', { display: 'Denied' }),
+    await appUser(key, 'm3', { ...OUTSIDE, display: 'Outsider' }),
+  ];
+  const room = await appRoom(key, 'mentions', [ann]);
+  await ann.post(room, named.map(({ id }) => `<@${id}>`).join(' '));
+  const archive = await unzip(`${node.url}/v1/rooms/${room}/archive`, { authorization: `Bearer ${ann.access}` });
+  expect([...new Set(JSON.stringify(archive).match(/Colleague|Denied|Outsider/g))]).toEqual(['Colleague']);
 });
 
 test('an upsert or a claim moves a user out of the workspace and back', async () => {
