@@ -52,6 +52,17 @@ impl Sharing {
         if self.moderation.tenants.separates(original.room, target).await? {
             return Ok(Some("a message cannot be forwarded to another workspace".to_owned()));
         }
+        // Only the room's type counts here, so that a forward outlasts a timeout or its sender's membership.
+        if !original.attachments.is_empty()
+            && let Err(error) = self.host.decide(forwarder, target, Action::Upload).await
+        {
+            if error.code.is_temporary() {
+                return Err(error.into());
+            }
+            if error.reason == Some(Reason::NotPermitted) {
+                return Ok(Some(error.message));
+            }
+        }
         let is_allowed = self.moderation.allows_text(forwarder, target, &original.text).await?;
         Ok((!is_allowed).then(|| format!("{}: the forwarded text is not allowed here", Reason::RULE_MESSAGE)))
     }

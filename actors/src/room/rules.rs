@@ -373,6 +373,10 @@ impl Evaluation<'_> {
         let current = &self.state.settings;
         let archives = settings.archived != current.archived || current.archived && settings == current;
         self.allow(if archives { Action::Archive } else { Action::ChangeSettings })?;
+        // One request can also change the other settings, which the room's type may deny separately.
+        if archives && *settings != (RoomSettings { archived: settings.archived, ..current.clone() }) {
+            self.require(Action::ChangeSettings, Context { archived: false, ..self.context()? }, &[])?;
+        }
         if settings.workspace != current.workspace {
             return refuse(Refused { code: ErrorCode::Forbidden, why: "field `settings.workspace`: must repeat the room's current value" });
         }

@@ -11,7 +11,7 @@ use schema::content::{Attachment, Custom};
 use schema::event::Message;
 use schema::record::{RoomExtra, Table};
 use schema::rest::{ChangeServerRoom, FullServerRoom, RoomType};
-use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
+use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
 use serde_json::{Value, json};
 use store::{Expect, RecordsExt};
 use uuid::Uuid;
@@ -100,6 +100,21 @@ fn deleting_ones_own_and_other_users_messages_are_separate_rights() {
             for (author, expected) in [owner, member].into_iter().zip(expected) {
                 let target = submit(host, author, room, post()).await.unwrap();
                 assert_eq!(attempt(host, owner, room, delete(target)).await, expected);
+            }
+        }
+    });
+}
+
+#[test]
+fn archiving_or_restoring_does_not_carry_a_denied_change_of_settings() {
+    run(async |host, moderation| {
+        let owner = user(host).await;
+        let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
+        limit(host, &moderation, room, json!({ "owner": { "deny": ["change_settings"] } })).await;
+        for archived in [true, false] {
+            for (name, expected) in [("Other", "change_settings"), ("Name", "ok")] {
+                let settings = RoomSettings { name: name.into(), archived, ..RoomSettings::default() };
+                assert_eq!(attempt(host, owner, room, RoomCommand::Settings { settings }).await, expected);
             }
         }
     });

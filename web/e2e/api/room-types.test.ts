@@ -44,6 +44,18 @@ test("a tenant's customer cannot delete, upload, create documents, call or leave
   expect(JSON.parse(archive['room_types.json']!)).toEqual({ [room]: { name: 'ticket', member: { deny: DENIED } } });
 });
 
+test('a forward brings no file into a room whose type denies uploads', async () => {
+  const user = await appUser(root, 'forwarder');
+  await serverOf(root).putRoomType('no-files', { member: { deny: ['upload'] } });
+  const source = await appRoom(root, randomUUID(), [user]);
+  const target = await appRoom(root, randomUUID(), [user], { room_type: 'no-files' });
+  const attachments = [(await user.files.upload(source, 'a.txt', 'text')).attachment];
+  const forward = async (seq: number): Promise<string> =>
+    outcome(await send(user, `POST /rooms/${target}/forwards`, { room: source, seq }));
+  expect(await forward(await user.post(source, 'with a file', { attachments }))).toBe('not_permitted');
+  expect(await forward(await user.post(source))).toBe('ok');
+});
+
 test("a room's state has the user's rights, and a new type is signalled", async () => {
   const user = await appUser(root, 'member');
   const room = await appRoom(root, randomUUID(), [user]);

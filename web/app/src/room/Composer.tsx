@@ -124,7 +124,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
       event.preventDefault();
       send();
     }
-    if (event.key === 'ArrowUp' && text === '' && !mode) {
+    if (event.key === 'ArrowUp' && text === '' && !mode && may('edit')) {
       event.preventDefault();
       onEditLast();
     }
