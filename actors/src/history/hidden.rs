@@ -12,7 +12,9 @@ use store::Error;
 use super::{Reader, View};
 
 impl Reader {
-    pub(crate) fn has_customers(&self) -> bool {
+    /// Whether any user may be a customer.
+    #[doc(hidden)]
+    pub fn has_customers(&self) -> bool {
         self.restrictions.get().is_some_and(|source| source.has_customers())
     }
 

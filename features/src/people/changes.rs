@@ -56,7 +56,9 @@ async fn signal(host: &Host, user: UserId) -> Result<(), store::Error> {
         let Some(view) = host.cached_room(id).await? else { continue };
         let is_blocked = view.peer(user).is_some_and(|peer| blocked.binary_search(&peer).is_ok());
         if !is_blocked && !host.is_concealed_in(user, id).await {
-            rooms.push(Room { id, workspace: view.settings.workspace, members: view.members });
+            // A signal to the workspace does not reach the customers in its channels.
+            let workspace = view.settings.workspace.filter(|_| !host.has_customers());
+            rooms.push(Room { id, workspace, members: view.members });
         }
     }
     for room in audience(rooms) {

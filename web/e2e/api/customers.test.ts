@@ -70,6 +70,9 @@ test('a member who is denied the directory reads nothing of the workspace, and k
   await ann.post(channel);
   await until(async () => expect(await ann.rooms()).toEqual([channel]));
   expect([await sees(ann, bob), await sees(ann, agent)]).toEqual([false, true]);
+  const { frames } = await resume(ann);
+  await agent.ask('PATCH /me', { display: 'Renamed' });
+  await until(() => expect(frames.some((frame) => frame.includes('"profile"') && frame.includes(agent.id))).toBe(true));
 });
 
 test("a customer's connection gets no event, signal or presence of the workspace, and sends none", async () => {

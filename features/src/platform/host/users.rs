@@ -19,6 +19,11 @@ impl Host {
         Ok(self.node.reader().rooms_of(user).await?.into_keys().collect())
     }
 
+    /// Whether a workspace may be hidden from some of its members.
+    pub(crate) fn has_customers(&self) -> bool {
+        self.node.reader().has_customers()
+    }
+
     /// `rooms` without the workspaces in which the user is a customer, in the same order.
     pub(crate) async fn without_hidden(&self, user: UserId, rooms: Vec<RoomId>) -> Result<Vec<RoomId>, Error> {
         Box::pin(self.node.reader().without_hidden(user, rooms)).await
