@@ -102,7 +102,7 @@ impl Retention {
         };
         let row = rows::modify(&self.host, RetentionRow { room, ..RetentionRow::default() }, change).await?;
         if view.kind == RoomKind::Workspace && max_age_s.is_some() {
-            self.cover_groups(room).await?;
+            self.cover_groups(room, row.max_age_s).await?;
         }
         self.schedule(0, task).await?;
         self.host.signal_room(room, POLICY_SIGNAL, "");
@@ -110,11 +110,10 @@ impl Retention {
     }
 
     /// Extends the workspace's maximum age to its tenant's groups and direct rooms, unless an older node would ignore that.
-    ///
-    /// It must follow the write of the new age, so that an earlier one never applies to them.
-    async fn cover_groups(&self, workspace: RoomId) -> Result<(), store::Error> {
+    async fn cover_groups(&self, workspace: RoomId, max_age_s: Option<u32>) -> Result<(), store::Error> {
         if self.host.has_level(FeatureLevel::APPLICATIONS) && !self.host.has_older_nodes() {
-            rows::edit(&self.host, TenantState::initial(workspace), |state: &mut TenantState| state.retention_covers_groups = true).await?;
+            rows::edit(&self.host, TenantState::initial(workspace), move |state: &mut TenantState| state.groups_max_age_s = max_age_s)
+                .await?;
         }
         Ok(())
     }
@@ -135,13 +134,13 @@ impl Retention {
     }
 
     async fn workspace_max_age(&self, room: RoomId, kind: RoomKind, settings: &RoomSettings) -> Result<Option<u32>, store::Error> {
-        let tenant = if matches!(kind, RoomKind::Group | RoomKind::Direct) { self.tenants.creator_of(room).await? } else { None };
-        let workspace = match tenant {
-            Some(tenant) if tenants::state_of(&self.host, tenant).await?.retention_covers_groups => Some(tenant),
-            _ => settings.workspace,
-        };
-        let Some(workspace) = workspace else { return Ok(None) };
-        Ok(self.load(workspace).await?.0.max_age_s)
+        if let Some(workspace) = settings.workspace {
+            return Ok(self.load(workspace).await?.0.max_age_s);
+        }
+        let tenant = if kind == RoomKind::Workspace { None } else { self.tenants.creator_of(room).await? };
+        let Some(tenant) = tenant else { return Ok(None) };
+        let Some(covered) = tenants::state_of(&self.host, tenant).await?.groups_max_age_s else { return Ok(None) };
+        Ok(self.load(tenant).await?.0.max_age_s.filter(|current| *current == covered))
     }
 
     /// The room's row or an empty one, and the condition that it is unchanged.

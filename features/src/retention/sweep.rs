@@ -47,7 +47,7 @@ impl Retention {
         let range = Range::all(Channel::key_of(workspace, after), PAGE_ROOMS).from([&after.as_bytes()[..], &[0]].concat());
         let channels: Vec<RoomId> = self.host.records().list::<Channel>(range).await?.into_iter().map(|(row, _)| row.room).collect();
         let mut rooms = channels.clone();
-        if tenants::state_of(&self.host, workspace).await?.retention_covers_groups {
+        if tenants::state_of(&self.host, workspace).await?.groups_max_age_s.is_some() {
             rooms.extend(self.tenants.rooms(workspace, Some(after), PAGE_ROOMS).await?);
             rooms.sort_unstable();
             rooms.dedup();

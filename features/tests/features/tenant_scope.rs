@@ -94,6 +94,9 @@ fn an_existing_maximum_age_reaches_groups_only_when_an_upgraded_cluster_saves_it
         node.ring.set_older_nodes(Vec::new());
         save(Some(60)).await;
         assert_eq!(inherited().await, 60);
+        // After a rollback, 0.3.0 shortens the age of the channels.
+        host.records().store(&RetentionRow { max_age_s: Some(30), ..existing }, Expect::Any).await.unwrap();
+        assert_eq!(inherited().await, 0);
     });
 }
 

@@ -65,15 +65,16 @@ pub struct TenantEntryExtra {
 pub struct TenantState {
     pub workspace: RoomId,
     pub suspended: bool,
-    /// Whether the workspace's maximum age also applies to the tenant's groups and direct rooms. One that 0.3.0 saved does not.
-    pub retention_covers_groups: bool,
+    /// The workspace's maximum age as an upgraded cluster last saved it. It covers the tenant's groups and direct rooms only while the
+    /// workspace still has it, because 0.3.0 changes the age for channels alone.
+    pub groups_max_age_s: Option<u32>,
     pub erasure: Option<TenantErasure>,
 }
 
 impl TenantState {
     /// The state of a workspace that has no row.
     pub fn initial(workspace: RoomId) -> Self {
-        Self { workspace, suspended: false, retention_covers_groups: false, erasure: None }
+        Self { workspace, suspended: false, groups_max_age_s: None, erasure: None }
     }
 }
 

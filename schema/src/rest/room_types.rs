@@ -72,6 +72,9 @@ response_bodies! {
         /// What the room's type denies the caller.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         denied: Vec<Right>,
+        /// The workspace whose rules and sanctions cover the room, and whose moderators get its reports. Absent if only the server's do.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        scope: Option<crate::RoomId>,
     }
     #[cfg_attr(feature = "generate", schemars(rename = "ServerRoom"))]
     FullServerRoom {

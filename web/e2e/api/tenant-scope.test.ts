@@ -59,6 +59,7 @@ test("a tenant's key reads the reports and the audit log of its groups and direc
   const { workspace, key, ann, staff, ticket, direct } = await shop('reported');
   const ids = [await ann.report(ticket, await staff.post(ticket)), await ann.report(direct, await staff.post(direct, 'rude'))];
   await ann.report(ticket, await staff.post(ticket), { escalate: true });
+  expect(await ann.ask(`GET /rooms/${direct}/posting`)).toMatchObject({ scope: workspace });
   const { reports } = await key.ask<MessageReports>(`GET /reports?scope=${workspace}`);
   expect(reports.map(({ id }) => id)).toEqual(ids);
   expect(await other.key.status(`GET /reports/${ids[1]}`)).toBe(404);

@@ -16,7 +16,7 @@ pub fn records() {
     check("tenant_entry", &TenantEntry(tenancy));
     check_extended("tenant_entry_extra", &Extended { record: TenantEntry(tenancy), extra: TenantEntryExtra { outside: true } });
     let erasure = Some(TenantErasure { requested_at: AT, finished_at: Some(AT), rooms: 2, users: 3 });
-    check("tenant_state", &TenantState { workspace: workspace(), suspended: true, retention_covers_groups: true, erasure });
+    check("tenant_state", &TenantState { workspace: workspace(), suspended: true, groups_max_age_s: Some(60), erasure });
     let sanctioned = SanctionedIn { user, scope: workspace() };
     check("sanctioned_in", &sanctioned);
     check("former_account", &FormerAccount { identity: [8; 32], sanctioned: vec![sanctioned] });

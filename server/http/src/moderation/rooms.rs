@@ -33,7 +33,8 @@ pub async fn posting(
     }
     let status = moderation.settings.posting_status(room, who.user).await?;
     let denied = crate::rights::denied(&http, &moderation, who.user, room).await?;
-    Ok(Json(FullPostingStatus { status, denied }))
+    let scope = moderation.tenants.of_room(room).await?;
+    Ok(Json(FullPostingStatus { status, denied, scope }))
 }
 
 pub async fn set_posting(

@@ -7,6 +7,7 @@ import { ErrorText, Field, Notice, SelectField, submitted } from '../components/
 import { useApi } from '../model/api';
 import { toast } from '../model/state';
 import { usePerson } from '../model/use';
+import { useLoad } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
@@ -72,6 +73,8 @@ export function FormDialog({
 
 export function ReportDialog({ room, seq, text, onClose }: { room: RoomState; seq: number; text: string; onClose: Close }): ReactNode {
   const api = useApi(ModerationApi);
+  const status = useLoad(room.room, () => api.postingStatus(room.room));
+  const hasModerators = room.kind === 'channel' || status.data?.scope !== undefined;
   const encrypted = seq > (room.encrypted_since ?? Infinity);
   const send = async (value: FieldValue): Promise<void> => {
     const revealed = value('revealed').trim() || undefined;
@@ -87,8 +90,9 @@ export function ReportDialog({ room, seq, text, onClose }: { room: RoomState; se
           </option>
         ))}
       </SelectField>
-      <SelectField name="to" label={t('report.to')} hint={encrypted ? undefined : t('report.text')}>
-        {room.kind === 'channel' && <option value="workspace">{t('report.moderators')}</option>}
+      {/* The key selects the first option again once it is known. */}
+      <SelectField key={String(hasModerators)} name="to" label={t('report.to')} hint={encrypted ? undefined : t('report.text')}>
+        {hasModerators && <option value="workspace">{t('report.moderators')}</option>}
         <option value="server">{t('report.admins')}</option>
       </SelectField>
       <Boundary>{encrypted && <RevealField text={text} />}</Boundary>

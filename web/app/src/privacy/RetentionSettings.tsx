@@ -33,7 +33,8 @@ export function RetentionSettings({ room: state }: { room: RoomState }): ReactNo
   };
   const setMaxAge = (seconds: number): void => {
     const onConfirm = (): Promise<void> => update({ max_age_s: seconds });
-    if (seconds === 0 || (maxAge > 0 && seconds > maxAge)) void run(onConfirm);
+    // A workspace's longer age can still delete messages, in a tenant's groups that its earlier one did not cover.
+    if (seconds === 0 || (kind !== 'workspace' && maxAge > 0 && seconds > maxAge)) void run(onConfirm);
     else
       confirm({
         title: t('confirmTitle', { time: durationOf(seconds) }),
