@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicU16;
 
 use cluster::Ring;
+use parking_lot::Mutex;
 use store::{Journal, Records};
 use tokio::sync::Notify;
 
@@ -69,7 +70,7 @@ impl Services {
         };
         let tracer = Tracer::new(config.trace);
         let subscribers = Arc::new(Subscribers::new(worker_queues, peers.clone()).with_tracer(tracer));
-        let (presence, relay, hot) = (Arc::<Presence>::default(), Arc::<Relay>::default(), Arc::<HotRooms>::default());
+        let (presence, relay, hot) = (Arc::<Presence>::default(), Arc::<Relay>::default(), Arc::<Mutex<HotRooms>>::default());
         let router = Arc::new(Router { ring: ring.clone(), peers: peers.clone(), slots: Default::default() });
         let delivery = Arc::new(Delivery {
             ring: ring.clone(),

@@ -14,6 +14,7 @@ mod table_diff;
 use std::sync::{Arc, OnceLock};
 
 use cluster::Ring;
+use parking_lot::Mutex;
 use schema::peer::PeerResponse;
 use schema::{LoginId, UserId};
 
@@ -52,7 +53,7 @@ pub struct Inbound {
     pub subscribers: Arc<Subscribers>,
     pub presence: Arc<Presence>,
     pub relay: Arc<Relay>,
-    pub hot: Arc<HotRooms>,
+    pub hot: Arc<Mutex<HotRooms>>,
     pub router: Arc<Router>,
     pub delivery: Arc<Delivery>,
     pub sessions: Arc<Sessions>,
@@ -81,6 +82,6 @@ impl Inbound {
     }
     pub(crate) fn metrics_response(&self, names: &[String]) -> PeerResponse {
         let values = self.on_metrics.get().map_or_else(Vec::new, |read| read(names));
-        PeerResponse::Figures { figures: values, rooms: self.hot.top(BUSIEST_ROOMS_MAX, now_ms()) }
+        PeerResponse::Figures { figures: values, rooms: self.hot.lock().top(BUSIEST_ROOMS_MAX, now_ms()) }
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use cluster::Ring;
+use parking_lot::Mutex;
 use schema::SlotId;
 use store::Journal;
 use tokio::sync::Notify;
@@ -24,7 +25,7 @@ pub struct SlotContext {
     pub journal: Arc<dyn Journal>,
     pub reader: Reader,
     pub subscribers: Arc<Subscribers>,
-    pub hot: Arc<HotRooms>,
+    pub hot: Arc<Mutex<HotRooms>>,
     pub router: Arc<Router>,
     pub sessions: Arc<Sessions>,
     pub rooms: Arc<Rooms>,

@@ -1,6 +1,8 @@
 //! Pure. Finds the busiest rooms without a counter per room (J. Misra, D. Gries, "Finding repeated elements", 1982). A room with more than
 //! 1/15 of its shard's events in a window is always found, and is undercounted by at most that much.
 
+use std::sync::Arc;
+
 use schema::RoomId;
 use schema::hash::FastMap;
 use store::locks::Sharded;
@@ -10,7 +12,7 @@ const WINDOW_MS: u64 = 10_000;
 const ROOMS_MAX: usize = 14;
 
 #[derive(Debug, Default)]
-pub struct HotRooms(Sharded<Shard>);
+pub struct HotRooms(Arc<Sharded<Shard>>);
 
 #[derive(Debug, Default)]
 struct Shard {
@@ -20,12 +22,17 @@ struct Shard {
 }
 
 impl HotRooms {
-    pub fn count(&self, room: RoomId, events: u32, now_ms: u64) {
+    /// Returns a handle to the same counts, so that its holder needs no lock around it.
+    pub(crate) fn share(&self) -> Self {
+        Self(self.0.clone())
+    }
+
+    pub fn count(&mut self, room: RoomId, events: u32, now_ms: u64) {
         self.0.lock(room.as_bytes()).count(room, events, now_ms);
     }
 
     /// Returns the `max` busiest rooms of the last complete ten-second window, with their event counts.
-    pub fn top(&self, max: usize, now_ms: u64) -> Vec<(RoomId, u32)> {
+    pub fn top(&mut self, max: usize, now_ms: u64) -> Vec<(RoomId, u32)> {
         let mut top: Vec<(RoomId, u32)> = Vec::new();
         for mut shard in self.0.each() {
             shard.advance_window(now_ms);
@@ -68,7 +75,7 @@ mod tests {
 
     #[test]
     fn a_busy_room_is_found_among_any_number_of_quiet_ones() {
-        let (hot, room) = (HotRooms::default(), |n| RoomId(Uuid::from_u128(n)));
+        let (mut hot, room) = (HotRooms::default(), |n| RoomId(Uuid::from_u128(n)));
         for n in 1..=10_000 {
             hot.count(room(n), 1, 5);
             hot.count(room(0), 1, 6);

@@ -51,7 +51,7 @@ impl State {
         self.ctx.reader.commits().notify(|listener| listener.committed(self.slot, &events));
         let now_ms = now_ms();
         for_each_room(events, |room, events| {
-            self.ctx.hot.count(room, events.len() as u32, now_ms);
+            self.hot.count(room, events.len() as u32, now_ms);
             match self.rooms.get(&room) {
                 Some(cell) => drop(cell.send_message(RoomMessage::Applied(events))),
                 // The room's actor has stopped, but its events are committed. Broadcast them here; its next activation reads them.

@@ -20,6 +20,7 @@ pub use crate::journal::SlotMessage;
 use crate::journal::budget::Reservation;
 use crate::journal::core::{Core, Effect, Input, TailLimits};
 use crate::slot::SlotContext;
+use crate::telemetry::hot::HotRooms;
 use direct::SharedState;
 
 /// Delays before successive retries. The last one repeats.
@@ -33,6 +34,7 @@ pub struct State {
     shared: Weak<SharedState>,
     slot: SlotId,
     core: Core,
+    hot: HotRooms,
     /// The number of the current activation, and the low 16 bits of its epoch. Results and submissions from other activations are ignored.
     activation: u16,
     /// The grant of this activation. `None` if another node owns the slot.
@@ -64,8 +66,10 @@ impl Actor for SlotActor {
     async fn pre_start(&self, myself: ActorRef<SlotMessage>, (ctx, slot): Self::Arguments) -> Result<Self::State, ActorProcessingErr> {
         let limits = TailLimits { tail_events_max: ctx.config.tail_events_max, tail_bytes_max: ctx.config.tail_bytes_max };
         let _ = myself.cast(SlotMessage::Restart { activation: 0 });
+        let hot = ctx.hot.lock().share();
         Ok(SharedState::new(myself, |shared| State {
             core: Core::new(slot, limits),
+            hot,
             ctx,
             shared,
             slot,
