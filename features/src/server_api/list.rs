@@ -85,8 +85,10 @@ impl ServerRooms {
             (None, None, Some(tenant)) => {
                 // The tenant's index lacks the workspace, and channels that other keys created.
                 let mut ids = tenants.rooms(tenant, parse(cursor)?, limit).await?;
-                ids.extend(self.host.channels_of(tenant, None).await?);
-                ids.push(tenant);
+                if !self.host.is_deleted(tenant).await? {
+                    ids.extend(self.host.channels_of(tenant, None).await?);
+                    ids.push(tenant);
+                }
                 ids
             }
             (None, None, None) => {
