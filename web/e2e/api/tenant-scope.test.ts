@@ -115,6 +115,7 @@ test('deleting the workspace suspends the tenant for good, and keeps its groups'
   expect([await token(key, ann), await post(staff, ticket)]).toEqual(['suspended', 'suspended']);
   await until(async () => expect(await attempt(ann, 'GET /me')).toBe('login_revoked'));
   expect(await staff.texts(ticket)).toEqual(['kept']);
+  expect(JSON.stringify(await key.ask('GET /server/rooms'))).toContain(ticket);
   await expect(server.resumeTenant(workspace)).rejects.toThrow('cannot be resumed');
 });
 
