@@ -1,7 +1,7 @@
 // Changes of an inbox that are no events reach a user's devices on every node.
 
 import { Client, InboxApi, ServerClient, watchInbox, type InboxRoom } from '@hubbub/sdk';
-import { expect, onTestFinished, test } from 'vitest';
+import { onTestFinished, test } from 'vitest';
 import { eventually } from '../src/browser';
 import { Group } from '../src/group';
 import { until } from '../src/notified';

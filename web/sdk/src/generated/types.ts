@@ -564,7 +564,9 @@ export type ClientEvent =
   | { subscribe: Subscribe }
   | { unsubscribe: Unsubscribe }
   | { show: Show }
-  | { messages: Messages };
+  | { messages: Messages }
+  /** Answer the server's `heartbeat`. No response. Requires level 5. */
+  | { heartbeat: Record<string, never> };
 
 /** Fetch a history page. Give one of `before`, `after`, `around` (a seq) or `at` (Unix milliseconds), or none for the latest page. */
 export interface ClientHistory {
@@ -1219,9 +1221,12 @@ export interface EnsureRoom {
   custom?: Custom;
   /** `group` (the default), `channel` or `workspace`. */
   kind?: RoomKind;
+  labels?: string[];
   members?: UserId[];
   /** Without it, the room has no owner. */
   owner?: UserId;
+  /** The name of one of the tenant's or the server's room types. */
+  room_type?: string;
   settings?: RoomSettings;
 }
 
@@ -1480,7 +1485,7 @@ export interface FollowedThreads {
 }
 
 /** Why a request is `forbidden`, if a restriction rather than a role is the cause. Later releases may add values. */
-export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact";
+export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended";
 
 /** `POST /v1/rooms/{room}/forwards`. */
 export interface ForwardMessage {
@@ -1555,6 +1560,8 @@ export interface InboxRoom {
   /** The seq of the event that turned on end-to-end encryption. */
   encrypted_since?: number;
   external_id?: string;
+  /** Sorted. Absent if the room has none. */
+  labels?: string[];
   /** The newest message that is not deleted. */
   last_message?: FinishedMessage;
   /** Seqs above `read_seq` that mention this user by name; at most 100, the oldest first. */
@@ -2106,7 +2113,7 @@ export interface Pin {
   prev?: Cmid;
 }
 
-/** Keep the connection alive when nothing else was sent for one heartbeat interval. */
+/** Check the connection. Below level 5, send it when nothing else was sent for one heartbeat interval. */
 export interface Ping {
   id: number;
 }
@@ -2173,7 +2180,11 @@ export interface PostingStatus {
   limits: ServerPostingLimits;
   /** Whether the caller is exempt from `limits`. False if there are none. */
   exempt: boolean;
+  /** What the room's type denies the caller. */
+  denied?: RoomRight[];
   sanction?: Sanction;
+  /** The workspace whose rules and sanctions cover the room, and whose moderators get its reports. Absent if only the server's do. */
+  scope?: RoomId;
 }
 
 /** A one-time or fallback key. */
@@ -2287,6 +2298,22 @@ export interface PutRead {
   ordinal: number;
 }
 
+/** Limits one role. It never grants a right that the role lacks. */
+export interface PutRoleRights {
+  /** If present, every other right is denied. */
+  allow?: RoomRight[];
+  /** These are denied, even if `allow` lists them. */
+  deny?: RoomRight[];
+}
+
+/** `PUT /v1/server/room-types/{room_type}`: an omitted role is limited like the next higher one. */
+export interface PutRoomType {
+  guest?: PutRoleRights;
+  member?: PutRoleRights;
+  moderator?: PutRoleRights;
+  owner?: PutRoleRights;
+}
+
 /** `PUT /v1/moderation/{scope}/sanctions/{user}` */
 export interface PutSanction {
   kind: SanctionKind;
@@ -2393,7 +2420,7 @@ export interface Ready {
   installation: InstallationId;
   /** The node's clock, as Unix time in milliseconds. */
   now: number;
-  /** The client must send a message, such as `ping`, at least this often. */
+  /** Below level 5, the client must send a message, such as `ping`, at least this often. Two silent intervals close any connection. */
   heartbeat_ms: number;
   limits: ClientLimits;
   rooms: RoomState[];
@@ -2559,7 +2586,7 @@ export interface Resume {
 /** When a room's messages are deleted, in seconds. 0 means never; the shortest other value applies. */
 export interface RetentionPolicy {
   max_age_s: number;
-  /** The maximum age set by a channel's workspace. */
+  /** The maximum age set by the room's workspace or tenant. */
   workspace_max_age_s: number;
   /** The timer for new messages. */
   disappear_after_s: number;
@@ -2567,6 +2594,13 @@ export interface RetentionPolicy {
 
 /** Roles in ascending order; each includes the permissions of the previous one. */
 export type Role = "guest" | "member" | "moderator" | "owner";
+
+/** The limits of one role. */
+export interface RoleRights {
+  /** If present, every other right is denied. */
+  allow?: RoomRight[];
+  deny?: RoomRight[];
+}
 
 /** A room's policy for viewers. Viewers can read the room's whole history. */
 export interface RoomAccess {
@@ -2585,10 +2619,49 @@ export interface RoomAssistant {
   can_manage: boolean;
 }
 
+/** A room's state, with what the user may do in it. */
+export interface RoomDetails {
+  room: RoomId;
+  kind: RoomKind;
+  settings: RoomSettings;
+  role: Role;
+  head: number;
+  ordinal: number;
+  /** Time of the latest event, as Unix time in milliseconds. */
+  at: number;
+  read_seq: number;
+  read_ordinal: number;
+  members: number;
+  /** What the user's role and the room's type allow. Archiving, sanctions, blocks and posting limits can refuse more. */
+  rights: RoomRight[];
+  draft?: string;
+  /** The seq of the event that turned on end-to-end encryption. */
+  encrypted_since?: number;
+  /** Seqs above `read_seq` that mention this user by name; at most 100, the oldest first. */
+  mentions?: number[];
+  /** Number of members online. If 0, an `online` event follows with the count. */
+  online?: number;
+  /** The other user in a direct room. */
+  peer?: UserId;
+  room_type?: string;
+  /**
+   * Unread messages, without own and deleted ones. Only REST responses have it. It is exact if the marker is within the room's
+   * newest 200 events, and can be too high otherwise.
+   */
+  unread?: number;
+  unread_from?: number;
+}
+
 /** A conversation or a workspace (a room without messages). */
 export type RoomId = string;
 
 export type RoomKind = "group" | "direct" | "channel" | "workspace";
+
+/** Replaces all of a room's labels. */
+export interface RoomLabels {
+  /** Each has 1 to 64 bytes, without commas or white space. */
+  labels: string[];
+}
 
 /** A user's preferences for one room. */
 export interface RoomPreference {
@@ -2618,6 +2691,9 @@ export interface RoomRequest {
 export interface RoomRequests {
   requests: RoomRequest[];
 }
+
+/** Something that a room's type can deny a role. Later releases may add values. */
+export type RoomRight = "post" | "mention_all" | "edit" | "delete" | "delete_others" | "react" | "pin" | "upload" | "run_command" | "click_button" | "edit_documents" | "call" | "summarize" | "leave" | "invite" | "remove_members" | "change_roles" | "change_settings" | "archive" | "delete_room";
 
 export interface RoomSettings {
   /** Whether the room is read-only until it is unarchived. */
@@ -2658,6 +2734,20 @@ export interface RoomState {
    */
   unread?: number;
   unread_from?: number;
+}
+
+/** A named set of limits on what each role may do in a room. An absent role is limited like the next higher one. */
+export interface RoomType {
+  name: string;
+  guest?: RoleRights;
+  member?: RoleRights;
+  moderator?: RoleRights;
+  owner?: RoleRights;
+}
+
+/** The room types of one tenant, or of the server, ordered by name. */
+export interface RoomTypeList {
+  room_types: RoomType[];
 }
 
 export interface Rooms {
@@ -2909,7 +2999,9 @@ export type ServerEvent =
   | { authors: Authors }
   | { viewers: Viewers }
   | { messages: MessagePage }
-  | { read_counts: ReadCounts };
+  | { read_counts: ReadCounts }
+  /** The client has been silent. Answer with `heartbeat` at once. Requires level 5. */
+  | { heartbeat: Record<string, never> };
 
 /**
  * A history page. `events` are consecutive from `from` to `to`; `marks` are the latest later edits, deletions, reactions and pins of
@@ -3005,6 +3097,8 @@ export interface ServerRoom {
   /** Whether this request created the room. */
   created: boolean;
   external_id?: string;
+  labels?: string[];
+  room_type?: string;
 }
 
 /** A page of rooms. It may be short or empty although more follow. */
@@ -3293,7 +3387,7 @@ export interface Subscribe {
 export interface Subscribed {
   room: RoomId;
   installation: InstallationId;
-  /** The client must send a message, such as `ping`, at least this often. */
+  /** Below level 5, the client must send a message, such as `ping`, at least this often. Two silent intervals close any connection. */
   heartbeat_ms: number;
   settings: RoomSettings;
   access: RoomAccess;
@@ -3331,6 +3425,25 @@ export interface SystemMessage {
   custom?: Custom;
   reply?: number;
   thread?: Thread;
+}
+
+/** The progress of a tenant's erasure. It is complete when `finished_at` is set. */
+export interface TenantErasure {
+  /** Unix time in milliseconds. */
+  requested_at: number;
+  /** The tenant's rooms that are deleted so far. They come first. */
+  rooms: number;
+  /** The tenant's users who are erased so far. */
+  users: number;
+  finished_at?: number;
+}
+
+/** Whether a tenant is suspended or erased. */
+export interface TenantStatus {
+  workspace: RoomId;
+  /** Also `true` once the workspace is deleted or the erasure is requested. */
+  suspended: boolean;
+  erasure?: TenantErasure;
 }
 
 /** The thread that a reply belongs to. */
@@ -3489,6 +3602,8 @@ export interface UpdateRoom {
   name?: string;
   /** Only for channels. */
   public?: boolean;
+  /** The name of one of the tenant's or the server's room types. An empty string removes the type. */
+  room_type?: string;
   topic?: string;
 }
 
@@ -3512,6 +3627,12 @@ export interface UpdateServerSettings {
   require_recent_sign_in?: boolean;
   require_two_factor?: boolean;
   signup?: SignUpMode;
+}
+
+/** `PATCH /v1/server/tenants/{room}` */
+export interface UpdateTenant {
+  /** `true` suspends the tenant, and `false` resumes it. */
+  suspended: boolean;
 }
 
 /** `PATCH /v1/admin/users/{user}`: omitted fields stay unchanged. */
@@ -3685,10 +3806,10 @@ export interface WorkspaceInvites {
 }
 
 /** The names of what a client says. */
-export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "messages" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "show" | "signal" | "state_hash" | "subscribe" | "typing" | "unread" | "unsubscribe" | "watch";
+export type ClientEventName = "announce_devices" | "create" | "delete" | "delete_room" | "delivered" | "draft" | "edit" | "edit_encrypted" | "enable_encryption" | "heartbeat" | "hello" | "history" | "invite" | "join" | "kick" | "leave" | "messages" | "pin" | "ping" | "post" | "post_encrypted" | "presence" | "react" | "read" | "role" | "rpc" | "settings" | "show" | "signal" | "state_hash" | "subscribe" | "typing" | "unread" | "unsubscribe" | "watch";
 
 /** The names of what a node says. */
-export type ServerEventName = "authors" | "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "history" | "messages" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "read_counts" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "subscribed" | "typing" | "unsubscribed" | "viewers";
+export type ServerEventName = "authors" | "behind" | "draft" | "draining" | "error" | "event" | "events" | "gap" | "heartbeat" | "history" | "messages" | "notify" | "ok" | "online" | "pong" | "presence" | "read" | "read_counts" | "ready" | "reconnect" | "room" | "rpc" | "signal" | "state_hash" | "subscribed" | "typing" | "unsubscribed" | "viewers";
 
 /** The names of what a room journals. */
 export type EventBodyName = "access_changed" | "created" | "delete" | "devices_changed" | "edit" | "edit_custom" | "encrypted_edit" | "encryption_enabled" | "erased" | "history_dropped" | "member" | "message" | "pin" | "react" | "room_deleted" | "settings";
