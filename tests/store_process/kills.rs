@@ -69,9 +69,9 @@ async fn under_load(nodes: usize, kill: impl Fn(&mut ProcessCluster, u32)) {
     let folder = tempfile::tempdir().unwrap();
     let history = folder.path().join("history");
     let mut cluster = ProcessCluster::start_with(folder.path(), nodes, |node| {
-        unbounded_keys()
-            .into_iter()
-            .for_each(|(section, key, value)| node.set_env(&format!("HUBBUB_{section}_{key}").to_uppercase(), value));
+        for (section, key, value) in unbounded_keys() {
+            node.set_env(&format!("HUBBUB_{section}_{key}").to_uppercase(), value.trim_matches('"').to_owned());
+        }
         node.remove_env("HUBBUB_NODE_DRAIN_MS");
         if nodes == 1 {
             node.remove_env("HUBBUB_CLUSTER_LISTEN");
