@@ -16,6 +16,7 @@ use crate::platform::SERVER;
 use crate::platform::current::message_of;
 use crate::platform::host::now_ms;
 
+pub(super) const NAME: &str = "search";
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 /// Soon after start-up, so that frequent restarts cannot postpone it forever.
 const FIRST_PURGE: Duration = Duration::from_secs(600);
@@ -29,7 +30,7 @@ struct Indexer {
 
 impl Consumer for Indexer {
     fn name(&self) -> &'static str {
-        "search"
+        NAME
     }
 
     fn cursor_name(&self) -> &str {

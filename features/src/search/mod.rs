@@ -14,7 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::rest::{SearchBackend, SearchStatus};
-use schema::{ErrorCode, UserId};
+use schema::{ErrorCode, RoomId, UserId};
 use search::{Backend, Embedded, Index, OpenSearch};
 pub use search::{Condition, Document, Expression, Filter, Has, IndexPolicy, OpenSearchConfig, Position, Query, index_terms, normalize};
 use tokio::sync::Notify;
@@ -141,7 +141,14 @@ impl PersonalData for Search {
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             let Some(index) = &self.0.index else { return Ok(()) };
-            self.write(index.erase_author(user.0)).await
+            self.write(index.erase_author(user.0)).await?;
+            // The assistant's private answers are deleted with the account, but need not share a segment with its messages.
+            if self.0.backend == SearchBackend::Embedded && self.0.host.room(RoomId::direct(user, UserId::ASSISTANT)).await?.is_some() {
+                crate::feed::barrier(&self.0.host, indexer::NAME).await?;
+                self.write(index.commit()).await?;
+                self.write(index.purge()).await?;
+            }
+            Ok(())
         })
     }
 }
