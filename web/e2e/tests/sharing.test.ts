@@ -92,7 +92,8 @@ test('a thread has its own receipts and typing line', async () => {
 
 test('a room with a new member, files, a thread, a forward and a link opens with two requests', async () => {
   const cat = await Actor.signUp(node.url, 'Cat');
-  await ann.setRole(workspace, cat, 'member');
+  // A new member makes the page reload the affiliations that it shows, two seconds later.
+  await Promise.all([anns.page.waitForResponse(/me\/affiliations/), ann.setRole(workspace, cat, 'member')]);
   const room = await cat.create('channel', [ben], { workspace, name: 'design' });
   for (const name of ['a.txt', 'b.txt', 'c.txt']) await postFile(node.url, cat, room, name, name);
   await ben.ask(`POST /rooms/${room}/forwards`, { room: launch, seq: question });
