@@ -97,8 +97,8 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
                 delay(if (isServerDriven) untilOverdue(interval) else (interval * Random.nextDouble(0.75, 0.95)).toLong())
                 if (!isServerDriven) {
                     launch { ping(interval) }
-                } else if (untilOverdue(interval) <= 0) {
-                    ping(interval)
+                } else if (untilOverdue(interval) <= 0 && !ping(interval)) {
+                    break
                 }
             }
         }
@@ -106,11 +106,14 @@ internal class Socket(val scope: CoroutineScope, http: OkHttpClient, base: HttpU
 
     private fun untilOverdue(interval: Long): Long = minOf(sentAt, receivedAt) + (interval * QUIET_INTERVALS).toLong() - now()
 
-    private suspend fun ping(interval: Long) {
+    /** Returns false if nothing arrived in time, which aborts the connection. */
+    private suspend fun ping(interval: Long): Boolean {
         send("ping", fields("id" to ++lastId))
         val before = framesRead
         delay(interval.coerceIn(PONG_TIMEOUT_MS / 2, PONG_TIMEOUT_MS))
-        if (framesRead == before) abort(HubbubException("timeout", "the server did not respond to a heartbeat", true))
+        val isAnswered = framesRead != before
+        if (!isAnswered) abort(HubbubException("timeout", "the server did not respond to a heartbeat", true))
+        return isAnswered
     }
 
     fun send(type: String, body: JsonObject) {
