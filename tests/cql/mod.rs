@@ -128,5 +128,6 @@ async fn user_actions_stay_within_their_statement_budgets() {
     // Two of the reads find the account's security epoch.
     meter.assert_cost("a sign-in", [1, 0, 10], log_in).await;
     let create_group = async |n: u64| assert_ne!(meter.author.create_group(&n.to_string(), Vec::new()).await.unwrap(), room);
-    meter.assert_cost("a new group", [1, 0, 7], create_group).await;
+    // One of the reads finds the group's tenant, whose settings apply to it.
+    meter.assert_cost("a new group", [1, 0, 8], create_group).await;
 }
