@@ -1,4 +1,4 @@
-// What the tests of the examples share: the settings that each one documents, and the requests of somebody who should be refused.
+// What the tests of the examples share: the settings that each one documents, and the requests of a user who should be refused.
 
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
