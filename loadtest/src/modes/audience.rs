@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::{ValueEnum, value_parser};
-use rustix::thread::{CpuSet, sched_getaffinity};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::output::{self, BenchmarkOutput};
@@ -130,9 +129,7 @@ fn benchmark_options(options: &Options) -> Result<audience::Options> {
 
 /// Pins this process to the last core and returns the first, for the servers. With one core it pins nothing.
 fn pin_generator() -> Result<Option<usize>> {
-    let allowed = sched_getaffinity(None)?;
-    let cores: Vec<_> = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
-    let [server_core, .., generator_core] = cores[..] else { return Ok(None) };
+    let [server_core, .., generator_core] = process::allowed_cpus()?[..] else { return Ok(None) };
     process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
     Ok(Some(server_core))
 }

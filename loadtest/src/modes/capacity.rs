@@ -1,9 +1,12 @@
 //! `hubbub-bench capacity`: raises the load in steps until a threshold is missed or the harness saturates, and reports the last good step.
 
+use std::num::NonZeroUsize;
+
 use anyhow::{Context, Result, ensure};
 
 use super::run::{ScenarioOverrides, execute, load};
 use super::{node, output};
+use crate::process;
 use crate::report::{RunReport, headline, judge};
 use crate::scenario::{Phase, Scenario, Span};
 
@@ -18,6 +21,10 @@ pub struct Options {
     /// Maximum number of steps
     #[arg(long, default_value_t = 16)]
     steps: u32,
+    /// Repeat the search with the started node limited to each of these numbers of cores, such as 1,2,4,8, and compare the results.
+    /// The load is generated on the remaining cores
+    #[arg(long, value_name = "N", value_delimiter = ',', requires = "start", conflicts_with_all = ["json", "html", "history", "metrics"])]
+    cores: Vec<NonZeroUsize>,
     #[command(flatten)]
     change: ScenarioOverrides,
     #[command(flatten)]
@@ -32,15 +39,63 @@ pub async fn capacity(options: &Options) -> Result<u8> {
     let scenario = options.change.apply(load(&options.scenario)?)?;
     ensure!(!scenario.threshold.is_empty(), "{} has no threshold; a capacity run needs at least one", scenario.name);
     let scenario = with_load_steps(scenario, options.grow, options.steps).context("the scenario has no phase")?;
+    if options.cores.is_empty() {
+        return Ok(search(&scenario, &options.node, &options.output, || {}).await?.0);
+    }
+    compare_cores(&scenario, options).await
+}
+
+/// Returns the exit code and the capacity in deliveries per second, which is 0 after an interruption.
+/// `on_started` runs between the start of the nodes and that of the workers.
+async fn search(scenario: &Scenario, node: &node::Options, output: &output::Options, on_started: impl FnOnce()) -> Result<(u8, f64)> {
     let loads: Vec<_> = scenario.phase.iter().map(|phase| phase.load).collect();
-    let thresholds = scenario.threshold.clone();
-    let results = move |report: &RunReport| {
-        let (last_passed, reason) = judge::last_passed_step(&report.phases, &thresholds);
-        headline::capacity(report, &loads, last_passed, &reason)
+    let mut capacity = 0.0;
+    let results = |report: &RunReport| {
+        let (last_passed, reason) = judge::last_passed_step(&report.phases, &scenario.threshold);
+        let figures = headline::capacity(report, &loads, last_passed, &reason);
+        capacity = figures.first().filter(|_| report.stopped_s.is_none()).map_or(0.0, |figure| figure.value);
+        figures
     };
+    let configure = |run: &mut crate::run::Options| {
+        run.until_missed = true;
+        on_started();
+    };
+    let code = execute(scenario, "capacity", node, output, configure, results).await?;
     // A missed threshold is the expected way for a capacity run to end.
-    let code = execute(&scenario, "capacity", &options.node, &options.output, |run| run.until_missed = true, results).await?;
-    Ok(if code == judge::RED { code } else { judge::GREEN })
+    Ok((if code == judge::RED { code } else { judge::GREEN }, capacity))
+}
+
+/// Nodes and workers inherit the affinity that this thread has when it starts them.
+async fn compare_cores(scenario: &Scenario, options: &Options) -> Result<u8> {
+    let allowed = process::allowed_cpus()?;
+    let (for_node, for_load) = divide_cores(&allowed, &options.cores)?;
+    let node = node::Options { workers: options.node.workers.max(for_load.len() as u32), ..options.node.clone() };
+    let output = output::Options { is_brief: true, ..options.output.clone() };
+    let mut rows = Vec::new();
+    for cores in options.cores.iter().map(|cores| cores.get()) {
+        process::pin(&for_node[..cores])?;
+        let mut pinned = Ok(());
+        let (code, capacity) = search(scenario, &node, &output, || pinned = process::pin(for_load)).await?;
+        pinned?;
+        ensure!(code == judge::GREEN && capacity > 0.0, "the run with --cores {cores} has no valid result; see its report above");
+        rows.push((cores, capacity));
+    }
+    output::print(&cores_table(&rows));
+    Ok(judge::GREEN)
+}
+
+/// Every search gets the same cores for its load, so that the generator's limit does not change between them.
+fn divide_cores<'a>(allowed: &'a [usize], counts: &[NonZeroUsize]) -> Result<(&'a [usize], &'a [usize])> {
+    let most = counts.iter().max().map_or(0, |count| count.get());
+    ensure!(most < allowed.len(), "--cores {most} leaves none of this machine's {} cores for the load", allowed.len());
+    Ok(allowed.split_at(most))
+}
+
+/// Formats pairs of cores and capacity. The last column compares the capacity per core with that of the first row.
+fn cores_table(rows: &[(usize, f64)]) -> String {
+    let per_core = |(cores, capacity): &(usize, f64)| capacity / *cores as f64;
+    let line = |row: &(usize, f64)| format!("{:>5}{:>14.0}{:>9.0} %\n", row.0, row.1, 100.0 * per_core(row) / per_core(&rows[0]));
+    format!("\ncores  deliveries/s   per core\n{}", rows.iter().map(line).collect::<String>())
 }
 
 /// Replaces the last phase with `steps` copies of increasing load. Earlier phases are unchanged, and faults are removed.
@@ -65,5 +120,19 @@ mod tests {
         let scenario = with_load_steps(built_in("capacity").unwrap(), 2.0, 4).unwrap();
         assert_eq!(scenario.phase.iter().map(|phase| phase.load).collect::<Vec<_>>(), [1.0, 2.0, 4.0, 8.0]);
         assert_eq!(Scenario::read(&scenario.to_toml()).unwrap(), scenario);
+    }
+
+    #[test]
+    fn the_load_gets_the_cores_that_no_search_gives_to_the_node() {
+        let counts = [4, 1].map(|count| NonZeroUsize::new(count).unwrap());
+        assert_eq!(divide_cores(&[0, 1, 2, 3, 6, 7], &counts).unwrap(), (&[0, 1, 2, 3][..], &[6, 7][..]));
+        assert!(divide_cores(&[0, 1, 2, 3], &counts).unwrap_err().to_string().contains("none of this machine's 4 cores"));
+    }
+
+    #[test]
+    fn capacity_per_core_is_relative_to_the_first_search() {
+        let table = cores_table(&[(2, 1_000.0), (8, 3_000.0)]);
+        let words: Vec<_> = table.lines().skip(2).flat_map(str::split_whitespace).collect();
+        assert_eq!(words, ["2", "1000", "100", "%", "8", "3000", "75", "%"]);
     }
 }

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 use clap::value_parser;
-use rustix::thread::{CpuSet, sched_getaffinity};
 
 use super::output::BenchmarkOutput;
 use crate::process;
@@ -67,9 +66,7 @@ pub async fn realistic(options: &Options) -> Result<u8> {
     if !options.cql.is_empty() {
         return out.finish(&on_database(options).await?, judge::GREEN);
     }
-    let allowed = sched_getaffinity(None)?;
-    let cores: Vec<_> = (0..CpuSet::MAX_CPU).filter(|core| allowed.is_set(*core)).collect();
-    let [server_core, .., generator_core] = cores[..] else {
+    let [server_core, .., generator_core] = process::allowed_cpus()?[..] else {
         bail!("this benchmark needs two cores: one for the server, one for the load")
     };
     process::pin(&[generator_core]).context("cannot pin the generator to one core")?;

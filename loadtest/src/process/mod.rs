@@ -326,6 +326,12 @@ pub fn set_process_group(command: &mut Command) {
     }
 }
 
+/// The CPUs that this thread may run on.
+pub(crate) fn allowed_cpus() -> io::Result<Vec<usize>> {
+    let allowed = rustix::thread::sched_getaffinity(None)?;
+    Ok((0..rustix::thread::CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu)).collect())
+}
+
 /// Pins this thread, and the threads that it spawns afterwards, to `cpus`.
 pub fn pin(cpus: &[usize]) -> io::Result<()> {
     let mut set = rustix::thread::CpuSet::new();

@@ -1,12 +1,13 @@
-//! Estimates the nodes, CPU, memory and storage that a load needs, from measurements alone.
+//! Estimates the nodes, CPU, memory and storage that a load needs, from measurements.
 //!
 //! A node's CPU time depends on a baseline, messages, deliveries (one message to one connection) and connects. Messages and deliveries
 //! count both linearly and by their square root, because batches share wake-ups, blocks and writes: the busier a node, the less each costs.
 //! Memory depends on a baseline and connections. `fit.rs` derives these costs from intervals with varying load: seconds of a load test, or
 //! minutes of a production node.
 //!
-//! The load is divided among enough nodes that none exceeds its share of CPU and memory, and spare nodes are added. Storage is extrapolated
-//! linearly from its current size and message count.
+//! The load is divided among enough nodes that none exceeds its share of CPU and memory, and spare nodes are added. Each connection also
+//! costs heartbeats and kernel memory. A process cannot see the second, and a short run is too small to show the first, so both are
+//! constants from the published benchmarks. Storage is extrapolated linearly from its current size and message count.
 //!
 //! The estimate's range expresses its uncertainty, instead of a safety factor. It reflects how much similar intervals vary in cost, and
 //! which costs the data cannot separate. Measuring one load in rooms of one size gives a narrow range for more of the same, and otherwise a
@@ -106,6 +107,11 @@ const NODES_MAX: u32 = 10_000;
 /// Below these minimums, an estimate would be noise.
 const MESSAGES_MIN: f64 = 1_000.0;
 const CPU_S_MIN: f64 = 1.0;
+
+/// The CPU cores that one idle connection uses, with the default heartbeat.
+const CONNECTION_CORES: f64 = 0.5e-6;
+/// The kernel's memory for one socket with empty buffers.
+const SOCKET_BYTES: f64 = 3_800.0;
 
 type Work = [f64; 6];
 
@@ -217,13 +223,20 @@ impl CostModel {
         let fewest = |pick: fn(Range) -> f64| (1..=NODES_MAX).map(f64::from).find(|nodes| self.fits(load.per_node(*nodes), limits, pick));
         let needed = Range { low: fewest(|it| it.low)?, likely: fewest(|it| it.likely)?, high: fewest(|it| it.high)? };
         let nodes = needed.map(|nodes| nodes + f64::from(limits.spare));
-        let processors = self.processors(load.per_node(nodes.likely)).map(|each| each * nodes.likely);
-        Some(Resources { nodes, processors, memory_bytes: self.memory_bytes(load.per_node(needed.likely)) })
+        let processors = self.machine_processors(load.per_node(nodes.likely)).map(|each| each * nodes.likely);
+        Some(Resources { nodes, processors, memory_bytes: self.machine_memory_bytes(load.per_node(needed.likely)) })
+    }
+
+    fn machine_processors(&self, load: Load) -> Range {
+        self.processors(load).map(|cores| cores + load.connections * CONNECTION_CORES)
+    }
+    fn machine_memory_bytes(&self, load: Load) -> Range {
+        self.memory_bytes(load).map(|bytes| bytes + load.connections * SOCKET_BYTES)
     }
 
     fn fits(&self, load: Load, limits: NodeLimits, pick: fn(Range) -> f64) -> bool {
         let NodeLimits { machine, processors_used, memory_used, .. } = limits;
-        pick(self.processors(load)) <= machine.processors * processors_used
-            && pick(self.memory_bytes(load)) <= machine.memory_bytes * memory_used
+        pick(self.machine_processors(load)) <= machine.processors * processors_used
+            && pick(self.machine_memory_bytes(load)) <= machine.memory_bytes * memory_used
     }
 }

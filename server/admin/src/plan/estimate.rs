@@ -11,6 +11,10 @@ use super::fit::Range;
 const STORED_MESSAGES_MIN: u64 = 100_000;
 /// An estimate gets a remark if it extrapolates from the measurements by more than this factor.
 const EXTRAPOLATION_FACTOR: f64 = 1.25;
+/// The most addresses that `edge.nodes` accepts.
+const LISTED_NODES_MAX: f64 = 64.0;
+/// Linux's default range of source ports, which bounds the connections from one proxy address to one node.
+const PROXY_CONNECTIONS_MAX: f64 = 28_000.0;
 const GIB: f64 = (1u64 << 30) as f64;
 /// The largest relative error with which a check passes.
 const RELATIVE_ERROR_MAX: f64 = 0.15;
@@ -67,7 +71,8 @@ pub fn plan(request: PlanRequest, measured: &Measurements) -> Result<Estimate, P
     let retained = request.messages_per_day * request.kept_days * request.replicas;
     let is_enough = measured.stored.is_some_and(|stored| stored.messages >= STORED_MESSAGES_MIN);
     let store_bytes = measured.message_bytes(request.text_bytes).filter(|_| is_enough).map(|each| each.map(|bytes| bytes * retained));
-    let remarks = remarks(load, &needs, measured, &coverage);
+    let mut remarks = remarks(load, &needs, measured, &coverage);
+    remarks.extend(size_remarks(load, &needs, request.bounds, measured));
     Ok(Estimate { asked: request, reach, needs, store_bytes, measured: coverage, remarks })
 }
 
@@ -100,6 +105,28 @@ fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Co
             number(STORED_MESSAGES_MIN as f64)
         )),
         None => remarks.push("storage per message was not measured; this requires a running node with the embedded store".into()),
+    }
+    remarks
+}
+
+/// Lists what a deployment of this size must allow for.
+fn size_remarks(load: Load, needs: &Resources, limits: NodeLimits, measured: &Measurements) -> Vec<String> {
+    let mut remarks = Vec::new();
+    if limits.machine.processors > measured.machine.processors {
+        let (cores, planned) = (number(measured.machine.processors), number(limits.machine.processors));
+        let command = "hubbub-bench capacity --start --cores 1,2,4";
+        remarks.push(format!("assumes that capacity grows in proportion from {cores} to {planned} cores; measure with `{command}`"));
+    }
+    if needs.nodes.likely > LISTED_NODES_MAX {
+        remarks.push(format!("`edge.nodes` holds at most {LISTED_NODES_MAX} addresses, so this many nodes need a load balancer"));
+    }
+    let remaining_nodes = needs.nodes.likely - f64::from(limits.spare);
+    let addresses = (load.connections / remaining_nodes / PROXY_CONNECTIONS_MAX).ceil();
+    if addresses > 1.0 {
+        let (ports, addresses) = (number(PROXY_CONNECTIONS_MAX), number(addresses));
+        remarks.push(format!(
+            "one proxy address has about {ports} source ports for each node, so proxies need at least {addresses} addresses"
+        ));
     }
     remarks
 }

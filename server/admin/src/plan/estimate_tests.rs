@@ -105,6 +105,31 @@ fn runs_with_different_connection_counts_determine_memory_per_connection() {
 }
 
 #[test]
+fn idle_connections_cost_cpu_and_kernel_memory() {
+    let mut measured = measured(49.0, CONNECTIONS);
+    measured.stretches.iter_mut().for_each(|interval| interval.grown_bytes = 0.0);
+    let mut request = PlanRequest { online_percent: 100.0, ..request(1.0) };
+    request.bounds.processors_used = 1.0;
+    let needs = |users| plan(PlanRequest { users, ..request }, &measured).unwrap().needs;
+    let (few, many) = (needs(1_000.0), needs(10_000_000.0));
+    assert_eq!(few.nodes.likely, 2.0);
+    assert!(many.nodes.likely > 10.0 && many.processors.likely > 2.0, "{many:?}");
+}
+
+#[test]
+fn large_plans_name_the_limits_of_addresses_ports_and_cores() {
+    let remarks = |users, processors| {
+        let mut request = PlanRequest { users, online_percent: 100.0, ..request(700.0) };
+        request.bounds.machine.processors = processors;
+        plan(request, &measured(49.0, CONNECTIONS)).unwrap().remarks.join("\n")
+    };
+    let (small, large) = (remarks(10_000.0, 2.0), remarks(100_000_000.0, 8.0));
+    for text in ["`edge.nodes` holds at most 64", "28,000 source ports", "from 2 to 8 cores"] {
+        assert!(large.contains(text) && !small.contains(text), "{text}:\n{small}\n{large}");
+    }
+}
+
+#[test]
 fn storage_scales_with_message_count_and_text_size() {
     let mut measured = measured(49.0, CONNECTIONS);
     measured.stored = Some(StoreUsage { messages: 1_000_000, bytes: 300_000_000, text_bytes: 100.0 });
