@@ -109,7 +109,7 @@ const MESSAGES_MIN: f64 = 1_000.0;
 const CPU_S_MIN: f64 = 1.0;
 
 /// The CPU cores that one idle connection uses, with the default heartbeat.
-const CONNECTION_CORES: f64 = 0.5e-6;
+const CONNECTION_CORES: f64 = 0.32e-6;
 /// The kernel's memory for one socket with empty buffers.
 const SOCKET_BYTES: f64 = 3_800.0;
 

@@ -115,7 +115,8 @@ fn size_remarks(load: Load, needs: &Resources, limits: NodeLimits, measured: &Me
     if limits.machine.processors > measured.machine.processors {
         let (cores, planned) = (number(measured.machine.processors), number(limits.machine.processors));
         let command = "hubbub-bench capacity --start --cores 1,2,4";
-        remarks.push(format!("assumes that capacity grows in proportion from {cores} to {planned} cores; measure with `{command}`"));
+        let assumption = format!("assumes that capacity grows in proportion from {cores} to {planned} cores");
+        remarks.push(format!("{assumption}; measure on a larger machine with `{command}`"));
     }
     if needs.nodes.likely > LISTED_NODES_MAX {
         remarks.push(format!("`edge.nodes` holds at most {LISTED_NODES_MAX} addresses, so this many nodes need a load balancer"));

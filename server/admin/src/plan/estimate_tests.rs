@@ -107,7 +107,7 @@ fn runs_with_different_connection_counts_determine_memory_per_connection() {
 #[test]
 fn idle_connections_cost_cpu_and_kernel_memory() {
     let mut measured = measured(49.0, CONNECTIONS);
-    measured.stretches.iter_mut().for_each(|interval| interval.grown_bytes = 0.0);
+    measured.stretches.iter_mut().for_each(|interval| interval.grown_bytes = 1.0);
     let mut request = PlanRequest { online_percent: 100.0, ..request(1.0) };
     request.bounds.processors_used = 1.0;
     let needs = |users| plan(PlanRequest { users, ..request }, &measured).unwrap().needs;
