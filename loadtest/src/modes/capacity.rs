@@ -70,12 +70,11 @@ async fn compare_cores(scenario: &Scenario, options: &Options) -> Result<u8> {
     let allowed = process::allowed_cpus()?;
     let (for_node, for_load) = divide_cores(&allowed, &options.cores)?;
     let node = node::Options { workers: options.node.workers.max(for_load.len() as u32), ..options.node.clone() };
-    let output = output::Options { is_brief: true, ..options.output.clone() };
     let mut rows = Vec::new();
     for cores in options.cores.iter().map(|cores| cores.get()) {
         process::pin(&for_node[..cores])?;
         let mut pinned = Ok(());
-        let (code, capacity) = search(scenario, &node, &output, || pinned = process::pin(for_load)).await?;
+        let (code, capacity) = search(scenario, &node, &options.output, || pinned = process::pin(for_load)).await?;
         pinned?;
         ensure!(code == judge::GREEN && capacity > 0.0, "the run with --cores {cores} has no valid result; see its report above");
         rows.push((cores, capacity));

@@ -63,9 +63,13 @@ async fn measure(
     features.wait_until_idle().await?;
 
     let writes_before = node.metric(WRITES_METRIC).await?;
+    let lock_times = run::lock_times::Sample::take(node).await;
     let cpu_before_us = node.cpu_us()?;
     let loaded = connected.load().await?;
     let (load_cpu_us, load_ended) = (node.cpu_us()? - cpu_before_us, Instant::now());
+    if let Some(before) = lock_times {
+        before.print_share(node).await;
+    }
     progress.stage("waiting for deferred work");
     features.wait_until_delivered().await?;
     let catch_up_s = load_ended.elapsed().as_secs_f64();

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::nodes::MonitoredNode;
+use crate::process::Process;
 
 /// Started nodes inherit this variable. Without it they are not scraped, which would add to their CPU time.
 const SWITCH: &str = "HUBBUB_TRACE_LOCK_TIMES";
@@ -11,7 +12,7 @@ const SITES_MAX: usize = 5;
 
 pub struct LockTimes<'a>(Vec<(&'a MonitoredNode, Sample)>);
 
-struct Sample {
+pub(crate) struct Sample {
     pid: u32,
     cpu_us: u64,
     held_ns: BTreeMap<String, f64>,
@@ -20,27 +21,40 @@ struct Sample {
 impl<'a> LockTimes<'a> {
     pub async fn start(nodes: &'a [MonitoredNode]) -> Self {
         let mut samples = Vec::new();
-        if std::env::var(SWITCH).is_ok_and(|value| value == "true") {
-            for node in nodes {
-                samples.extend(Sample::take(node).await.map(|sample| (node, sample)));
+        for node in nodes.iter().filter(|_| is_enabled()) {
+            if let Ok(process) = node.process().await {
+                samples.extend(Sample::take(&process).await.map(|sample| (node, sample)));
             }
         }
         Self(samples)
     }
 
-    /// Omits nodes that have stopped or restarted.
     pub async fn print(self) {
         for (node, before) in self.0 {
-            if let Some(after) = Sample::take(node).await.filter(|after| after.pid == before.pid) {
-                eprintln!("{}", after.describe_since(&before));
+            if let Ok(process) = node.process().await {
+                before.print_share(&process).await;
             }
         }
     }
 }
 
+fn is_enabled() -> bool {
+    std::env::var(SWITCH).is_ok_and(|value| value == "true")
+}
+
 impl Sample {
-    async fn take(node: &MonitoredNode) -> Option<Self> {
-        let process = node.process().await.ok()?;
+    /// Prints the share since this sample, unless the node has stopped or restarted.
+    pub(crate) async fn print_share(&self, process: &Process) {
+        if let Some(after) = Self::take(process).await.filter(|after| after.pid == self.pid) {
+            eprintln!("{}", after.describe_since(self));
+        }
+    }
+
+    /// `None` unless lock times are measured and the node responds.
+    pub(crate) async fn take(process: &Process) -> Option<Self> {
+        if !is_enabled() {
+            return None;
+        }
         let by_labels = process.metric_by_labels(METRIC).await.ok()?;
         let held_ns = by_labels.into_iter().map(|(labels, ns)| (labels.split('"').nth(1).unwrap_or_default().to_owned(), ns)).collect();
         Some(Self { pid: process.pid(), cpu_us: process.cpu_us().ok()?, held_ns })

@@ -11,7 +11,7 @@ mod faults;
 mod fleet;
 mod job;
 mod ledger;
-mod lock_times;
+pub(crate) mod lock_times;
 mod nodes;
 mod prepare;
 mod product;
