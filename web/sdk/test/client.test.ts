@@ -42,8 +42,10 @@ async function dial(rooms = [state()]) {
   return { sent, receive, ready };
 }
 
-test('with 10,000 rooms hello fits a frame, resumes the most recent, and the rest report gaps', async () => {
-  const rooms = Array.from({ length: 10_000 }, (_, n) => state(uuidv7(), n));
+test('with too many rooms for a frame, hello resumes the most recent, and the rest report gaps', async () => {
+  // The IDs alone overfill a frame.
+  const count = Math.ceil(LIMITS.MESSAGE_BYTES_MAX / ROOM.length);
+  const rooms = Array.from({ length: count }, (_, n) => state(uuidv7(), n));
   const { sent, ready } = await dial(rooms);
   expect(sent[0]!.length).toBeLessThanOrEqual(LIMITS.MESSAGE_BYTES_MAX);
   expect(sent[0]).toContain(rooms.at(-1)!.room);
@@ -51,7 +53,7 @@ test('with 10,000 rooms hello fits a frame, resumes the most recent, and the res
   client.on('said', (frame) => frames.push(frame));
   ready(rooms.with(0, { ...rooms[0]!, head: 9 }));
   expect(frames).toEqual([{ gap: { room: rooms[0]!.room, from: 3, to: 9 } }]);
-  expect(client.rooms.all.size).toBe(10_000);
+  expect(client.rooms.all.size).toBe(count);
 });
 
 test('unknown frames and event kinds are ignored and keep their seq', async () => {
