@@ -90,6 +90,10 @@ impl Fitness {
         self.core.lock().judge.has_heard(node, within_ms, self.now_ms())
     }
 
+    pub fn reaches_store(&self) -> bool {
+        self.core.lock().reaches_store()
+    }
+
     /// On the leader, the nodes that must go down or stay down.
     pub fn faults(&self) -> Vec<(NodeId, Fault)> {
         self.core.lock().findings.faults.iter().map(|(node, fault)| (*node, *fault)).collect()

@@ -84,10 +84,11 @@ impl Membership {
     pub(super) fn update_quiet_nodes(&self) {
         let state = self.state();
         let voters: BTreeSet<NodeId> = self.inner.raft.metrics().borrow().membership_config.voter_ids().map(NodeId).collect();
-        // Without a quorum no node is marked down, so only the links can notice a failure.
-        let learners = if self.no_quorum_since().is_none() { quiet_learners(&state, &voters) } else { BTreeSet::new() };
+        let learners = quiet_learners(&state, &voters);
+        // Links also rest without a quorum. Nodes disagree about its loss, which would reset their links, and its usual cause in a large
+        // cluster is overload, to which pings between all pairs would add.
         self.inner.mesh.quiet_links().set_resting(&resting_peers(&state, &learners, self.node()));
-        *self.inner.quiet.learners.lock() = learners;
+        *self.inner.quiet.learners.lock() = if self.no_quorum_since().is_none() { learners } else { BTreeSet::new() };
         self.update_pace();
     }
 
@@ -105,6 +106,7 @@ impl Membership {
     pub(super) async fn regulate_pace(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         let mut last_round = 0;
+        let mut was_possibly_alone = false;
         loop {
             tokio::select! {
                 () = ticks.tick() => {}
@@ -113,9 +115,16 @@ impl Membership {
             }
             self.update_pace();
             let round = self.now_ms() / PROBE_INTERVAL_MS;
-            if std::mem::replace(&mut last_round, round) != round {
+            let is_new_round = std::mem::replace(&mut last_round, round) != round;
+            if is_new_round {
                 self.probe_in_turn(round);
             }
+            // Only its links can tell a node without quorum and store that it is alone.
+            let may_be_alone = self.no_quorum_since().is_some() && !self.inner.fitness.reaches_store();
+            if may_be_alone && (is_new_round || !was_possibly_alone) {
+                up_nodes(&self.state()).for_each(|node| self.inner.mesh.quiet_links().probe(node, Lane::Group));
+            }
+            was_possibly_alone = may_be_alone;
         }
     }
 

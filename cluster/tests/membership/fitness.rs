@@ -262,6 +262,16 @@ async fn quiet_learner_gives_way_for_its_store_clock_or_port() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn quiet_learner_without_store_and_peers_finds_that_it_is_alone() {
+    let fleet = Fleet::of(7).await;
+    let sick = fleet.learners()[0];
+    fleet.cluster.partition(&[&fleet.names[sick]]);
+    fleet.set_store(sick, false);
+    fleet.cluster.advance(FAILOVER_MS_MAX as u64).await;
+    assert_eq!(fleet.unfit(sick), Some(Fault::Membership));
+}
+
+#[tokio::test(start_paused = true)]
 async fn broken_pair_of_quiet_learners_is_found_by_a_message_or_in_turn() {
     for has_message in [true, false] {
         let fleet = Fleet::of(7).await;

@@ -1,6 +1,9 @@
 //! Tests of quiet learners: what they send while idle, and that failures are still told from silence.
 
+use std::sync::Arc;
+
 use cluster::detector::{CHECK_INTERVAL_MS, TIMEOUT_MS};
+use cluster::link::{Lane, Limits, Mesh};
 use cluster::{Command, NodeId, Spec, State, Status};
 
 use crate::membership::fixture::{TestCluster, spec};
@@ -89,6 +92,28 @@ async fn learner_survives_resets_and_brief_silence_but_not_two_seconds() {
     assert_eq!(cluster.status("n1").state.slot_count_of(learner), 0);
     assert_only_loss(&cluster, &before.state, learner);
     assert!(cluster.nodes["n7"].no_quorum_since().is_some());
+}
+
+#[tokio::test(start_paused = true)]
+async fn links_between_learners_stay_open_and_silent_without_a_quorum() {
+    let cluster = quiet_cluster().await;
+    let (lost, other) = (&cluster.nodes["n7"], &cluster.nodes["n6"]);
+    let transport = Arc::new(cluster.net.join(other.node(), "chat"));
+    let chat = Mesh::with_quiet_links(transport, other.node(), Lane::Chat, Limits::default(), Arc::new(()), other.quiet_links());
+    chat.set_peers(&[(lost.node(), "n7".into())].into());
+    cluster.advance(4_000).await;
+    let mut status = chat.status(lost.node()).unwrap();
+    assert_ne!(*status.borrow_and_update(), cluster::link::Status::Away);
+
+    cluster.partition(&["n1", "n2", "n3", "n4", "n5"]);
+    cluster.advance(6_000).await;
+    assert!(lost.no_quorum_since().is_some() && other.no_quorum_since().is_some());
+    let before = cluster.net.writes_by(other.node());
+    cluster.advance(30_000).await;
+    let writes = cluster.net.writes_by(other.node()) - before;
+    assert!(!status.has_changed().unwrap(), "the link was reset");
+    // The voters are unreachable, so what remains is a ping and a pong on each lane, for two rounds of probes.
+    assert!(writes <= 12, "{writes} writes");
 }
 
 #[tokio::test(start_paused = true)]
