@@ -1,6 +1,6 @@
 //! Routes for external identities and second factors.
 
-use super::{Parameter, Rate, Route, operation, optional};
+use super::{Access, Parameter, Rate, Route, operation, optional};
 use crate::ErrorCode::{self, *};
 use crate::rest::*;
 
@@ -15,56 +15,62 @@ const TOKEN_ERRORS: &[ErrorCode] = &[Unauthenticated, TokenExpired, Forbidden, R
 macro_rules! with_identity_routes {
     ($callback:ident) => {
         $callback! {
-            post "/v1/auth/exchange" => identity::jwt::exchange, operation("exchangeToken", "sign-in", Rate::Public, "Exchange your own JWT")
-                .public().request::<ExchangeToken>().response::<Tokens>().errors(TOKEN_ERRORS)
+            post "/v1/auth/exchange" => identity::jwt::exchange,
+                operation("exchangeToken", "sign-in", Rate::Public, Access::Public, "Exchange your own JWT")
+                .request::<ExchangeToken>().response::<Tokens>().errors(TOKEN_ERRORS)
                 .description("Creates the user on first sight of the pair (`iss`, `sub`). There is no refresh token: exchange a new JWT \
 when the access token expires.");
             get "/.well-known/jwks.json" => identity::jwt::public_keys,
-            operation("publicKeys", "sign-in", Rate::Public, "Get the access token keys")
-                .public().response::<JsonWebKeySet>();
+                operation("publicKeys", "sign-in", Rate::Public, Access::Public, "Get the access token keys")
+                .response::<JsonWebKeySet>();
             get "/v1/auth/providers" => identity::oidc::list,
-            operation("signInProviders", "sign-in", Rate::Public, "List the single sign-on providers")
-                .public().response::<SignInProviders>();
+                operation("signInProviders", "sign-in", Rate::Public, Access::Public, "List the single sign-on providers")
+                .response::<SignInProviders>();
             post "/v1/auth/totp" => identity::totp::begin_required,
-            operation("beginRequiredTotp", "sign-in", Rate::Public, "Generate a TOTP secret before signing in")
-                .public().request::<BeginRequiredTotp>().response::<TotpEnrollment>().errors(&[WrongPassword, Forbidden, ReadOnly])
+                operation("beginRequiredTotp", "sign-in", Rate::Public, Access::Public, "Generate a TOTP secret before signing in")
+                .request::<BeginRequiredTotp>().response::<TotpEnrollment>().errors(&[WrongPassword, Forbidden, ReadOnly])
                 .description("Call it after a sign-in or sign-up has failed with `totp_setup_required`. That sign-up did create the account.");
             post "/v1/auth/totp/confirm" => identity::totp::confirm_required,
-            operation("confirmRequiredTotp", "sign-in", Rate::Public, "Enable two-factor authentication before signing in")
-                .public().request::<ConfirmRequiredTotp>().response::<RecoveryCodes>()
+                operation("confirmRequiredTotp", "sign-in", Rate::Public, Access::Public, "Enable two-factor authentication before signing in")
+                .request::<ConfirmRequiredTotp>().response::<RecoveryCodes>()
                 .errors(&[WrongPassword, WrongCode, Forbidden, ReadOnly])
                 .description("Signs out all devices. Then sign in with the same code or a later one.");
-            post "/v1/auth/oidc/start" => identity::oidc::start, operation("startOidc", "sign-in", Rate::Public, "Start single sign-on")
-                .public().query(ISSUER).request::<StartOidc>().response::<OidcFlow>().errors(&[Forbidden]);
-            post "/v1/auth/oidc/finish" => identity::oidc::finish, operation("finishOidc", "sign-in", Rate::Public, "Finish single sign-on")
-                .public().headers(&["HubbubClient"]).request::<FinishOidc>().response::<Tokens>().errors(TOKEN_ERRORS);
+            post "/v1/auth/oidc/start" => identity::oidc::start,
+                operation("startOidc", "sign-in", Rate::Public, Access::Public, "Start single sign-on")
+                .query(ISSUER).request::<StartOidc>().response::<OidcFlow>().errors(&[Forbidden]);
+            post "/v1/auth/oidc/finish" => identity::oidc::finish,
+                operation("finishOidc", "sign-in", Rate::Public, Access::Public, "Finish single sign-on")
+                .headers(&["HubbubClient"]).request::<FinishOidc>().response::<Tokens>().errors(TOKEN_ERRORS);
 
-            get "/v1/me/security" => identity::security, operation("accountSecurity", "security", Rate::Read, "Get your sign-in methods")
+            get "/v1/me/security" => identity::security,
+                operation("accountSecurity", "security", Rate::Read, Access::User, "Get your sign-in methods")
                 .response::<AccountSecurity>();
             post "/v1/me/oidc/start" => identity::oidc::start_link,
-            operation("startOidcLink", "security", Rate::Write, "Start linking single sign-on")
+                operation("startOidcLink", "security", Rate::Write, Access::User, "Start linking single sign-on")
                 .query(ISSUER).request::<StartOidcLink>().response::<OidcFlow>().errors(PROOF_ERRORS);
             post "/v1/me/oidc/finish" => identity::oidc::finish_link,
-            operation("linkOidc", "security", Rate::Event, "Finish linking single sign-on")
+                operation("linkOidc", "security", Rate::Event, Access::User, "Finish linking single sign-on")
                 .audited().request::<OidcGrant>().errors(TOKEN_ERRORS);
-            post "/v1/me/oidc/unlink" => identity::oidc::unlink, operation("unlinkOidc", "security", Rate::Event, "Unlink single sign-on")
+            post "/v1/me/oidc/unlink" => identity::oidc::unlink,
+                operation("unlinkOidc", "security", Rate::Event, Access::User, "Unlink single sign-on")
                 .audited().query(ISSUER).request::<Reauthentication>().errors(PROOF_ERRORS)
                 .description("The account must be able to sign in with a password or another provider.");
-            post "/v1/me/totp" => identity::totp::begin, operation("beginTotp", "security", Rate::Write, "Generate a TOTP secret")
+            post "/v1/me/totp" => identity::totp::begin,
+                operation("beginTotp", "security", Rate::Write, Access::User, "Generate a TOTP secret")
                 .request::<Reauthentication>().response::<TotpEnrollment>().errors(PROOF_ERRORS)
                 .description("The secret takes effect once you confirm a code.");
             post "/v1/me/totp/confirm" => identity::totp::confirm,
-            operation("enableTotp", "security", Rate::Event, "Enable two-factor authentication")
+                operation("enableTotp", "security", Rate::Event, Access::User, "Enable two-factor authentication")
                 .audited().request::<ConfirmTotp>().response::<RecoveryCodes>().errors(&[WrongCode, Forbidden, ReadOnly])
                 .description("Signs out all other devices.");
             post "/v1/me/totp/recovery-codes" => identity::totp::renew_recovery_codes,
-                operation("renewRecoveryCodes", "security", Rate::Write, "Replace your recovery codes")
+                operation("renewRecoveryCodes", "security", Rate::Write, Access::User, "Replace your recovery codes")
                 .request::<Reauthentication>().response::<RecoveryCodes>().errors(PROOF_ERRORS);
             post "/v1/me/totp/disable" => identity::totp::disable,
-            operation("disableTotp", "security", Rate::Event, "Disable two-factor authentication")
+                operation("disableTotp", "security", Rate::Event, Access::User, "Disable two-factor authentication")
                 .audited().request::<Reauthentication>().errors(PROOF_ERRORS);
             delete "/v1/admin/users/{user}/totp" => identity::totp::reset,
-            operation("resetTotp", "admin", Rate::Admin, "Remove a user's second factor")
+                operation("resetTotp", "admin", Rate::Admin, Access::Admin, "Remove a user's second factor")
                 .sensitive().audited().errors(&[Forbidden, NotFound, ReadOnly])
                 .description("Administrators cannot remove their own this way.");
         }

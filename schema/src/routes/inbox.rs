@@ -1,6 +1,6 @@
 //! Routes for a user's inbox and unread counts, for rooms' labels, and for history as finished messages.
 
-use super::{CURSOR, LIMIT, Parameter, Rate, Route, operation, optional};
+use super::{Access, Action, CURSOR, LIMIT, Parameter, Rate, Route, operation, optional};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -15,7 +15,7 @@ const TRANSCRIPT_QUERY: &[Parameter] = &[
 macro_rules! with_inbox_routes {
     ($callback:ident) => {
         $callback! {
-            get "/v1/inbox" => inbox::list, operation("inbox", "rooms", Rate::Read, "List your rooms by recent activity")
+            get "/v1/inbox" => inbox::list, operation("inbox", "rooms", Rate::Read, Access::User, "List your rooms by recent activity")
                 .query(&[
                     optional("kind", "string", "Only rooms of this kind: `direct`, `group` or `channel`."),
                     optional("workspace", "string", "Only the channels of this workspace."),
@@ -30,18 +30,18 @@ macro_rules! with_inbox_routes {
                 .description("Rooms are ordered by `at`, the time of their latest event. Workspaces are not listed. Continue until a page \
 has no `cursor`.");
             put "/v1/me/hidden/{room}" => inbox::hide,
-                operation("hideRoom", "rooms", Rate::Event, "Hide a room from your inbox until its next message")
+            operation("hideRoom", "rooms", Rate::Event, Access::Room(Action::Read), "Hide a room from your inbox until its next message")
                 .query(&[optional("ordinal", "integer", "The room's `ordinal` as you saw it. A later message keeps the room listed.")])
                 .errors(&[NotFound, QuotaExceeded, ReadOnly])
                 .description("You can hide 2,000 rooms at a time. Your devices receive the signal `hidden`.");
             delete "/v1/me/hidden/{room}" => inbox::unhide,
-                operation("unhideRoom", "rooms", Rate::Event, "Return a hidden room to your inbox")
+            operation("unhideRoom", "rooms", Rate::Event, Access::User, "Return a hidden room to your inbox")
                 .errors(&[ReadOnly]);
             put "/v1/server/rooms/{room}/labels" => inbox::set_labels,
-                operation("setRoomLabels", "server", Rate::ApiKey, "Replace a room's labels")
+            operation("setRoomLabels", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Replace a room's labels")
                 .request::<RoomLabels>().errors(&[Forbidden, NotFound, ReadOnly])
                 .description("Requires an API key with the `rooms` scope. Members see the labels, and receive the signal `room_data`.");
-            get "/v1/me/unread" => inbox::unread, operation("unreadCounts", "reading", Rate::Read, "List your unread counts")
+            get "/v1/me/unread" => inbox::unread, operation("unreadCounts", "reading", Rate::Read, Access::User, "List your unread counts")
                 .query(&[
                     CURSOR,
                     LIMIT,
@@ -50,12 +50,12 @@ has no `cursor`.");
                 .response::<UnreadCounts>()
                 .description("A room whose newer messages are all your own or deleted is listed with `unread` 0.");
             get "/v1/rooms/{room}/transcript" => inbox::transcript,
-                operation("transcript", "messages", Rate::Read, "Get a page of finished messages")
+            operation("transcript", "messages", Rate::Read, Access::Delegated(Action::Read), "Get a page of finished messages")
                 .query(TRANSCRIPT_QUERY).response::<Transcript>().errors(&[NotFound])
                 .description("Edits, deletions, reactions and pins are applied, and `limit` counts messages. Without `before` and `after`, \
 it returns the newest messages. A page of large messages ends early.");
             get "/v1/server/rooms/{room}/transcript" => inbox::server_transcript,
-                operation("serverTranscript", "server", Rate::ApiKey, "Get a page of finished messages")
+            operation("serverTranscript", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Get a page of finished messages")
                 .query(TRANSCRIPT_QUERY).response::<Transcript>().errors(&[Forbidden, NotFound])
                 .description("Requires an API key with the `messages` scope. Edits, deletions, reactions and pins are applied, and `limit` \
 counts messages.");

@@ -7,6 +7,7 @@ macro_rules! describe {
     };
 }
 
+mod access;
 mod acting;
 mod assistant;
 mod audience;
@@ -32,11 +33,14 @@ mod transfer;
 
 use std::sync::LazyLock;
 
+#[doc(hidden)]
+pub use access::Access;
 pub use body::{Body, BodyType};
 pub use rate::Rate;
 pub use table::ROUTES as CORE_ROUTES;
 
 use crate::ErrorCode::{self, *};
+use crate::authz::Action;
 use crate::rest::Committed;
 
 /// Every route of the REST API.
@@ -127,6 +131,7 @@ pub struct Route {
     pub rate: Rate,
     /// Whether a user needs a recent sign-in, if the server requires that.
     pub sensitive: bool,
+    access: Access,
     errors: &'static [ErrorCode],
 }
 
@@ -149,7 +154,7 @@ const fn required(name: &'static str, kind: &'static str, description: &'static 
 }
 
 /// Starts a declaration; the table fills in the method and path.
-const fn operation(name: &'static str, tag: &'static str, rate: Rate, summary: &'static str) -> Route {
+const fn operation(name: &'static str, tag: &'static str, rate: Rate, access: Access, summary: &'static str) -> Route {
     Route {
         method: "",
         path: "",
@@ -157,7 +162,7 @@ const fn operation(name: &'static str, tag: &'static str, rate: Rate, summary: &
         tag,
         summary,
         description: "",
-        authenticated: true,
+        authenticated: !matches!(access, Access::Public),
         ordered: false,
         query: &[],
         headers: &[],
@@ -169,11 +174,17 @@ const fn operation(name: &'static str, tag: &'static str, rate: Rate, summary: &
         audited: false,
         rate,
         sensitive: false,
+        access,
         errors: &[],
     }
 }
 
 impl Route {
+    #[doc(hidden)]
+    pub fn access(&self) -> Access {
+        self.access
+    }
+
     /// Every error code that the route may return.
     pub fn error_codes(&self) -> Vec<ErrorCode> {
         let mut codes = vec![BadRequest, RateLimited, Busy, Unavailable, Draining, Internal];
@@ -193,9 +204,6 @@ impl Route {
         codes
     }
 
-    const fn public(self) -> Self {
-        Self { authenticated: false, ..self }
-    }
     const fn request<T: BodyType>(self) -> Self {
         Self { request: Some(Body::of::<T>()), ..self }
     }
@@ -247,6 +255,18 @@ mod tests {
             assert_eq!(route.rate == Rate::Public, !route.authenticated, "{}", route.name);
             assert_eq!(route.rate == Rate::ApiKey, route.path.starts_with("/v1/server/"), "{}", route.name);
             assert!(!route.audited || !matches!(route.rate, Rate::Read | Rate::Write), "{} can flood the audit log", route.name);
+        }
+    }
+
+    #[test]
+    fn each_access_matches_the_path_and_the_kind_of_route() {
+        for route in ROUTES.iter() {
+            let is_decided_by_router = matches!(route.access, Access::Room(_));
+            assert!(!is_decided_by_router || route.path.contains("{room}"), "{} has no room to decide in", route.name);
+            assert_eq!(matches!(route.access, Access::Key(_)), route.rate == Rate::ApiKey, "{}", route.name);
+            if route.path.starts_with("/v1/admin/") {
+                assert!(matches!(route.access, Access::Admin | Access::Operator(_)), "{}", route.name);
+            }
         }
     }
 

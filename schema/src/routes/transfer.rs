@@ -1,6 +1,6 @@
 //! Routes for importing and exporting history.
 
-use super::{Rate, Route, operation, optional};
+use super::{Access, Action, Rate, Route, operation, optional};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -11,7 +11,8 @@ pub const TAGS: &[(&str, &str)] = &[("transfer", "Import and export of history."
 macro_rules! with_transfer_routes {
     ($callback:ident) => {
         $callback! {
-            post "/v1/admin/imports" => transfer::import, operation("importHistory", "transfer", Rate::Admin, "Import an export file")
+            post "/v1/admin/imports" => transfer::import,
+            operation("importHistory", "transfer", Rate::Admin, Access::Admin, "Import an export file")
                 .sensitive().raw().audited().errors(&[Forbidden, TooLong, ReadOnly])
                 .query(&[
                     optional("workspace", "string", "Workspace name, instead of the one in the export."),
@@ -25,17 +26,19 @@ macro_rules! with_transfer_routes {
                 ])
                 .description("The body is the file. The response is one JSON progress report per line; the last has `done`, and `error` \
 if the import stopped. See `docs/operate/import.md`.");
-            get "/v1/admin/imports" => transfer::running, operation("runningImports", "transfer", Rate::Read, "List running imports")
+            get "/v1/admin/imports" => transfer::running,
+            operation("runningImports", "transfer", Rate::Read, Access::Admin, "List running imports")
                 .response::<RunningImports>().errors(&[Forbidden]);
-            delete "/v1/admin/imports/{run}" => transfer::cancel, operation("cancelImport", "transfer", Rate::Admin, "Cancel an import")
+            delete "/v1/admin/imports/{run}" => transfer::cancel,
+            operation("cancelImport", "transfer", Rate::Admin, Access::Admin, "Cancel an import")
                 .audited().errors(&[Forbidden, NotFound, ReadOnly])
                 .description("The import stops within seconds. What it has imported stays, and a rerun continues.");
             post "/v1/admin/import-invitations" => transfer::invite,
-                operation("inviteImportedAuthors", "transfer", Rate::Admin, "Invite imported authors to claim their accounts")
+            operation("inviteImportedAuthors", "transfer", Rate::Admin, Access::Admin, "Invite imported authors to claim their accounts")
                 .sensitive().audited().request::<InviteAuthors>().response::<AuthorInvitations>().errors(&[Forbidden, ReadOnly])
                 .description("Handles one page of authors. With `send`, it leaves out those whose e-mailed link is still valid.");
             get "/v1/rooms/{room}/archive" => transfer::export,
-                operation("exportArchive", "transfer", Rate::Archive, "Download a room or workspace as a zip")
+            operation("exportArchive", "transfer", Rate::Archive, Access::Room(Action::Export), "Download a room or workspace as a zip")
                 .raw().audited().errors(&[NotFound])
                 .description("A workspace's archive contains the channels that the caller is a member of.");
         }

@@ -40,12 +40,16 @@ impl FromRequestParts<Http> for Caller {
 }
 
 /// A signed-in server administrator.
+#[derive(Clone, Copy)]
 pub struct Admin(pub UserId);
 
 impl FromRequestParts<Http> for Admin {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
+        if let Some(checked) = parts.extensions.get::<Self>() {
+            return Ok(*checked);
+        }
         let Caller(who) = Caller::from_request_parts(parts, http).await?;
         if !http.0.auth.is_admin_session(who).await? {
             return Err(Problem::new(ErrorCode::Forbidden, "administrator access is required"));

@@ -7,27 +7,24 @@ pub mod lifecycle;
 
 use std::collections::HashSet;
 
-use axum::extract::{FromRequestParts, RawPathParams, Request, State};
+use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::http::request::Parts;
-use axum::middleware::Next;
-use axum::response::Response;
 use features::moderation::Moderation;
 use features::tenants::{Permission, Tenants};
 use hubbub_auth::Identity;
 use schema::client::RoomCommand;
 use schema::refusal::{Reason, RequestError};
 use schema::rest::SanctionKind;
+use schema::routes::Route;
 use schema::{ErrorCode, RoomId, UserId};
 use uuid::Uuid;
 
 use super::integration::api_key;
-use super::limits::route_of;
 use super::request::Key;
 use super::{Http, Problem};
 
 /// A key that acts as a user is the application itself, so the user's permissions do not limit it.
-pub async fn enforce(State(http): State<Http>, request: Request, next: Next) -> Result<Response, Problem> {
-    let Some(route) = route_of(&request) else { return Ok(next.run(request).await) };
+pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
     let (is_key, who) = (api_key(request.headers()).is_some(), request.extensions().get::<Identity>().copied());
     let permission = match route.name {
         "changeMe" | "setMyPicture" | "removeMyPicture" => Some(Permission::EditProfile),
@@ -35,11 +32,10 @@ pub async fn enforce(State(http): State<Http>, request: Request, next: Next) -> 
         "createWorkspaceInvite" | "emailInvitation" => Some(Permission::Invite),
         _ => None,
     };
-    if let (Some(permission), Some(who), Some(tenants)) = (permission, who, tenants_of(&http)) {
+    if let (Some(permission), Some(who), Some(tenants)) = (permission, who, tenants_of(http)) {
         Box::pin(require(tenants, who.user, permission, is_key)).await?;
     }
-    let request = if is_key { Box::pin(keys::confine(&http, route, request)).await? } else { request };
-    Ok(next.run(request).await)
+    if is_key { Box::pin(keys::confine(http, route, request)).await } else { Ok(request) }
 }
 
 async fn require(tenants: &Tenants, user: UserId, permission: Permission, is_key: bool) -> Result<(), Problem> {
