@@ -5,6 +5,7 @@
 //! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
 #[doc(hidden)]
+mod backoff;
 pub mod clock;
 pub mod config;
 mod connect;

@@ -1,18 +1,24 @@
 //! Looks up room heads: in the tail, then in the slot's head cache (which includes the previous owner's heads), and last in the store.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use cluster::NodeId;
+use schema::hash::FastMap;
 use schema::peer::{PeerRequest, PeerResponse, RoomSnapshot};
 use schema::record::{RoomHead, Watermark};
 use schema::{RoomId, SlotId};
-use store::RecordsExt;
+use store::{Range, RecordsExt};
 use tokio::time::Instant;
 
+use super::owner::NO_MESSAGES;
 use super::{Confirmation, FetchedTail, Reader, TailSource};
 
 /// How long to wait for a slot's previous owner before reading from the store.
 const HANDOVER_TIMEOUT: Duration = Duration::from_millis(50);
+/// Limits of one scan of a slot's heads, which also returns the rooms between the wanted ones.
+const SCAN_ROWS_MAX: usize = 1_024;
+const SCAN_ROWS_PER_ROOM: usize = 32;
 
 impl Reader {
     /// Returns the room's head according to its owner. Fails with `Unknown` if the owner is unavailable.
@@ -41,6 +47,49 @@ impl Reader {
         let head = self.stored_head(room).await?;
         tail.cache_head(grant, generation, (room, head));
         Ok(head)
+    }
+
+    /// Returns the head of a room that this node serves, if the room was written or looked up recently.
+    pub(crate) fn head_in_memory(&self, room: RoomId) -> Option<u64> {
+        let slot = self.slot(room);
+        let unprojected = self.local_excerpt(room, &NO_MESSAGES)?.last().map(|event| event.seq);
+        unprojected.or_else(|| self.slot_tail(slot).head(room, self.ring.placement(slot).grant).0)
+    }
+
+    /// Like `head` for many rooms of one slot, with a scan instead of a read for each. A room that does not exist is omitted. Fails with
+    /// `Unknown` unless this node serves the slot.
+    pub(crate) async fn local_heads(&self, slot: SlotId, rooms: &[RoomId]) -> Result<FastMap<RoomId, u64>, store::Error> {
+        let mut heads = FastMap::default();
+        if rooms.is_empty() {
+            return Ok(heads);
+        }
+        let grant = self.ring.placement(slot).grant;
+        let is_served = || self.ring.is_local(slot) && self.slot_tail(slot).is_open(grant);
+        let not_served = || store::Error::Unknown("this node does not serve the slot".into());
+        if !is_served() || !self.confirm_ownership(slot, Confirmation::Lately).await? {
+            return Err(not_served());
+        }
+        let mut unknown = BTreeSet::new();
+        for room in rooms {
+            match self.head_in_memory(*room) {
+                Some(head) => _ = heads.insert(*room, head),
+                None => _ = unknown.insert(*room),
+            }
+        }
+        // A tail that was closed meanwhile looks empty.
+        if !is_served() {
+            return Err(not_served());
+        }
+        while let (Some(first), Some(last)) = (unknown.first().copied(), unknown.last().copied()) {
+            let limit = (unknown.len() * SCAN_ROWS_PER_ROOM).min(SCAN_ROWS_MAX);
+            let end = [last.as_bytes().as_slice(), &[0]].concat();
+            let range = Range::all(RoomHead::key_of(slot, first), limit).from(first.as_bytes().to_vec()).to(end);
+            let rows = self.records.list::<RoomHead>(range).await?;
+            heads.extend(rows.iter().filter(|(row, _)| unknown.contains(&row.room)).map(|(row, _)| (row.room, row.head)));
+            let scanned_through = rows.last().filter(|_| rows.len() == limit).map_or(last, |(row, _)| row.room);
+            unknown.retain(|room| *room > scanned_through);
+        }
+        if is_served() { Ok(heads) } else { Err(not_served()) }
     }
 
     /// Stores a room snapshot from the previous owner, which sends it after its table has changed.

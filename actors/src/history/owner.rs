@@ -175,7 +175,7 @@ impl Reader {
     pub fn is_room_caught_up(&self, room: RoomId) -> bool {
         self.is_caught_up(self.slot(room))
     }
-    fn is_caught_up(&self, slot: SlotId) -> bool {
+    pub(crate) fn is_caught_up(&self, slot: SlotId) -> bool {
         let placement = self.ring.placement(slot);
         placement.owner == self.ring.node() && self.slot_tail(slot).is_caught_up(placement.grant)
     }

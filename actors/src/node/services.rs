@@ -150,6 +150,7 @@ impl Services {
             connector: connector.clone(),
             early: Default::default(),
             subscribes: Default::default(),
+            resubscriptions: Default::default(),
             rescans: Default::default(),
             on_revoked: Default::default(),
             on_metrics: Default::default(),

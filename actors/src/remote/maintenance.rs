@@ -59,7 +59,7 @@ fn tick(ctx: &Arc<Inbound>) {
     ctx.rooms.forwards.expire();
     ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
     if peers.is_clustered() {
-        subscribers.retry_subscriptions();
+        subscribers.retry_subscriptions_batched(|node| ctx.ring.understands_extra(node));
         subscribers.mute_ignored_counts(|node| ctx.ring.understands_extra(node));
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();

@@ -8,14 +8,14 @@ use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange};
 use schema::server::UserStatus;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 
-use super::resync;
-use crate::delivery::subscribers::{PRESSURE_NOTICE, SubscribeRequest};
+use super::{resubscriptions, resync};
+use crate::delivery::subscribers::{PRESSURE_NOTICE, Resubscription, SubscribeRequest};
 use crate::remote::Inbound;
 use crate::room::Request;
 use crate::room::reply::{Reply, Responder};
 
 /// How long a subscribe request waits for this node to start serving the room's slot.
-const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
+pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// `table` is the sender's table version.
 pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: PeerMessage) {
@@ -28,6 +28,9 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             handle_requests(ctx, from, room, requests);
         }
         PeerMessage::Answered { outcomes } => handle_outcomes(ctx, from, outcomes),
+        PeerMessage::Follow { room, known: Some(known), ask, view: Some(view) } if known == view.head => {
+            resubscriptions::handle(ctx, table, Resubscription { room, subscriber: from, request_id: ask, view: view.into() })
+        }
         PeerMessage::Follow { room, known, ask, view } => {
             handle_subscribe(ctx.clone(), (from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) })
         }
@@ -138,7 +141,7 @@ fn handle_outcomes(ctx: &Arc<Inbound>, from: NodeId, outcomes: Vec<(u64, Outcome
     ctx.subscribers.respond(responses);
 }
 
-fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, request: SubscribeRequest) {
+pub(super) fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, request: SubscribeRequest) {
     // While the store is slow the subscriber retries. Starting a read for each retry would keep all of them from finishing.
     let Some(in_flight) = ctx.subscribes.try_start((room, from, request.ask)) else { return };
     tokio::spawn(async move {
@@ -147,13 +150,18 @@ fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomI
         if !ctx.reader.wait_until_served(ctx.reader.slot(room), table, SERVING_TIMEOUT).await {
             return;
         }
-        if let Err(error) = ctx.subscribers.add_remote_subscriber(&ctx.reader, room, from, request).await {
-            return tracing::warn!(%room, node = from.0, %error, "failed to subscribe a peer to a room; the peer will retry");
-        }
-        if ctx.subscribers.view(room).is_some_and(|view| view.online == 0) {
-            ctx.delivery.schedule_online_count(room);
+        if let Err(error) = subscribe(&ctx, from, room, request).await {
+            tracing::warn!(%room, node = from.0, %error, "failed to subscribe a peer to a room; the peer will retry");
         }
     });
+}
+
+pub(super) async fn subscribe(ctx: &Inbound, from: NodeId, room: RoomId, request: SubscribeRequest) -> Result<(), store::Error> {
+    ctx.subscribers.add_remote_subscriber(&ctx.reader, room, from, request).await?;
+    if ctx.subscribers.view(room).is_some_and(|view| view.online == 0) {
+        ctx.delivery.schedule_online_count(room);
+    }
+    Ok(())
 }
 
 /// Subscribes the user's local connections to a room that the user joined.

@@ -6,6 +6,7 @@ mod extra;
 mod maintenance;
 mod messages;
 mod rescan;
+mod resubscriptions;
 mod resync;
 mod rpc;
 mod subscribe_requests;
@@ -32,6 +33,7 @@ use crate::telemetry::hot::HotRooms;
 use early::EarlyMessages;
 use rescan::Rescans;
 pub use rescan::retry_confirmations;
+use resubscriptions::Resubscriptions;
 pub use resync::apply_table;
 pub use rpc::{serve_handover, serve_tail};
 use subscribe_requests::InFlightSubscribes;
@@ -61,6 +63,7 @@ pub struct Inbound {
     pub connector: Arc<Connector>,
     pub early: EarlyMessages,
     pub subscribes: InFlightSubscribes,
+    pub resubscriptions: Resubscriptions,
     pub rescans: Rescans,
     pub on_revoked: OnceLock<OnRevoked>,
     pub on_metrics: OnceLock<OnMetrics>,

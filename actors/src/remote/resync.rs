@@ -124,7 +124,7 @@ pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
 /// `needs_refresh` selects the slots whose session owner was unreachable for long.
 fn resync_slots(ctx: &Arc<Inbound>, is_affected: impl Fn(SlotId) -> bool, needs_refresh: impl Fn(SlotId) -> bool) {
     let is_affected_room = |room: RoomId| is_affected(ctx.reader.slot(room));
-    ctx.subscribers.resubscribe(&ctx.reader, &is_affected_room);
+    ctx.subscribers.resubscribe_batched(&ctx.reader, &is_affected_room, |node| ctx.ring.understands_extra(node));
     ctx.relay.resend_counts(&is_affected_room);
     ctx.delivery.watch(ctx.presence.watched(|user| is_affected(ctx.router.session_slot(user))));
     let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());

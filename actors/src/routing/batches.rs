@@ -7,9 +7,11 @@ use schema::peer::{ExtraMessage, PeerMessage};
 
 use super::{FRAME_BYTES, Peers};
 
-/// An upper bound of the encoded size of a count, an `Unfollow`, or a status without its rooms.
+/// An upper bound of the encoded size of a count, an `Unfollow`, a status without its rooms, or a subscription without its view.
 const MESSAGE_BYTES_MAX: usize = 128;
 const ROOM_ID_BYTES: usize = 18;
+/// Without the name and topic.
+const VIEW_BYTES_MAX: usize = 384;
 
 /// A message that is sent directly overtakes the collected ones.
 #[derive(Default)]
@@ -56,6 +58,9 @@ fn split_into_frames(messages: Vec<PeerMessage>) -> Vec<Vec<PeerMessage>> {
 fn size_bound(message: &PeerMessage) -> usize {
     match message {
         PeerMessage::Seen { rooms, .. } => MESSAGE_BYTES_MAX + rooms.len() * ROOM_ID_BYTES,
+        PeerMessage::Follow { view: Some(view), .. } | PeerMessage::Following { view, .. } => {
+            MESSAGE_BYTES_MAX + VIEW_BYTES_MAX + view.settings.name.len() + view.settings.topic.len()
+        }
         _ => MESSAGE_BYTES_MAX,
     }
 }

@@ -11,7 +11,7 @@ use crate::id::{RoomId, SlotId, UserId};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExtraMessage {
-    /// Counts, `Unfollow`s or statuses. They are handled in order, as if each had been sent alone.
+    /// Counts, statuses or messages about subscriptions. They are handled in order, as if each had been sent alone.
     Batch { messages: Vec<PeerMessage> },
     /// To the owner of `rooms`: no connection of the sender displays their online counts. It lasts until the sender subscribes again.
     MuteCounts { rooms: Vec<RoomId> },

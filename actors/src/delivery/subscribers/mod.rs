@@ -19,6 +19,7 @@ mod receipts;
 mod remote;
 pub mod remote_state;
 mod replay;
+mod resubscribe;
 mod retry;
 mod subscribe;
 mod window;
@@ -53,6 +54,7 @@ use receipts::Receipts;
 use remote::RemoteEntry;
 pub use remote::SubscribeRequest;
 pub(crate) use replay::ReplayBudget;
+pub(crate) use resubscribe::Resubscription;
 use retry::Retries;
 pub use subscribe::ViewerRequest;
 

@@ -8,15 +8,16 @@ use std::time::Duration;
 use cluster::NodeId;
 use schema::peer::PeerMessage;
 use schema::server::{Online, Typing};
-use schema::{ConnectionId, Event, RoomId, ServerEvent, limits};
+use schema::{ConnectionId, Event, RoomId, ServerEvent, SlotId, limits};
 use tokio::sync::Notify;
 
 use super::join::PendingJoin;
 use super::muting::Muting;
-use super::remote_state::{EventsAction, RemoteSubscriptions, StallTimer, ViewAction};
+use super::remote_state::{EventsAction, RemoteSubscriptions, RetryTimer, StallTimer, ViewAction};
 use super::{Entry, Outgoing, Subscribers};
+use crate::backoff::Backoff;
 use crate::history::{Confirmation, Reader, View};
-use crate::routing::{FRAME_BYTES, Peers};
+use crate::routing::{FRAME_BYTES, MessageBatches, Peers};
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
 
@@ -26,6 +27,8 @@ const SUBSCRIBE_RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Attempts to read a room's undelivered events, and the delay between them.
 const CATCH_UP_ATTEMPTS: usize = 10;
 const CATCH_UP_RETRY_DELAY: Duration = Duration::from_millis(100);
+/// Limit of the backoff between attempts to read a slot's room heads.
+const HEADS_RETRY_DELAY_MAX: Duration = Duration::from_secs(1);
 
 /// A node's request to subscribe to a room: its head (`known`), the request ID (`ask`) and its cached view.
 #[derive(Debug, Default)]
@@ -42,10 +45,11 @@ pub(super) struct RemoteEntry {
     /// Notified when the owner responds or the room becomes local.
     responded: Arc<Notify>,
     pub stall: StallTimer,
+    pub retry: RetryTimer,
     /// Whether the room is in `Retries`.
     pub is_queued: bool,
     pub muting: Muting,
-    /// The pending request has just been sent with other rooms' (`prefetch.rs`), so it is too early to repeat it alone.
+    /// The pending request has just been sent with other rooms', so it is too early to repeat it alone.
     pub skips_next_retry: bool,
 }
 
@@ -265,12 +269,25 @@ impl Subscribers {
     /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped. For a room that
     /// is now local, the slot actor broadcasts the missed events instead (`catch_up_subscribers`).
     pub fn resubscribe(&self, reader: &Reader, is_affected: &impl Fn(RoomId) -> bool) {
-        for shard in &self.shards {
-            shard.lock().retain(|room, entry| !is_affected(*room) || self.resubscribe_room(reader, *room, entry));
-        }
+        self.resubscribe_batched(reader, is_affected, |_| false);
     }
+
+    /// Like `resubscribe`, with one message to each owner that understands batches.
+    pub(crate) fn resubscribe_batched(
+        &self,
+        reader: &Reader,
+        is_affected: &impl Fn(RoomId) -> bool,
+        understands_batches: impl Fn(NodeId) -> bool,
+    ) {
+        let mut batches = MessageBatches::default();
+        for shard in &self.shards {
+            shard.lock().retain(|room, entry| !is_affected(*room) || self.resubscribe_room(reader, *room, entry, &mut batches));
+        }
+        batches.send(&self.peers, understands_batches);
+    }
+
     /// Returns whether the room's entry is still needed.
-    fn resubscribe_room(&self, reader: &Reader, room: RoomId, entry: &mut Entry) -> bool {
+    fn resubscribe_room(&self, reader: &Reader, room: RoomId, entry: &mut Entry, batches: &mut MessageBatches) -> bool {
         if entry.is_typing {
             // The previous owner may never send the stop event. Users who are still typing send a new notice.
             let ended = Typing { room, users: Vec::new(), count: 0 };
@@ -281,6 +298,7 @@ impl Subscribers {
         let request_id = self.next_request_id();
         let remote = entry.remote.get_or_insert_default();
         remote.muting = Muting::default();
+        remote.skips_next_retry = true;
         let subscriptions = &mut remote.subscriptions;
         let before = subscriptions.owner();
         let owner = subscriptions.reset(reader.owner(room), request_id);
@@ -288,12 +306,29 @@ impl Subscribers {
         // An entry that served only remote subscribers is not needed, because they move to the new owner.
         let is_needed = !entry.is_idle();
         match owner {
-            Some(owner) if is_needed => _ = self.peers.send(owner, &entry.subscribe_message(room, request_id)),
+            Some(owner) if is_needed => batches.add(owner, entry.subscribe_message(room, request_id)),
             Some(owner) if before == Some(owner) => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
             Some(_) => {}
             None => entry.wake_joins(),
         }
         is_needed
+    }
+
+    /// Returns those of a local slot's rooms that may have events after their broadcast heads.
+    pub(crate) async fn rooms_behind(&self, reader: &Reader, slot: SlotId, mut rooms: Vec<RoomId>) -> Vec<RoomId> {
+        let mut backoff = Backoff::new(CATCH_UP_RETRY_DELAY, HEADS_RETRY_DELAY_MAX);
+        for _ in 0..CATCH_UP_ATTEMPTS {
+            match reader.local_heads(slot, &rooms).await {
+                Ok(heads) => {
+                    rooms.retain(|room| self.view(*room).is_none_or(|view| heads.get(room).is_none_or(|head| *head > view.head)));
+                    break;
+                }
+                Err(error @ store::Error::Unknown(_)) => tracing::warn!(slot = slot.0, %error, "failed to read room heads; retrying"),
+                Err(_) => break,
+            }
+            backoff.wait().await;
+        }
+        rooms
     }
 
     /// Returns a local room's events after its broadcast head. If they stay unreadable, disconnects the room's clients and returns nothing.

@@ -10,6 +10,7 @@ use store::locks::{NodeMutex, Sharded};
 
 use super::Subscribers;
 use super::remote::RemoteEntry;
+use crate::routing::MessageBatches;
 
 #[derive(Default)]
 pub(super) struct Retries {
@@ -42,20 +43,27 @@ impl RemoteEntry {
 }
 
 impl Subscribers {
-    /// Resends unconfirmed subscription requests: the owner may have been releasing the room, or may have failed to read it. Must be called
-    /// once a second.
+    /// Resends unconfirmed subscription requests, with backoff: the owner may have been releasing the room, or may have failed to read it.
+    /// Must be called once a second.
     ///
     /// A subscription that stays unconfirmed or without a link is reported with `behind`. Closing its connections would cost them their
     /// other rooms, and would turn every slow failover into a reconnect storm.
     pub fn retry_subscriptions(&self) {
-        let reported = self.check_subscriptions(&self.peers.linked_nodes());
+        self.retry_subscriptions_batched(|_| false);
+    }
+
+    /// Like `retry_subscriptions`, with one message to each owner that understands batches.
+    pub(crate) fn retry_subscriptions_batched(&self, understands_batches: impl Fn(NodeId) -> bool) {
+        let mut batches = MessageBatches::default();
+        let reported = self.check_subscriptions(&self.peers.linked_nodes(), &mut batches);
+        batches.send(&self.peers, understands_batches);
         if reported > 0 {
             tracing::warn!(rooms = reported, "rooms receive no events from their owners; told their clients that they are behind");
         }
     }
 
     /// Returns the number of rooms that were reported as behind.
-    fn check_subscriptions(&self, linked: &[NodeId]) -> usize {
+    fn check_subscriptions(&self, linked: &[NodeId], batches: &mut MessageBatches) -> usize {
         let linked_before = std::mem::replace(&mut *self.retries.linked.lock(), linked.to_vec());
         if linked_before.iter().any(|node| !linked.contains(node)) {
             self.queue_unlinked_rooms(linked);
@@ -72,9 +80,9 @@ impl Subscribers {
                 self.retries.add(room, remote);
             }
             let is_report_due = remote.stall.tick(is_stalled);
-            let is_retry_due = !std::mem::take(&mut remote.skips_next_retry);
-            if is_retry_due && let Some((owner, request_id)) = pending {
-                self.peers.send(owner, &entry.subscribe_message(room, request_id));
+            let is_skipped = std::mem::take(&mut remote.skips_next_retry);
+            if let Some((owner, request_id)) = pending.filter(|(_, request_id)| remote.retry.tick(*request_id) && !is_skipped) {
+                batches.add(owner, entry.subscribe_message(room, request_id));
             }
             if let Some(head) = entry.head().filter(|_| is_report_due && !entry.workers.is_empty()) {
                 self.push_to_workers(entry, room, ServerEvent::Behind(Behind { room, head }), None);
@@ -110,7 +118,7 @@ mod tests {
             change(shard.entry(ROOM).or_default().remote.get_or_insert_default());
         };
         let queued_after_check = |linked: &[NodeId]| {
-            subscribers.check_subscriptions(linked);
+            subscribers.check_subscriptions(linked, &mut MessageBatches::default());
             subscribers.retries.rooms.each().map(|rooms| rooms.len()).sum::<usize>()
         };
         update(&|remote| {

@@ -64,6 +64,11 @@ impl State {
     pub(super) async fn catch_up_subscribers(&self, grant: u64) -> bool {
         let ctx = &self.ctx;
         let rooms = ctx.subscribers.subscribed_rooms(|room| ctx.reader.slot(room) == self.slot);
+        let rooms = tokio::select! {
+            biased;
+            () = self.wait_until_replaced() => return false,
+            rooms = ctx.subscribers.rooms_behind(&ctx.reader, self.slot, rooms) => rooms,
+        };
         let missed = rooms.into_iter().map(async |room| (room, ctx.subscribers.missed_events(&ctx.reader, room).await));
         let mut missed = pin!(stream::iter(missed).buffered(CONCURRENT_CATCH_UPS));
         loop {
