@@ -94,6 +94,12 @@ pub trait RestrictionSource: Send + Sync {
     fn customer_workspaces(&self, _user: UserId, _rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {
         Box::pin(async { Ok(Vec::new()) })
     }
+
+    /// The direct rooms that the user has declined, and is still in because nobody can leave one.
+    #[doc(hidden)]
+    fn declined_rooms(&self, _user: UserId) -> BoxFuture<'_, Result<Vec<RoomId>, ErrorCode>> {
+        Box::pin(async { Ok(Vec::new()) })
+    }
 }
 
 /// The node's source, shared by its services. It is weak, because the source holds the node.

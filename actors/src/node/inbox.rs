@@ -75,7 +75,8 @@ pub struct InboxEntry {
 }
 
 impl Node {
-    /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages.
+    /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages,
+    /// and so are declined requests.
     pub async fn inbox(&self, user: UserId, query: InboxQuery) -> Result<(Vec<InboxEntry>, Option<InboxPosition>), Refused> {
         self.inbox_page(user, query, Counted::All, None).await
     }
@@ -107,6 +108,10 @@ impl Node {
         self.services.shed.check(Class::History)?;
         let mut listed = self.services.sessions.rooms_of(user).await?;
         listed.retain(|entry| query.kind.is_none_or(|kind| (kind == RoomKind::Direct) == entry.room.is_direct()));
+        if let Some(source) = self.reader().restrictions.get() {
+            let declined = source.declined_rooms(user).await?;
+            listed.retain(|entry| !declined.contains(&entry.room));
+        }
         let ids: Vec<RoomId> = listed.iter().map(|entry| entry.room).collect();
         let activity = self.reader().activity_of(&ids).await.map_err(code_of)?;
         let mut candidates: Vec<(InboxPosition, &SessionRoom)> = Vec::new();

@@ -46,12 +46,13 @@ impl Assistant {
         (generated, outcome)
     }
 
-    /// Returns when the room has moved to another node, or the assistant or the reader of a summary has been removed from it.
+    /// Returns when the room has moved or is encrypted, or the assistant or the reader of a summary has been removed from it.
     async fn until_abandoned(&self, live: &LiveAnswer) {
         let members = [UserId::ASSISTANT, if live.is_private { live.user } else { UserId::ASSISTANT }];
         loop {
             sleep(RECHECK_INTERVAL).await;
-            if !self.host.owns(live.room) || self.host.roles(live.room, &members).await.is_ok_and(|roles| roles.contains(&None)) {
+            let is_removed = self.host.roles(live.room, &members).await.is_ok_and(|roles| roles.contains(&None));
+            if is_removed || !self.host.owns(live.room) || live.is_encrypted().await.unwrap_or(false) {
                 return;
             }
         }

@@ -28,11 +28,32 @@ pub enum ExternalIds {
     Only(UserId),
 }
 
+/// Who reads a list of users.
+#[doc(hidden)]
+#[derive(Clone, Copy)]
+pub enum Viewer {
+    User(UserId),
+    /// An API key, and the tenant to which it is limited.
+    Key(Option<RoomId>),
+}
+
 /// Describes those of `users` that have an account. A user with several identities gets the subject of `issuer`, if there is one.
 pub async fn participants(
     host: &Host,
     users: BTreeSet<UserId>,
     visible: ExternalIds,
+    issuer: &str,
+) -> Result<HashMap<UserId, Participant>, store::Error> {
+    let viewer = if let ExternalIds::Only(user) = visible { Viewer::User(user) } else { Viewer::Key(None) };
+    participants_for(host, viewer, users, issuer).await
+}
+
+/// Like [`participants`]. A user sees only their own external ID, and a limited key only those of its tenant's namespace.
+#[doc(hidden)]
+pub async fn participants_for(
+    host: &Host,
+    viewer: Viewer,
+    users: BTreeSet<UserId>,
     issuer: &str,
 ) -> Result<HashMap<UserId, Participant>, store::Error> {
     let (users, mut found) = (Vec::from_iter(users), HashMap::new());
@@ -42,10 +63,13 @@ pub async fn participants(
         for User { id, name, display, .. } in accounts.into_iter().flatten() {
             found.insert(id, Participant { user: id, name, display, external_id: None });
         }
-        let disclosed = batch.iter().filter(|user| visible == ExternalIds::All || visible == ExternalIds::Only(**user));
+        let disclosed = batch.iter().filter(|user| !matches!(viewer, Viewer::User(own) if own != **user));
         let keys = disclosed.map(|user| ManagedAccount::key_of(*user)).collect();
         let accounts = host.labels::<ManagedAccount>(keys).await?;
-        for account in accounts.into_iter().flatten() {
+        for mut account in accounts.into_iter().flatten() {
+            if let Viewer::Key(Some(tenant)) = viewer {
+                account.identities.retain(|identity| split_issuer(&identity.issuer).0 == Some(tenant));
+            }
             if let Some(participant) = found.get_mut(&account.user) {
                 let identity = account.identities.into_iter().max_by_key(|identity| split_issuer(&identity.issuer).1 == issuer);
                 participant.external_id = identity.map(|identity| identity.subject);

@@ -74,9 +74,8 @@ impl Admission {
 
     async fn decide(&self, addition: &Addition, needs_consent: bool) -> Result<Verdict, Error> {
         let (host, Addition { sender, room, workspace, .. }) = (&self.blocks.host, addition);
-        // Rooms of the server API and of imports have derived ids.
-        let is_managed = !room.is_client_generated() && !room.is_direct();
-        if addition.creates.is_some() && is_managed {
+        // The server API and imports create rooms with derived ids, and choose their first members.
+        if addition.creates.is_some() && !room.is_client_generated() && !room.is_direct() {
             return Ok(Ok(()));
         }
         let entry = Entry { sender: *sender, room: *room, workspace: *workspace, users: &addition.users, creates: addition.creates };
@@ -86,7 +85,7 @@ impl Admission {
         if addition.creates.is_some() && !self.has_space(*sender, ROOMS_MAX).await? {
             return Ok(Err(RequestError::new(ErrorCode::Forbidden, "you are in too many rooms; leave some first")));
         }
-        let needs_consent = needs_consent && !is_managed && !addition.users.is_empty() && !host.is_bot(*sender).await?;
+        let needs_consent = needs_consent && !addition.users.is_empty() && !host.is_bot(*sender).await?;
         let senders_rooms = if needs_consent { host.joined_rooms(*sender).await? } else { Vec::new() };
         let mut strangers = Vec::new();
         for users in addition.users.chunks(USERS_AT_ONCE) {

@@ -7,7 +7,7 @@ use schema::authz::{Action, Block, Denial, Denials, Impact, PostingMode, Restric
 use schema::record::RequestState;
 use schema::refusal::{Reason, RequestError};
 use schema::rest::{PostingLimits, Sanction, SanctionKind};
-use schema::{RoomId, UserId};
+use schema::{ErrorCode, RoomId, UserId};
 
 use super::SERVER;
 use super::blocks::Lists;
@@ -108,6 +108,17 @@ impl RestrictionSource for Enforcer {
     fn customer_workspaces(&self, user: UserId, rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {
         let tenants = self.tenants.clone();
         Box::pin(async move { tenants.customer_workspaces(user, rooms).await })
+    }
+
+    fn declined_rooms(&self, user: UserId) -> BoxFuture<'_, Result<Vec<RoomId>, ErrorCode>> {
+        Box::pin(async move {
+            if !self.host.is_upgraded() {
+                return Ok(Vec::new());
+            }
+            let lists = self.blocks.lists.get(user.0).await.map_err(|error| error.code)?;
+            let declined = lists.requests.iter().filter(|request| request.state == RequestState::Declined && request.room.is_direct());
+            Ok(declined.map(|request| request.room).collect())
+        })
     }
 }
 

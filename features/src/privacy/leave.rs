@@ -19,7 +19,9 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
         return Ok(());
     }
     if view.kind == RoomKind::Direct {
-        return if view.peer(user) == Some(UserId::ASSISTANT) { delete_answers(host, room, view.head).await } else { Ok(()) };
+        let Some(peer) = view.peer(user) else { return Ok(()) };
+        let is_bot = peer == UserId::ASSISTANT || host.is_bot(peer).await?;
+        return if is_bot { delete_answers(host, room, view.head).await } else { Ok(()) };
     }
     // A refusal fails the step, and the retry decides again from current state.
     let (submit, is_deleted) = (|act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act), host.is_deleted(room).await?);
@@ -45,7 +47,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
     Ok(())
 }
 
-/// The answers in a private chat with the assistant repeat what the user told it.
+/// The answers in a private chat with the assistant or another bot repeat what the user told it.
 async fn delete_answers(host: &Host, room: RoomId, head: u64) -> anyhow::Result<()> {
     for from in (1..=head).step_by(PAGE) {
         let events = host.events(room, from, head.min(from + PAGE as u64 - 1)).await?;

@@ -10,8 +10,8 @@ use serde::Serialize;
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep_until};
 
-use crate::Host;
 use crate::moderation::Moderation;
+use crate::{Error, Host};
 
 /// The first text is sent at once, and later text in batches, so that a fast writer cannot flood a large room.
 const SIGNAL_INTERVAL: Duration = Duration::from_millis(80);
@@ -116,12 +116,21 @@ impl<F: Frame, I> Live<F, I> {
             }
             if text.len() > checked && Instant::now() >= next_signal {
                 // A match only pauses the stream, because an unfinished word can match a rule that the whole word does not.
-                if self.is_private || moderation.allows_text(author, self.room, text.as_str()).await.unwrap_or(false) {
+                if self.is_private || self.may_show(moderation, author, text.as_str()).await.unwrap_or(false) {
                     self.publish(text.as_str(), None);
                 }
                 (checked, next_signal) = (text.len(), Instant::now() + SIGNAL_INTERVAL);
             }
         }
+    }
+
+    async fn may_show(&self, moderation: &Moderation, author: UserId, text: &str) -> Result<bool, Error> {
+        Ok(moderation.allows_text(author, self.room, text).await? && !self.is_encrypted().await?)
+    }
+
+    /// Signals are plaintext, so encrypting the room must end the stream. The owner answers from memory.
+    pub async fn is_encrypted(&self) -> Result<bool, store::Error> {
+        Ok(self.host.cached_room(self.room).await?.is_some_and(|view| view.encrypted_since.is_some()))
     }
 }
 

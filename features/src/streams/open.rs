@@ -111,14 +111,15 @@ impl Streams {
         }
     }
 
-    /// Returns when the room has moved, where the bot can continue, or when the bot is deleted or may no longer post.
+    /// Returns when the room has moved, where the bot can continue, or when it is encrypted or the bot may no longer post.
     async fn supervise(&self, live: &Arc<BotStream>) {
         loop {
             sleep(RECHECK_INTERVAL).await;
             if !self.host.owns(live.room) {
                 return;
             }
-            if self.is_refused(live.user, live.room).await || !self.registry.is_bot(live.user) {
+            let is_encrypted = live.is_encrypted().await.unwrap_or(false);
+            if is_encrypted || self.is_refused(live.user, live.room).await || !self.registry.is_bot(live.user) {
                 self.end(live, StreamOutcome::Cancelled);
                 return;
             }

@@ -14,6 +14,7 @@ mod labels;
 mod moderation;
 mod notify;
 mod push_budget;
+mod reads;
 mod retention;
 mod room_list;
 mod room_types;

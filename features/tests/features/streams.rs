@@ -159,3 +159,20 @@ fn a_room_type_that_denies_posting_ends_a_stream_and_refuses_new_ones() {
     until("the stream ends", || scene.visible().is_empty());
     assert_eq!((scene.call(json!({ "open": {} })), scene.stored()), (Err(ErrorCode::Forbidden), Vec::new()));
 }
+
+#[test]
+fn encrypting_the_room_ends_a_stream_before_it_shows_more_text() {
+    let scene = Scene::start(1, NEVER);
+    let id = scene.call(json!({ "open": { "text": "Half an" } })).unwrap().id;
+    until("the text shows", || scene.visible() == ["Half an"]);
+    let Process { host, runtime, .. } = &scene.cluster.nodes[0];
+    runtime.block_on(submit(host, scene.owner, scene.room, RoomCommand::EnableEncryption)).unwrap();
+    let appended = scene.call(json!({ "append": { "id": id, "text": " answer" } }));
+    assert!(matches!(appended, Ok(_) | Err(ErrorCode::NotFound)), "{appended:?}");
+    until("the stream ends", || {
+        let visible = scene.visible();
+        assert!(visible.iter().all(|text| text == "Half an"), "{visible:?}");
+        visible.is_empty()
+    });
+    assert_eq!((scene.call(json!({ "open": {} })), scene.stored()), (Err(ErrorCode::Forbidden), Vec::new()));
+}

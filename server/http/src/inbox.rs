@@ -5,21 +5,21 @@ use std::sync::Arc;
 
 use actors::history::{AnnotatedMessages, PageStart};
 use actors::node::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
-use axum::Json;
 use axum::extract::State;
-use axum::http::{HeaderMap, StatusCode};
+use axum::http::StatusCode;
+use axum::{Extension, Json};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use features::inbox::{ExternalIds, HiddenRooms, Selection, finish, participants, stored_room_data};
-use features::server_api::KEY_PREFIX;
+use features::inbox::{HiddenRooms, Selection, Viewer, finish, participants_for, stored_room_data};
 use futures_util::future::try_join_all;
 use schema::rest::{ApiScope, FullInboxPage, FullInboxRoom, InboxRoom, RoomLabels, Transcript, UnreadCount, UnreadCounts};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::integration::ServerKey;
+use super::integration::acting::Acting;
 use super::messages::require_applications;
-use super::request::{Body, Caller, Params, QueryParams, bearer, page_limit};
+use super::request::{Body, Caller, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem, ServerApi};
 
@@ -44,7 +44,7 @@ pub async fn list(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(api): Api,
-    headers: HeaderMap,
+    acting: Option<Extension<Acting>>,
     QueryParams(params): QueryParams<InboxParams>,
 ) -> Result<Json<FullInboxPage>, Problem> {
     http.require_upgrade()?;
@@ -56,7 +56,7 @@ pub async fn list(
     let query = InboxQuery { after: parse_cursor(&cursor)?, limit: page_limit(limit)?, kind, workspace, archived, unread };
     let selection = Selection::load(&api.host, who.user, &labels, hidden).await?;
     let (entries, next) = http.0.node.selected_inbox(who.user, query, &selection).await?;
-    let rooms = describe(&http, &api, entries, who.user, visible_ids(&headers, who.user)).await?;
+    let rooms = describe(&http, &api, entries, who.user, viewer_of(who.user, acting)).await?;
     Ok(Json(FullInboxPage { rooms, cursor: next.map(format_cursor) }))
 }
 
@@ -65,7 +65,7 @@ async fn describe(
     api: &ServerApi,
     entries: Vec<InboxEntry>,
     user: UserId,
-    visible: ExternalIds,
+    viewer: Viewer,
 ) -> Result<Vec<FullInboxRoom>, Problem> {
     let mut previews = Vec::new();
     for batch in entries.chunks(CONCURRENT_PREVIEWS) {
@@ -76,7 +76,7 @@ async fn describe(
     for (last, members) in &previews {
         users.extend(last.messages.iter().map(|message| message.user).chain(members.iter().copied()));
     }
-    let users = participants(&api.host, users, visible, &api.issuer).await?;
+    let users = participants_for(&api.host, viewer, users, &api.issuer).await?;
     let ids: Vec<RoomId> = entries.iter().map(|entry| entry.state.room).collect();
     let data = stored_room_data(&api.host, &ids).await?;
     let rooms = entries.into_iter().zip(previews).zip(data).map(|((entry, (last, members)), data)| FullInboxRoom {
@@ -171,11 +171,11 @@ pub async fn transcript(
     State(http): State<Http>,
     Caller(who): Caller,
     Service(api): Api,
-    headers: HeaderMap,
+    acting: Option<Extension<Acting>>,
     Params(room): Params<RoomId>,
     QueryParams(params): QueryParams<TranscriptParams>,
 ) -> Result<Json<Transcript>, Problem> {
-    read_transcript(&http, &api, room, params, Some(who.user), visible_ids(&headers, who.user)).await.map(Json)
+    read_transcript(&http, &api, room, params, Some(who.user), viewer_of(who.user, acting)).await.map(Json)
 }
 
 pub async fn server_transcript(
@@ -186,7 +186,7 @@ pub async fn server_transcript(
     QueryParams(params): QueryParams<TranscriptParams>,
 ) -> Result<Json<Transcript>, Problem> {
     key.require(ApiScope::Messages)?;
-    read_transcript(&http, &api, room, params, None, ExternalIds::All).await.map(Json)
+    read_transcript(&http, &api, room, params, None, Viewer::Key(key.workspace())).await.map(Json)
 }
 
 async fn read_transcript(
@@ -195,7 +195,7 @@ async fn read_transcript(
     room: RoomId,
     params: TranscriptParams,
     member: Option<UserId>,
-    visible: ExternalIds,
+    viewer: Viewer,
 ) -> Result<Transcript, Problem> {
     http.require_upgrade()?;
     let start = match (params.before, params.after) {
@@ -207,13 +207,12 @@ async fn read_transcript(
     let limit = page_limit(params.limit)?;
     let AnnotatedMessages { messages, annotations, head, before, after } = http.0.node.transcript(member, room, start, limit).await?;
     let authors = messages.iter().map(|message| message.user).collect();
-    let users = participants(&api.host, authors, visible, &api.issuer).await?;
+    let users = participants_for(&api.host, viewer, authors, &api.issuer).await?;
     Ok(Transcript { messages: finish(&messages, &annotations, member, &users), head, before, after })
 }
 
-/// The request must be authenticated already.
-fn visible_ids(headers: &HeaderMap, user: UserId) -> ExternalIds {
-    if bearer(headers).is_some_and(|token| token.starts_with(KEY_PREFIX)) { ExternalIds::All } else { ExternalIds::Only(user) }
+fn viewer_of(user: UserId, acting: Option<Extension<Acting>>) -> Viewer {
+    acting.map_or(Viewer::User(user), |Extension(acting)| Viewer::Key(acting.workspace))
 }
 
 fn format_cursor((at, room): InboxPosition) -> String {

@@ -75,6 +75,19 @@ test('a limited key can add a shared member of its workspace to rooms, but canno
   expect(outcome(await send(staff, `PUT /rooms/${room}/members/${bob.id}`, {}))).toBe('not_a_contact');
 });
 
+test("a limited key reads only its own tenant's external ids, also when it acts as a user", async () => {
+  const [staff, ann] = [await appUser(root, 'foreign-id'), await appUser(a.key, 'own-id')];
+  await root.ask(`POST /server/rooms/${a.workspace}/members`, { add: [{ user: staff.id }] });
+  const room = await appRoom(a.key, 'external ids', [staff, ann]);
+  for (const { id } of [staff, ann]) await root.ask('POST /server/messages', { room, user: id, text: 'hello' });
+  const externalIds = (body: unknown): string[] => [...new Set(JSON.stringify(body).match(/(?<="external_id":")\w+-id/g))].sort();
+  expect(externalIds(await root.ask(`GET /server/rooms/${room}/transcript`))).toEqual(['foreign-id', 'own-id']);
+  expect(externalIds(await a.key.ask(`GET /server/rooms/${room}/transcript`))).toEqual(['own-id']);
+  for (const route of [`GET /rooms/${room}/transcript`, 'GET /inbox']) {
+    await expect.poll(async () => externalIds(await send(a.key, route, undefined, { 'hubbub-user': ann.id }))).toEqual(['own-id']);
+  }
+});
+
 test('an administrator creates limited keys, which cannot have server-wide scopes', async () => {
   const create = (fields: object) => admin.ask('POST /admin/api-keys', { name: 'tenant', scopes: ['rooms'], workspace: 'a', ...fields });
   expect(await create({})).toMatchObject({ key: { workspace: a.workspace } });

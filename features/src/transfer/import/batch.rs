@@ -50,6 +50,7 @@ impl BatchWriter {
         if self.members.insert(user) {
             for room in [&mut self.workspace, &mut self.channel] {
                 if self.host.roles(room.id, &[user]).await? == [None] {
+                    crate::moderation::waive_request(&self.host, user, room.id).await?;
                     room.change(self.owner, RoomCommand::Invite { user }).await?;
                 }
             }

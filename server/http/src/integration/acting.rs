@@ -7,7 +7,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use hubbub_auth::Identity;
 use schema::routes::Route;
-use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, UserId};
+use schema::{DeviceId, ErrorCode, IntegrationId, LoginId, RoomId, UserId};
 
 use super::external::{self, Resolver};
 use super::{ServerKey, api_key, users};
@@ -21,6 +21,8 @@ const HEADER: HeaderName = HeaderName::from_static("hubbub-user");
 pub struct Acting {
     pub key: IntegrationId,
     pub user: UserId,
+    /// The tenant to which the request is limited.
+    pub workspace: Option<RoomId>,
 }
 
 pub async fn authenticate(State(http): State<Http>, request: Request, next: Next) -> Result<Response, Problem> {
@@ -56,7 +58,7 @@ async fn prepare(http: &Http, route: &Route, parts: &mut Parts) -> Result<(), Pr
     check_user(http, &key, user).await?;
     resolver.rewrite_path(route, parts).await?;
     parts.extensions.insert(Identity { user, login: LoginId::default(), device: DeviceId::default() });
-    parts.extensions.insert(Acting { key: key.0.id, user });
+    parts.extensions.insert(Acting { key: key.0.id, user, workspace: key.workspace() });
     Ok(())
 }
 
