@@ -23,6 +23,20 @@ impl MessageBatches {
         self.0.entry(to).or_default().push(message);
     }
 
+    /// Limits each node's messages to `bytes_max`, keeping those with the lowest keys. Returns the others.
+    pub fn take_excess<K: Ord>(&mut self, bytes_max: usize, key: impl Fn(&PeerMessage) -> K) -> Vec<PeerMessage> {
+        let mut excess = Vec::new();
+        for messages in self.0.values_mut().filter(|messages| messages.iter().map(size_bound).sum::<usize>() > bytes_max) {
+            messages.sort_by_cached_key(&key);
+            let mut bytes = 0;
+            excess.extend(messages.extract_if(.., |message| {
+                bytes += size_bound(message);
+                bytes > bytes_max
+            }));
+        }
+        excess
+    }
+
     /// A node that does not understand batches gets the messages one by one.
     pub fn send(self, peers: &Peers, understands_batches: impl Fn(NodeId) -> bool) {
         for (node, messages) in self.0 {
@@ -84,6 +98,17 @@ mod tests {
     fn statuses_with_many_rooms_are_split_by_size() {
         let frames = split_into_frames([10, 20_000, 20_000, 10, 40_000, 10].map(status).into());
         assert_eq!(frames.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2, 1, 1]);
+    }
+
+    #[test]
+    fn excess_is_taken_per_node_and_by_key() {
+        let online = |count| PeerMessage::Online { room: RoomId::default(), count };
+        let mut batches = MessageBatches::default();
+        [(1, 7), (1, 9), (1, 3), (2, 8), (2, 9)].into_iter().for_each(|(node, count)| batches.add(NodeId(node), online(count)));
+        let key = |message: &PeerMessage| if let PeerMessage::Online { count, .. } = message { *count } else { 0 };
+        assert_eq!(batches.take_excess(2 * MESSAGE_BYTES_MAX, key), [online(9)]);
+        assert_eq!(batches.0[&NodeId(1)], [online(3), online(7)]);
+        assert_eq!(batches.0[&NodeId(2)].len(), 2);
     }
 
     #[test]

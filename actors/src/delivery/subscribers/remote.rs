@@ -283,7 +283,7 @@ impl Subscribers {
         for shard in &self.shards {
             shard.lock().retain(|room, entry| !is_affected(*room) || self.resubscribe_room(reader, *room, entry, &mut batches));
         }
-        batches.send(&self.peers, understands_batches);
+        self.send_requests(batches, understands_batches);
     }
 
     /// Returns whether the room's entry is still needed.

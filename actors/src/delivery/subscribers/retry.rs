@@ -3,14 +3,21 @@
 //! Invariant: a room is queued from the moment that it has a new request until a check finds it confirmed by a linked owner. The other
 //! rooms are visited only when a link has been lost.
 
+use std::cmp::Reverse;
+
 use cluster::NodeId;
+use schema::peer::PeerMessage;
 use schema::server::Behind;
 use schema::{RoomId, ServerEvent};
 use store::locks::{NodeMutex, Sharded};
 
 use super::Subscribers;
 use super::remote::RemoteEntry;
+use super::remote_state::RetryTimer;
 use crate::routing::MessageBatches;
+
+/// The requests that one owner is sent at once, about 12,000. A burst that overflows the link's queue resets the link, which repeats it.
+const BURST_BYTES_MAX: usize = 6 << 20;
 
 #[derive(Default)]
 pub(super) struct Retries {
@@ -56,9 +63,26 @@ impl Subscribers {
     pub(crate) fn retry_subscriptions_batched(&self, understands_batches: impl Fn(NodeId) -> bool) {
         let mut batches = MessageBatches::default();
         let reported = self.check_subscriptions(&self.peers.linked_nodes(), &mut batches);
-        batches.send(&self.peers, understands_batches);
+        self.send_requests(batches, understands_batches);
         if reported > 0 {
             tracing::warn!(rooms = reported, "rooms receive no events from their owners; told their clients that they are behind");
+        }
+    }
+
+    /// Sends subscription requests. If an owner has too many, the rooms that have been idle for longest wait for the next check.
+    pub(super) fn send_requests(&self, mut batches: MessageBatches, understands_batches: impl Fn(NodeId) -> bool) {
+        let excess = batches.take_excess(BURST_BYTES_MAX, |message| match message {
+            PeerMessage::Follow { view: Some(view), .. } => Reverse(view.at),
+            _ => Reverse(u64::MAX),
+        });
+        batches.send(&self.peers, understands_batches);
+        for message in excess {
+            if let PeerMessage::Follow { room, .. } = message
+                && let Some(remote) = self.shard(room).lock().get_mut(&room).and_then(|entry| entry.remote.as_deref_mut())
+            {
+                remote.retry = RetryTimer::default();
+                remote.skips_next_retry = false;
+            }
         }
     }
 
