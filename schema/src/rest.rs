@@ -50,6 +50,7 @@ mod notify;
 mod people;
 mod previews;
 mod privacy;
+mod profile_reports;
 mod room_types;
 mod rules;
 mod search;
@@ -79,6 +80,8 @@ pub use notify::*;
 pub use people::*;
 pub use previews::*;
 pub use privacy::*;
+#[doc(hidden)]
+pub use profile_reports::*;
 #[doc(hidden)]
 pub use room_types::*;
 pub use rules::*;

@@ -290,7 +290,9 @@ impl Core {
     }
 
     fn review(&self, undecided: &UndecidedRequest, event: Arc<Event>, is_provisional: bool, policy: Option<&dyn Policy>) -> Decision {
-        let Some(policy) = policy else { return Decision::Admit(event) };
+        // The policy cannot tell an imported reaction from a new one.
+        let is_imported = matches!(undecided.request.act, RoomCommand::ImportReaction { .. });
+        let Some(policy) = policy.filter(|_| !is_imported) else { return Decision::Admit(event) };
         let mut is_moderator = None;
         loop {
             match policy.rule(&Candidate { event: &event, room: &self.state, is_moderator, is_provisional }) {

@@ -17,7 +17,7 @@ use super::restrictions::limits;
 use super::room_types::RoomTypes;
 use super::rules::{History, Post};
 use super::scope::Scope;
-use super::{Blocks, SERVER, Settings};
+use super::{Blocks, Reported, SERVER, Settings};
 use crate::audit::Audit;
 use crate::platform::host::access::{Candidate, Load, Policy, Review, Ruling, Subject};
 use crate::tenants::Tenants;
@@ -26,7 +26,7 @@ use crate::{Error, Host, now_ms};
 const SENDERS_TRACKED: usize = 50_000;
 
 /// An error ends the review with that result.
-type Check = Result<(), Ruling>;
+pub type Check = Result<(), Ruling>;
 /// The room's workspace or tenant, if any, and the server.
 pub type Scopes = [Option<(RoomId, Arc<Scope>)>; 2];
 
@@ -92,9 +92,15 @@ impl Enforcer {
         let added = |workspace, users, creates| Addition { sender: event.user, room: event.room, workspace, users, creates };
         match &event.body {
             EventBody::Created { kind, settings, members, .. } => {
+                // Rooms of the server API and of imports have derived ids. A refused room must cause no request and no flag.
+                let check_names =
+                    |flags| if event.room.is_client_generated() { self.check_names(candidate, settings, flags, now) } else { Ok(()) };
+                check_names(false)?;
                 let users = members.iter().map(|member| member.user).filter(|user| *user != event.user).collect();
                 self.admit(added(settings.workspace, users, Some(*kind)), needs_consent)?;
+                check_names(true)?;
             }
+            EventBody::Settings(settings) => self.check_names(candidate, settings, true, now)?,
             EventBody::Member { user, role: Some(_), .. } if *user != event.user && room.members.role(*user).is_none() => {
                 self.admit(added(room.settings.workspace, vec![*user], None), needs_consent)?;
             }
@@ -110,7 +116,9 @@ impl Enforcer {
             if needs_consent || room.kind == Some(RoomKind::Direct) {
                 self.answer_request(event.room, event.user, RequestState::Accepted, now)?;
             }
-            self.check_rules(candidate, &post, &scopes)?;
+            self.check_rules(&post, &scopes, candidate.is_provisional, Some(event.seq))?;
+        } else if let EventBody::React { emoji, on: true, .. } = &event.body {
+            self.check_rules(&Post::other(event.room, event.user, event.cmid, emoji), &scopes, candidate.is_provisional, None)?;
         }
         if event.body.is_message() && limits(&scopes, event.room, event.user).is_some() {
             self.last_posts.insert((event.room, event.user), (now, event.cmid));
@@ -135,7 +143,7 @@ impl Enforcer {
         })
     }
 
-    fn scopes(&self, workspace: Option<RoomId>, now: u64) -> Result<Scopes, Load> {
+    pub(super) fn scopes(&self, workspace: Option<RoomId>, now: u64) -> Result<Scopes, Load> {
         let scope = |id: RoomId| match self.settings.cache.peek(id.0, now) {
             Some(scope) => Ok((id, scope)),
             None => {
@@ -176,7 +184,8 @@ impl Enforcer {
         Err(wait(async move { blocks.answer(user, room, answer).await }))
     }
 
-    fn check_rules(&self, candidate: &Candidate<'_>, post: &Post<'_>, scopes: &Scopes) -> Check {
+    /// A provisional refusal has no side effects. `flag_at` is the seq of the event, if rules may flag the text.
+    pub(super) fn check_rules(&self, post: &Post<'_>, scopes: &Scopes, is_provisional: bool, flag_at: Option<u64>) -> Check {
         // Otherwise any user could silence the assistant for everyone by making it break a rule.
         let is_accountable = post.user != UserId::ASSISTANT;
         let (mut matched, mut histories) = (Vec::<(RoomId, &ModerationRule)>::new(), Vec::new());
@@ -185,7 +194,7 @@ impl Enforcer {
             let Some(mut hits) = rules.try_scan(post.text) else {
                 return Err(wait(rules.clone().scan_in_background(post.text.to_owned())));
             };
-            if is_accountable && rules.floods.is_active() {
+            if rules.floods.is_active() && is_accountable && post.seq > 0 {
                 let (history, sample) = (self.history(*id, post.user), post.sample());
                 rules.floods.scan(&sample, &history.lock(), &mut hits);
                 histories.push((rules, history, sample));
@@ -193,11 +202,11 @@ impl Enforcer {
             matched.extend(rules.applicable(hits, post).into_iter().map(|rule| (*id, rule)));
         }
         match matched.iter().rev().max_by_key(|(_, rule)| rule.action) {
-            Some(&(scope, rule)) if is_accountable && rule.action == RuleAction::Timeout && !candidate.is_provisional => {
+            Some(&(scope, rule)) if is_accountable && rule.action == RuleAction::Timeout && !is_provisional => {
                 return Err(self.time_out(scope, post.user, rule));
             }
             Some(&(_, rule)) if rule.action != RuleAction::Flag => {
-                super::telemetry::refused("rule").increment(u64::from(!candidate.is_provisional));
+                super::telemetry::refused("rule").increment(u64::from(!is_provisional));
                 let message = format!("{}: {}", Reason::RULE_MESSAGE, reason_of(rule));
                 return Err(Ruling::Deny(RequestError::forbidden(Reason::ModerationRule, message)));
             }
@@ -207,15 +216,12 @@ impl Enforcer {
             rules.floods.remember(sample, &mut history.lock());
         }
         for group in matched.chunk_by(|a, b| a.0 == b.0) {
+            // Nodes of 0.3.0 can show and resolve only the reports of messages.
+            let Some(event) = flag_at.filter(|_| post.seq > 0 || !self.host.has_older_nodes()) else { break };
             let rules = group.iter().filter_map(|(_, rule)| rule.id).collect();
-            self.flags.push(Flag {
-                scope: group[0].0,
-                rules,
-                room: post.room,
-                event: candidate.event.seq,
-                cmid: post.cmid,
-                message: post.seq,
-            });
+            let text = (post.seq == 0).then(|| post.text.to_owned());
+            let reported = Reported { scope: group[0].0, room: post.room, seq: post.seq, author: post.user, context_to: 0, text };
+            self.flags.push(Flag { reported, rules, event, cmid: post.cmid });
         }
         Ok(())
     }

@@ -13,8 +13,9 @@ use crate::platform::{current, rows};
 
 const VERSIONS_MAX: usize = 10;
 
+/// Text other than a message is stored under its author's id, where their erasure finds it.
 fn empty(report: ReportId, room: RoomId, seq: u64, author: UserId) -> ReportEvidence {
-    ReportEvidence { room, seq, report, author, texts: Vec::new() }
+    ReportEvidence { room: if seq > 0 { room } else { RoomId(author.0) }, seq, report, author, texts: Vec::new() }
 }
 
 fn empty_for(report: &MessageReport) -> ReportEvidence {
@@ -27,17 +28,21 @@ impl Reports {
         Ok(rows::load(&self.host, empty_for(report)).await?.texts)
     }
 
-    pub(super) async fn keep_evidence(&self, report: ReportId, room: RoomId, seq: u64, author: UserId) -> Result<(), Error> {
+    pub(super) async fn text_of(&self, room: RoomId, seq: u64, author: UserId) -> Result<Option<String>, Error> {
         let (events, marks) = self.host.messages_at(room, &[seq]).await?;
         let message = events.first().and_then(|event| current::message_of(event, current::edits(&marks).get(&seq).copied()));
-        let Some(mut message) = message.filter(|message| message.text != schema::ciphertext::PLACEHOLDER) else { return Ok(()) };
+        let Some(mut message) = message.filter(|message| message.text != schema::ciphertext::PLACEHOLDER) else { return Ok(None) };
         // Another user's original is not copied, because their erasure would not find it.
         if let Some(original) = Box::pin(self.forwarded(room, seq)).await?.filter(|original| original.user == author) {
             append_quote(&mut message.text, &original.text);
         }
+        Ok(Some(message.text))
+    }
+
+    pub(super) async fn keep_evidence(&self, report: ReportId, room: RoomId, seq: u64, author: UserId, text: String) -> Result<(), Error> {
         let add = |row: &mut ReportEvidence| {
-            if row.texts.len() < VERSIONS_MAX && !row.texts.contains(&message.text) {
-                row.texts.push(message.text.clone());
+            if row.texts.len() < VERSIONS_MAX && !row.texts.contains(&text) {
+                row.texts.push(text.clone());
             }
         };
         rows::edit(&self.host, empty(report, room, seq, author), add).await?;

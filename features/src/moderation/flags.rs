@@ -1,12 +1,12 @@
-//! Files a report for each flagged message once it has committed. Posting does not wait, so a crash loses the flags in the queue.
+//! Files a report for each flagged text once it has committed. Posting does not wait, so a crash loses the flags in the queue.
 
 use std::time::Duration;
 
 use schema::id::RuleId;
-use schema::{Cmid, ErrorCode, RoomId};
+use schema::{Cmid, ErrorCode};
 use tokio::sync::mpsc;
 
-use super::Reports;
+use super::{Reported, Reports, SERVER};
 use crate::platform::retry::back_off;
 use crate::{Error, Host};
 
@@ -14,14 +14,11 @@ const QUEUED_MAX: usize = 10_000;
 const ATTEMPTS: u32 = 16;
 
 pub struct Flag {
-    pub scope: RoomId,
+    pub reported: Reported,
     pub rules: Vec<RuleId>,
-    pub room: RoomId,
-    /// The seq and id of the post or edit that matched.
+    /// The seq and id of the event that matched. A profile has none.
     pub event: u64,
     pub cmid: Cmid,
-    /// The seq of its message.
-    pub message: u64,
 }
 
 pub struct Flags(mpsc::Sender<Flag>);
@@ -45,7 +42,7 @@ pub fn start(host: Host, reports: Reports) -> Flags {
                         tokio::time::sleep(back_off(attempt, Duration::from_millis(5), Duration::from_secs(2))).await;
                     }
                     Err(error) if error.code != ErrorCode::NotFound => {
-                        tracing::warn!(room = %flag.room, seq = flag.message, %error, "cannot report a flagged message");
+                        tracing::warn!(room = %flag.reported.room, seq = flag.reported.seq, %error, "cannot report a flagged message");
                         break;
                     }
                     _ => break,
@@ -58,11 +55,13 @@ pub fn start(host: Host, reports: Reports) -> Flags {
 
 /// Errors: `Unavailable` until the seq has committed, `NotFound` if another event took it or the message is deleted.
 async fn file(host: &Host, reports: &Reports, flag: &Flag) -> Result<(), Error> {
-    if host.room(flag.room).await?.is_none_or(|view| view.head < flag.event) {
+    let Reported { scope, room, seq, .. } = flag.reported;
+    if room != SERVER && host.room(room).await?.is_none_or(|view| view.head < flag.event) {
         return Err(ErrorCode::Unavailable.into());
     }
-    if host.events(flag.room, flag.event, flag.event).await?.first().is_none_or(|event| event.cmid != flag.cmid) {
+    if room != SERVER && host.events(room, flag.event, flag.event).await?.first().is_none_or(|event| event.cmid != flag.cmid) {
         return Err(ErrorCode::NotFound.into());
     }
-    reports.file(flag.scope, flag.room, flag.message, None, &flag.rules).await.map(drop)
+    let reported = if seq > 0 { reports.message(scope, room, seq).await? } else { flag.reported.clone() };
+    reports.file(reported, None, &flag.rules).await.map(drop)
 }

@@ -17,6 +17,7 @@ mod dry_run;
 mod enforce;
 mod evidence;
 mod flags;
+mod published;
 mod report_queue;
 mod reports;
 mod requests;
@@ -27,7 +28,6 @@ pub mod rules;
 mod scope;
 mod scope_items;
 mod settings;
-mod streamed;
 mod telemetry;
 
 use std::sync::Arc;
@@ -38,6 +38,8 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 pub use self::audit_names::AuditNames;
 pub use self::blocks::Blocks;
 use self::enforce::Enforcer;
+#[doc(hidden)]
+pub use self::reports::Reported;
 pub use self::reports::Reports;
 pub use self::requests::waive_request;
 use self::room_types::RoomTypes;
@@ -58,7 +60,7 @@ pub struct Moderation {
     pub tenants: Tenants,
     #[doc(hidden)]
     pub room_types: RoomTypes,
-    _enforcer: Arc<Enforcer>,
+    enforcer: Arc<Enforcer>,
 }
 
 impl Moderation {
@@ -77,7 +79,7 @@ impl Moderation {
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
         let room_types = enforcer.room_types.clone();
-        Self { host: host.clone(), settings, reports, blocks, tenants, room_types, _enforcer: enforcer }
+        Self { host: host.clone(), settings, reports, blocks, tenants, room_types, enforcer }
     }
 
     #[deprecated(since = "0.3.0", note = "use `Host::permit`")]

@@ -1,4 +1,4 @@
-//! Reports of messages. A report holds ids, and its context is read from history. Only `evidence` copies text.
+//! Reports of messages, profiles and room names. A report holds ids, and its context is read from history. Only `evidence` copies text.
 
 use std::sync::Arc;
 
@@ -24,6 +24,19 @@ const REPORTERS_MAX: usize = 100;
 const CONTEXT_EVENTS: u64 = 20;
 const CONTEXT_MESSAGES: usize = 3;
 
+/// What a report is about. With `seq` 0 it is the room's name or a request to join it, or the author's profile if `room` is [`SERVER`].
+#[doc(hidden)]
+#[derive(Clone)]
+pub struct Reported {
+    pub scope: RoomId,
+    pub room: RoomId,
+    pub seq: u64,
+    pub author: UserId,
+    pub context_to: u64,
+    /// The evidence.
+    pub text: Option<String>,
+}
+
 #[derive(Clone)]
 pub struct Reports {
     pub(super) host: Host,
@@ -45,33 +58,34 @@ impl Reports {
             Some(workspace) if !escalate && !self.host.is_deleted(workspace).await? => workspace,
             _ => SERVER,
         };
-        let id = self.file(scope, room, seq, Some(&Reporter { user, category }), &[]).await?;
+        let id = self.file(self.message(scope, room, seq).await?, Some(&Reporter { user, category }), &[]).await?;
         if let Some(text) = text {
             revealed::add(&self.host, &self.get(id).await?, user, &text).await?;
         }
         Ok(id)
     }
 
-    /// Adds to the message's report, and reopens it if it was resolved.
-    pub(super) async fn file(
-        &self,
-        scope: RoomId,
-        room: RoomId,
-        seq: u64,
-        reporter: Option<&Reporter>,
-        rules: &[RuleId],
-    ) -> Result<ReportId, Error> {
+    pub(super) async fn message(&self, scope: RoomId, room: RoomId, seq: u64) -> Result<Reported, Error> {
         let head = self.host.room(room).await?.map_or(0, |view| view.head);
         let event = if (1..=head).contains(&seq) { self.host.events(room, seq, seq).await?.pop() } else { None };
         let author = event.filter(|event| event.body.is_message()).ok_or_else(|| Error::new(ErrorCode::NotFound, "no such message"))?.user;
-        let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &seq.to_be_bytes()]).0);
+        let text = self.text_of(room, seq, author).await?;
+        Ok(Reported { scope, room, seq, author, context_to: head.min(seq + CONTEXT_EVENTS), text })
+    }
+
+    /// Adds to the existing report, and reopens it if it was resolved.
+    #[doc(hidden)]
+    pub async fn file(&self, reported: Reported, reporter: Option<&Reporter>, rules: &[RuleId]) -> Result<ReportId, Error> {
+        let Reported { scope, room, seq, author, context_to, text } = reported;
+        let part = if seq > 0 { seq.to_be_bytes().to_vec() } else { author.as_bytes().to_vec() };
+        let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &part]).0);
         report_queue::check_capacity(&self.host, scope, id, reporter.is_some()).await?;
         if let Some(reporter) = reporter {
             open_reports(scope).claim(&self.host, reporter.user, id.0).await?;
         }
         // An author's own report must not use up the stored versions.
-        if reporter.is_none_or(|reporter| reporter.user != author) {
-            self.keep_evidence(id, room, seq, author).await?;
+        if let Some(text) = text.filter(|_| reporter.is_none_or(|reporter| reporter.user != author)) {
+            self.keep_evidence(id, room, seq, author, text).await?;
         }
         let change = |current: Option<MessageReport>| {
             let mut report = current.unwrap_or_else(|| MessageReport {
@@ -80,7 +94,7 @@ impl Reports {
                 room,
                 seq,
                 author,
-                context_to: head.min(seq + CONTEXT_EVENTS),
+                context_to,
                 created_at: now_ms(),
                 reporters: Vec::new(),
                 rules: Vec::new(),
@@ -153,7 +167,7 @@ impl Reports {
     }
 
     pub async fn resolve(&self, report: &MessageReport, by: UserId, outcome: ReportOutcome) -> Result<MessageReport, Error> {
-        if outcome == ReportOutcome::Deleted {
+        if outcome == ReportOutcome::Deleted && report.seq > 0 {
             self.delete_message(report, by).await?;
         }
         let change = |current: Option<MessageReport>| {

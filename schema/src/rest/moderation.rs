@@ -28,7 +28,7 @@ choices! {
     RuleSensitivity { Low, Medium, High }
     /// Why a user reports a message.
     ReportCategory { Spam, Harassment, Inappropriate, Other }
-    /// How a moderator closes a report. `deleted` also deletes the message.
+    /// How a moderator closes a report. `deleted` also deletes the message, or clears the profile or request.
     ReportOutcome { Dismissed, Handled, Deleted }
     /// A timed-out user can read but not write. A banned user loses access.
     SanctionKind { Timeout, Ban }
@@ -170,7 +170,8 @@ response_bodies! {
     Reporter { user: UserId, category: ReportCategory }
     /// How a report was closed.
     ReportResolution { outcome: ReportOutcome, by: UserId, at: u64 }
-    /// All reports of one message to one queue.
+    /// All reports of one message to one queue. If `seq` is 0, they are about a message request or a room's name instead, or about the
+    /// author's profile if `room` is the nil UUID.
     MessageReport {
         id: ReportId,
         /// Absent in the server's queue.

@@ -37,6 +37,14 @@ macro_rules! with_moderation_routes {
             operation("createReport", "moderation", Rate::Event, Access::Delegated(Action::Report), "Report a message")
             .request::<CreateReport>().response::<CreatedReport>().errors(&[NotFound, ReadOnly])
             .description("A channel's reports go to its workspace's moderators, all others to the server administrators.");
+        post "/v1/users/{user}/report" => moderation::profiles::report,
+            operation("reportProfile", "moderation", Rate::Event, Access::User, "Report a profile")
+            .request::<ReportUser>().response::<CreatedReport>().errors(&[NotFound, ReadOnly])
+            .description("Reports about a tenant's user go to the tenant's moderators, all others to the server administrators.");
+        post "/v1/me/requests/{room}/report" => moderation::requests::report,
+            operation("reportRequest", "moderation", Rate::Event, Access::User, "Report a message request")
+            .request::<ReportUser>().response::<CreatedReport>().errors(&[NotFound, ReadOnly])
+            .description("Moderators see the sender's profile, and the room's name, topic and first three messages.");
         get "/v1/reports" => moderation::reports::list,
             operation("reports", "moderation", Rate::Read, Access::Moderator, "List a report queue")
             .query(&[
@@ -53,6 +61,11 @@ macro_rules! with_moderation_routes {
             operation("resolveReport", "moderation", Rate::Event, Access::Moderator, "Close a report")
             .audited().request::<ResolveReport>().response::<MessageReport>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Only a workspace's owners, and administrators, can close a report about their own message.");
+
+        post "/v1/moderation/{scope}/profiles/{user}/clear" => moderation::profiles::clear,
+            operation("clearProfile", "moderation", Rate::Event, Access::Moderator, "Clear a user's profile")
+            .audited().request::<ClearProfile>().response::<Profile>().errors(&[Forbidden, NotFound, ReadOnly])
+            .description("Removes the display name, status and picture. A workspace can clear only the users of its own tenant.");
 
         get "/v1/moderation/{scope}/sanctions" => moderation::sanctions::list,
             operation("sanctions", "moderation", Rate::Read, Access::Moderator, "List timeouts and bans")

@@ -36,7 +36,10 @@ impl PersonalData for ProfileData {
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        Box::pin(async move { Ok(self.0.anonymize(user).await?) })
+        Box::pin(async move {
+            self.0.anonymize(user).await?;
+            self.0.erase_reported_profile(user).await
+        })
     }
 }
 

@@ -26,6 +26,7 @@ mod log_in;
 mod logins;
 mod mail;
 mod metrics;
+mod moderation;
 mod name;
 mod password;
 mod password_reset;
@@ -196,6 +197,7 @@ struct Inner {
     on_new_identity: OnceLock<external::OnNewIdentity>,
     notices: OnceLock<features::webhooks::Notices>,
     host: OnceLock<features::Host>,
+    moderation: OnceLock<features::moderation::Moderation>,
     directory: directory::Directory,
     creations: rows::StripedLock,
     shared_attempts: OnceLock<Arc<SharedAttempts>>,
@@ -238,6 +240,7 @@ impl Auth {
             on_new_identity: OnceLock::new(),
             notices: OnceLock::new(),
             host: OnceLock::new(),
+            moderation: OnceLock::new(),
             directory: directory::Directory::default(),
             creations: rows::StripedLock::default(),
             shared_attempts: OnceLock::new(),

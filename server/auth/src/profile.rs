@@ -62,7 +62,7 @@ impl Auth {
     }
 
     /// The write to the `User` row commits a rename. The row must be read before the name is claimed: see `is_abandoned`.
-    async fn set_names(&self, id: UserId, name: Option<&str>, display: Option<&str>) -> Result<(), Error> {
+    pub(super) async fn set_names(&self, id: UserId, name: Option<&str>, display: Option<&str>) -> Result<(), Error> {
         for attempt in 0..CONFLICT_RETRIES {
             let (user, version) = self.records().fetch::<User>(User::key_of(id)).await?.ok_or(Error::NotFound)?;
             let name = name.unwrap_or(&user.name).to_owned();

@@ -67,16 +67,16 @@ impl Auth {
 
     /// Creates an account regardless of the sign-up policy. The first account becomes an administrator.
     pub async fn add_user(&self, new: NewUser) -> Result<User, Error> {
-        self.add_user_with_id(new, true, || UserId(Uuid::now_v7())).await
+        self.add_user_with_id(new, false, || UserId(Uuid::now_v7())).await
     }
 
     pub(super) async fn add_signed_up_user(&self, new: NewUser, id: impl FnOnce() -> UserId) -> Result<User, Error> {
-        let promote_first = !self.is_setup_closed().await?;
-        self.add_user_with_id(new, promote_first, id).await
+        self.add_user_with_id(new, true, id).await
     }
 
     /// `id` is called after hashing, because the time in the id dates the claim.
-    async fn add_user_with_id(&self, new: NewUser, promote_first: bool, id: impl FnOnce() -> UserId) -> Result<User, Error> {
+    async fn add_user_with_id(&self, new: NewUser, is_sign_up: bool, id: impl FnOnce() -> UserId) -> Result<User, Error> {
+        let promote_first = !is_sign_up || !self.is_setup_closed().await?;
         name::check_username(&new.name)?;
         name::check_password(&new.name, &new.password)?;
         let mut display = name::check_display(&new.display)?;
@@ -88,6 +88,9 @@ impl Auth {
         }
         let password_hash = self.hash_password(&new.password).await?;
         let (id, created_at) = (id(), self.now());
+        if is_sign_up {
+            self.check_new_names(id, &[new.name.clone(), display.clone()]).await?;
+        }
         let Some(claim_version) = self.claim(&new.name, id).await? else { return Err(Error::NameTaken) };
         let first = self.claim(FIRST_USER, id).await?;
         let user =

@@ -105,7 +105,8 @@ impl From<auth::Error> for Problem {
             return code.into();
         }
         let detail = if let auth::Error::Store(_) = error { code.sentence().to_owned() } else { error.to_string() };
-        Self { retry_after_ms, ..Self::new(code, detail) }
+        let reason = if let auth::Error::Refused(..) = error { Reason::of(code, &detail) } else { None };
+        Self { code, detail, retry_after_ms, reason }
     }
 }
 

@@ -11,6 +11,7 @@ use schema::rest::{Affiliations, FullProfile, FullProfiles, Profile, ProfileChan
 use schema::{ErrorCode, RoomId, UserId, limits};
 use serde::Deserialize;
 
+use super::moderation::profiles;
 use super::request::{Body, Caller, QueryParams};
 use super::service::Service;
 use super::{Http, Problem, directory, tenants};
@@ -32,6 +33,10 @@ pub async fn change_me(
     }
     if body.status_until.is_some() {
         http.require_level(FeatureLevel::APPLICATIONS)?;
+    }
+    let texts = http.0.auth.published_by(who.user, &body).await?;
+    if !texts.is_empty() {
+        profiles::permit(&http, who.user, &texts).await?;
     }
     http.0.auth.change_profile(who.user, body).await?;
     me(State(http), Caller(who)).await

@@ -112,7 +112,8 @@ fn response_name(types: &Types, route: &Route) -> Option<String> {
 /// `None` for the document's default, the access token.
 fn security(route: &Route) -> Option<Value> {
     let user_only = matches!((route.method, route.path), ("get", "/v1/bots") | (_, "/v1/commands" | "/v1/rooms/{room}/commands"));
-    let user_only = user_only || route.path.starts_with("/v1/me/") || matches!(route.name, "createReport" | "dryRunModerationRules");
+    let user_only =
+        user_only || route.path.starts_with("/v1/me/") || matches!(route.name, "createReport" | "reportProfile" | "dryRunModerationRules");
     let accepts_key =
         route.tag == "webhooks" || (matches!(route.tag, "bots" | "moderation") && !user_only) || route.description.contains("` scope");
     match () {

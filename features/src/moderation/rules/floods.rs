@@ -12,10 +12,10 @@ use super::text::normalize;
 const HISTORY_MAX: usize = 128;
 const MENTIONS_COUNTED: usize = 128;
 
-/// A new message or an edit.
+/// A new message, an edit, or other text that a user publishes.
 pub struct Post<'a> {
     pub room: RoomId,
-    /// The seq of the message, also for an edit.
+    /// The seq of the message, also for an edit. 0 for other text, which flood rules ignore.
     pub seq: u64,
     pub user: UserId,
     pub cmid: Cmid,
@@ -32,6 +32,10 @@ impl<'a> Post<'a> {
             _ => return None,
         };
         Some(Self { room: event.room, seq, user: event.user, cmid: event.cmid, text, attachments, at })
+    }
+
+    pub fn other(room: RoomId, user: UserId, cmid: Cmid, text: &'a str) -> Self {
+        Self { room, user, cmid, text, seq: 0, attachments: &[], at: 0 }
     }
 
     pub fn sample(&self) -> Sample {

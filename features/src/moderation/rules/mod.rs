@@ -75,15 +75,11 @@ impl RuleSet {
     }
 
     /// The rules behind the hits, in list order, without those that exempt the sender or the room.
-    pub(super) fn applicable(&self, hits: Vec<usize>, post: &Post<'_>) -> Vec<&ModerationRule> {
-        self.applicable_to(hits, post.user, post.room)
-    }
-
-    pub(super) fn applicable_to(&self, mut hits: Vec<usize>, user: schema::UserId, room: schema::RoomId) -> Vec<&ModerationRule> {
+    pub(super) fn applicable(&self, mut hits: Vec<usize>, post: &Post<'_>) -> Vec<&ModerationRule> {
         hits.sort_unstable();
         hits.dedup();
         let rules = hits.into_iter().map(|index| &self.rules[index]);
-        rules.filter(|rule| !rule.exempt_users.contains(&user) && !rule.exempt_rooms.contains(&room)).collect()
+        rules.filter(|rule| !rule.exempt_users.contains(&post.user) && !rule.exempt_rooms.contains(&post.room)).collect()
     }
 
     fn scan_within(&self, text: &str, work_max: usize) -> Option<Vec<usize>> {

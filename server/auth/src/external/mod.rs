@@ -63,7 +63,9 @@ impl Auth {
             }
             return Err(Error::Again);
         };
-        if let Some(display) = names::display(external).filter(|display| *display != user.display) {
+        if let Some(display) = names::display(external).filter(|display| *display != user.display)
+            && self.allows_change(user.id, &display).await?
+        {
             user.display = self.change_display(user.id, &display).await?.display;
         }
         Ok((user, false))
@@ -89,11 +91,16 @@ impl Auth {
         {
             Box::pin(self.set_banned(id, true)).await?;
         }
+        let display = match names::display(external) {
+            Some(display) if self.allows_name(id, &display).await? => Some(display),
+            _ => None,
+        };
         for name in names::candidates(external, id) {
-            if self.claim(&name, id).await?.is_none() {
+            let is_allowed = name == names::unique(id) || self.allows_name(id, &name).await?;
+            if !is_allowed || self.claim(&name, id).await?.is_none() {
                 continue;
             }
-            let display = names::display(external).unwrap_or_else(|| name.clone());
+            let display = display.unwrap_or_else(|| name.clone());
             let user = User { id, name, display, admin: false, created_at: self.now(), last_seen: None };
             self.announce(id, features::webhooks::AccountChange::Created).await?;
             self.index_new_user(&user).await?;

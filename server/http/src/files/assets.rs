@@ -15,6 +15,7 @@ use serde::Deserialize;
 
 use super::transfer::FileBody;
 use crate::integration::ServerKey;
+use crate::moderation::profiles;
 use crate::request::{Caller, Params, QueryParams};
 use crate::service::Service;
 use crate::{Http, Problem, tenants};
@@ -66,7 +67,13 @@ async fn look_up<T: FromStr + Copy>(files: &Files, list: &str, scope: fn(T) -> A
     Ok(found)
 }
 
-pub async fn set_own(Caller(who): Caller, Service(files): Service<Files>, body: FileBody) -> Result<StatusCode, Problem> {
+pub async fn set_own(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(files): Service<Files>,
+    body: FileBody,
+) -> Result<StatusCode, Problem> {
+    profiles::permit(&http, who.user, &[]).await?;
     files.set_picture(who.user, AssetScope::UserPicture(who.user), body.length, body.content).await?;
     Ok(StatusCode::NO_CONTENT)
 }

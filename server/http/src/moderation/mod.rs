@@ -4,6 +4,7 @@ mod access;
 pub mod audit;
 pub mod blocks;
 pub mod engagement;
+pub mod profiles;
 pub mod reports;
 pub mod requests;
 pub mod rooms;

@@ -5,12 +5,14 @@ use axum::extract::State;
 use features::moderation::{Moderation, Reports, SERVER};
 use schema::authz::Action;
 use schema::id::ReportId;
-use schema::rest::{CreateReport, CreatedReport, MessageReport, MessageReports, ReportDetails, ResolveReport};
+use schema::rest::{
+    CreateReport, CreatedReport, MessageReport, MessageReports, ReportContext, ReportDetails, ReportOutcome, ResolveReport,
+};
 use schema::{ErrorCode, UserId};
 use serde::Deserialize;
 
 use super::access::Moderator;
-use super::audit;
+use super::{audit, profiles, requests};
 use crate::request::{Body, Caller, Params, QueryParams, page_limit};
 use crate::service::Service;
 use crate::{Http, Problem};
@@ -61,7 +63,13 @@ pub async fn context(
 ) -> Result<Json<ReportDetails>, Problem> {
     let report = authorized(&http, who, &moderation, id).await?;
     let reported = moderation.reports.evidence(&report).await?;
-    Ok(Json(ReportDetails { context: moderation.reports.context(Reports::seen_by(who.user, report)).await?, reported }))
+    let report = Reports::seen_by(who.user, report);
+    let context = if report.room == SERVER {
+        ReportContext { report, room_name: String::new(), messages: Vec::new(), revealed: false }
+    } else {
+        moderation.reports.context(report).await?
+    };
+    Ok(Json(ReportDetails { context, reported }))
 }
 
 pub async fn resolve(
@@ -74,10 +82,20 @@ pub async fn resolve(
     let report = authorized(&http, who, &moderation, id).await?;
     who.check(&http, report.workspace.unwrap_or(SERVER), Action::ResolveReport { own: report.author == who.user }).await?;
     audit::target("scope", report.workspace.map_or_else(|| "server".to_owned(), |workspace| workspace.to_string()));
-    audit::target("room", report.room);
-    audit::target("seq", report.seq);
+    if report.room != SERVER {
+        audit::target("room", report.room);
+    }
+    match report.seq {
+        0 => audit::target("subject", if report.room == SERVER { "profile" } else { "room" }),
+        seq => audit::target("seq", seq),
+    }
     audit::target("user", report.author);
     audit::target("outcome", format!("{:?}", body.outcome).to_lowercase());
+    if body.outcome == ReportOutcome::Deleted && report.room == SERVER {
+        profiles::clear_in(&http, who, &moderation, report.workspace.unwrap_or(SERVER), report.author, false).await?;
+    } else if body.outcome == ReportOutcome::Deleted && report.seq == 0 {
+        Box::pin(requests::clear(&http, &report)).await?;
+    }
     Ok(Json(Reports::seen_by(who.user, moderation.reports.resolve(&report, who.user, body.outcome).await?)))
 }
 

@@ -1,14 +1,25 @@
 //! The rooms that strangers added the caller to.
 
 use axum::Json;
+use axum::extract::State;
 use axum::http::StatusCode;
+use features::Host;
+use features::files::Files;
 use features::moderation::Blocks;
-use schema::RoomId;
-use schema::rest::RoomRequests;
+use schema::client::RoomCommand;
+use schema::event::SettingsUpdate;
+use schema::record::AssetScope;
+use schema::rest::{CreatedReport, MessageReport, ReportUser, RoomRequests};
+use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use uuid::Uuid;
 
-use crate::Problem;
-use crate::request::{Caller, Params};
+use super::profiles;
+use crate::request::{Body, Caller, Key, Params};
 use crate::service::Service;
+use crate::{Http, Problem};
+
+/// Replaces the cleared name of a channel or workspace, which must have one.
+const UNNAMED: &str = "unnamed";
 
 pub async fn list(Caller(who): Caller, Service(blocks): Service<Blocks>) -> Result<Json<RoomRequests>, Problem> {
     Ok(Json(RoomRequests { requests: blocks.requests(who.user).await? }))
@@ -22,4 +33,44 @@ pub async fn accept(Caller(who): Caller, Service(blocks): Service<Blocks>, Param
 pub async fn decline(Caller(who): Caller, Service(blocks): Service<Blocks>, Params(room): Params<RoomId>) -> Result<StatusCode, Problem> {
     blocks.decline(who.user, room).await?;
     Ok(StatusCode::NO_CONTENT)
+}
+
+pub async fn report(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(blocks): Service<Blocks>,
+    Params(room): Params<RoomId>,
+    Body(body): Body<ReportUser>,
+) -> Result<Json<CreatedReport>, Problem> {
+    let request = blocks.requests(who.user).await?.into_iter().find(|request| request.room == room);
+    let request = request.ok_or_else(|| Problem::new(ErrorCode::NotFound, "this room is not one of your requests"))?;
+    profiles::file(&http, who.user, request.from, Some(room), body).await.map(Json)
+}
+
+/// Declines a reported request for its reporters, and removes the room's name, topic and picture.
+pub(super) async fn clear(http: &Http, report: &MessageReport) -> Result<(), Problem> {
+    let (blocks, room) = (http.service::<Blocks>()?, report.room);
+    for reporter in &report.reporters {
+        // `NotFound` means that the reporter has accepted the request since.
+        if let Err(error) = blocks.decline(reporter.user, room).await
+            && error.code != ErrorCode::NotFound
+        {
+            return Err(error.into());
+        }
+    }
+    let host = Host::new(http.0.node.clone());
+    if room.is_direct() || host.is_deleted(room).await? {
+        return Ok(());
+    }
+    host.read_barrier(room).await?;
+    let view = http.view(room).await?;
+    let name = if view.kind == RoomKind::Group { "" } else { UNNAMED };
+    // An archived room accepts a change only while it is being restored.
+    let cleared = SettingsUpdate { name: Some(name.to_owned()), topic: Some(String::new()), public: None, archived: Some(false) };
+    let archived = view.settings.archived.then(|| SettingsUpdate { archived: Some(true), ..SettingsUpdate::default() });
+    for update in [Some(cleared), archived].into_iter().flatten() {
+        let key = Key::internal(Uuid::now_v7().to_string());
+        http.submit(UserId::SYSTEM, room, key, None, RoomCommand::UpdateSettings(Box::new(update))).await?;
+    }
+    Ok(http.service::<Files>()?.remove_picture(AssetScope::RoomPicture(room)).await?)
 }

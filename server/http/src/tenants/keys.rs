@@ -63,7 +63,7 @@ fn rule(route: &Route) -> Option<Rule> {
         "tenantStatus" | "updateTenant" | "eraseTenant" | "retention" | "updateRetention" => Rule::Own,
         "serverRooms" | "ensureRoom" | "changeMembers" => Rule::Members,
         "putSanction" | "bulkDelete" | "postingStatus" | "setPostingLimits" | "setServerRoomPicture" => Rule::Path,
-        "sanctions" | "liftSanction" | "auditLog" | "reports" | "report" | "resolveReport" => Rule::Scoped,
+        "sanctions" | "liftSanction" | "auditLog" | "reports" | "report" | "resolveReport" | "clearProfile" => Rule::Scoped,
         "defaultModerationRules" | "moderationRules" | "saveModerationRules" | "deleteModerationRule" => Rule::Scoped,
         _ => return None,
     })
