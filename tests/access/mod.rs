@@ -1,6 +1,7 @@
 //! Authorisation on running nodes: every request against every role, and the workspace cascade.
 
 mod cascade;
+mod leaks;
 mod matrix;
 
 use std::time::{Duration, Instant};
