@@ -1,6 +1,6 @@
 //! The ordered events of a room. The journal, history and clients all use the same type.
 //!
-//! Fields may only be added, with a default. An event is immutable, except that erasure replaces its body.
+//! Fields may only be added, with a default. An event is immutable, except that erasure and redaction replace its body.
 
 use serde::{Deserialize, Serialize};
 
@@ -102,7 +102,7 @@ pub struct Message {
     /// The import converted `text` to our Markdown. Other imported text may contain Slack's markup.
     #[serde(default, skip_serializing_if = "is_false")]
     pub converted: bool,
-    /// Whether the before-send hook changed what the author sent.
+    /// Whether this differs from what the author sent: the before-send hook changed it, or `text` is that of a later edit.
     #[serde(default, skip_serializing_if = "is_false")]
     pub rewritten: bool,
     /// The content of an end-to-end encrypted message. `text` is then a placeholder.

@@ -126,11 +126,27 @@ impl UserId {
 impl Cmid {
     const IMPORT_PREFIX: [u8; 3] = *b"imp";
     const LINK_PREFIX: [u8; 6] = *b"bylink";
+    const REDACTION_PREFIX: [u8; 6] = *b"redact";
 
     /// Marks the id of a `member` event as the use of its author's invitation link. The UUID version stays the same.
     pub fn into_link_join(self) -> Self {
+        self.with_prefix(&Self::LINK_PREFIX)
+    }
+
+    /// Marks the id of an edit that removes the message's earlier text. The UUID version stays the same.
+    #[doc(hidden)]
+    pub fn into_redaction(self) -> Self {
+        self.with_prefix(&Self::REDACTION_PREFIX)
+    }
+
+    #[doc(hidden)]
+    pub fn is_redaction(&self) -> bool {
+        self.as_bytes().starts_with(&Self::REDACTION_PREFIX)
+    }
+
+    fn with_prefix(self, prefix: &[u8]) -> Self {
         let mut bytes = *self.as_bytes();
-        bytes[..Self::LINK_PREFIX.len()].copy_from_slice(&Self::LINK_PREFIX);
+        bytes[..prefix.len()].copy_from_slice(prefix);
         Self::from_bytes(bytes)
     }
 

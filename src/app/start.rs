@@ -86,7 +86,7 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let startup = Startup { config, health, store, records, ephemeral, cluster };
     let auth = startup.open_auth().await?;
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
-    let actors = startup.start_actors(peers, prepared.queues()).await?;
+    let actors = startup.start_actors(peers, prepared.queues(), additions).await?;
     let (mut features, services) = startup.start_features(&actors, &auth, prepared.queues()).await?;
     if additions.is_signup_unset {
         auth.use_default_signup();
@@ -184,7 +184,7 @@ impl Startup<'_> {
     }
 
     /// Returns once this node serves its slots.
-    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>) -> anyhow::Result<Actors> {
+    async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>, additions: &Additions) -> anyhow::Result<Actors> {
         let Self { config, store, cluster: ClusterHandle { member, alone, .. }, .. } = self;
         let cache_secret = config.redis.settings(store.installation).map(|_| member.derive_secret("hubbub shared pages")).transpose()?;
         let cache = cache_secret.map(|secret| Arc::new(Cache::new(self.ephemeral.clone(), &secret)));
@@ -195,6 +195,7 @@ impl Startup<'_> {
             actors::Config { cache, tail_events_max, tail_bytes_max, ..configured::actors(config, store.installation, store.slots) };
         let (context, initial_table) = (placement::cluster_context(member, peers, *alone), member.ring().table());
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
+        node.reader().set_edit_history(additions.privacy.edit_history);
         clock::compare_with_cluster(member.membership().clone(), node.clone());
         let host = features::Host::new(node.clone());
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());

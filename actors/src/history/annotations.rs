@@ -12,6 +12,8 @@ use super::Reader;
 
 /// Annotation rows per store call.
 const ROWS_PAGE: usize = 1_000;
+/// Rows per store call once reactions are skipped.
+const SKIPPING_ROWS_PAGE: usize = 16;
 
 impl Reader {
     /// Returns the latest annotations of the messages in `from..=to` whose own seq is above `to`.
@@ -33,10 +35,15 @@ impl Reader {
             loop {
                 let rows = self.records.scan(range.clone()).await?;
                 for row in &rows {
-                    keep_last(&mut last, decode::<Annotation>(row)?.0);
+                    let Annotation(event) = decode(row)?;
+                    if last.len() < ANNOTATIONS_MAX || !matches!(event.body, EventBody::React { .. }) {
+                        keep_last(&mut last, event);
+                    }
                 }
-                let Some(row) = rows.get(ROWS_PAGE - 1).filter(|_| last.len() < ANNOTATIONS_MAX) else { break };
-                range = range.from(next_sort_key(&row.key.sort));
+                let Some(row) = rows.get(range.limit - 1) else { break };
+                let skips_reactions = last.len() >= ANNOTATIONS_MAX;
+                range = range.from(next_sort_key(&row.key.sort, skips_reactions));
+                range.limit = if skips_reactions { SKIPPING_ROWS_PAGE } else { ROWS_PAGE };
             }
             next = end + 1;
         }
@@ -54,7 +61,7 @@ impl Reader {
     }
 }
 
-/// Maximum annotations per page. Beyond it, the page's reactions are incomplete.
+/// Beyond this many annotations, a page's reactions are incomplete. It still has every edit, without which it would show earlier text.
 const ANNOTATIONS_MAX: usize = 20_000;
 
 fn keep_last(last: &mut BTreeMap<(u64, Vec<u8>), Event>, event: Event) {
@@ -65,9 +72,10 @@ fn keep_last(last: &mut BTreeMap<(u64, Vec<u8>), Event>, event: Event) {
 }
 
 /// Where a scan continues after `sort`. Skips the rest of a message's edit history (`h` rows): its last edit has a row of its own.
-fn next_sort_key(sort: &[u8]) -> Vec<u8> {
+fn next_sort_key(sort: &[u8], skips_reactions: bool) -> Vec<u8> {
     match sort.split_at_checked(size_of::<u64>()) {
         Some((target, [b'h', ..])) => [target, b"i"].concat(),
+        Some((target, [b'r', ..])) if skips_reactions => [target, b"s"].concat(),
         _ => [sort, &[0]].concat(),
     }
 }

@@ -138,7 +138,8 @@ impl PageCache {
 /// Builds a page's key in the shared cache. Increment the version in the prefix when the page format changes.
 fn shared_key((room, head, span): &PageKey) -> Vec<u8> {
     let numbers = [*head, span.from, span.to, span.focus].map(u64::to_be_bytes);
-    [b"page 1", &room.as_bytes()[..], numbers.as_flattened()].concat()
+    let prefix: &[u8] = if span.is_current_only { b"current page 1" } else { b"page 1" };
+    [prefix, &room.as_bytes()[..], numbers.as_flattened()].concat()
 }
 
 #[derive(Clone)]

@@ -9,7 +9,7 @@ use schema::{Event, EventBody, RoomId, UserId, limits, rest};
 use store::Error;
 
 use super::page::PAGE_BYTES_MAX;
-use super::{PageQuery, Reader, View};
+use super::{LatestEdits, PageQuery, Reader, View};
 use crate::error::{Refused, code_of};
 use crate::journal::weight;
 
@@ -45,7 +45,11 @@ impl Reader {
             (None, Some(_)) => (span.focus, limit / 2),
             (None, None) => (span.to, 0),
         };
-        Ok(self.read_compact(query.room, view, pivot, limit - newer, newer).await.map_err(code_of)?)
+        let mut page = self.read_compact(query.room, view, pivot, limit - newer, newer).await.map_err(code_of)?;
+        if span.is_current_only {
+            LatestEdits::among(&page.marks).apply(&mut page.events);
+        }
+        Ok(page)
     }
 
     /// `older` events up to and including `pivot`, and `newer` events after it.

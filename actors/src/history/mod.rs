@@ -9,6 +9,7 @@ mod cache;
 mod channels;
 mod compact;
 mod confirm;
+mod edits;
 mod expired;
 mod floor;
 mod heads;
@@ -33,6 +34,7 @@ mod viewers;
 
 use std::collections::HashSet;
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use cluster::{Kind, NodeId, Ring};
 use futures_util::future::try_join;
@@ -48,6 +50,7 @@ use crate::journal::{Commits, Memberships, Tail, TailBudget};
 use crate::restrictions::SharedSource;
 use crate::routing::Peers;
 use cache::PageCache;
+use edits::LatestEdits;
 
 pub use crate::deprecated::history::*;
 pub(crate) use confirm::Mark;
@@ -87,6 +90,7 @@ pub struct Reader {
     inbox: Arc<inbox::InboxCache>,
     outbox: Arc<confirm::Outbox>,
     prefetched: Option<Arc<FastMap<RoomId, PrefetchedTail>>>,
+    keeps_edit_history: Arc<AtomicBool>,
     pub(crate) restrictions: SharedSource,
     pub(crate) clock: Arc<CheckedClock>,
 }
@@ -112,6 +116,7 @@ impl Reader {
             inbox: Arc::default(),
             outbox: Arc::default(),
             prefetched: None,
+            keeps_edit_history: Arc::new(AtomicBool::new(true)),
             clock: Arc::default(),
         }
     }
@@ -185,7 +190,7 @@ impl Reader {
                 events = self.contiguous_events(room, floor + 1, to, &tail).await?.map(|later| [dropped, later].concat());
             }
             if let Some(events) = events {
-                return Ok(erase_deleted(events, &tail, floor));
+                return Ok(self.erase_removed(events, &tail, floor));
             }
             tokio::task::yield_now().await;
         }
@@ -197,7 +202,7 @@ impl Reader {
         for _ in 0..READS_MAX {
             let tail = self.tail_excerpt(room, from, to).await?;
             if let Some(events) = self.contiguous_events(room, from, to, &tail).await? {
-                return Ok(erase_deleted(events, &tail, 0));
+                return Ok(self.erase_removed(events, &tail, 0));
             }
             tokio::task::yield_now().await;
         }
@@ -239,26 +244,28 @@ impl Reader {
         }
         Ok(events)
     }
+
+    /// Removes the text that an unprojected deletion or redaction targets, and the edits of messages below the floor.
+    fn erase_removed(&self, events: Vec<Arc<Event>>, tail: &[Arc<Event>], floor: u64) -> Vec<Arc<Event>> {
+        let (mut deleted, mut redactions) = (HashSet::new(), Vec::new());
+        for event in tail {
+            match event.body {
+                EventBody::Delete { target, .. } => _ = deleted.insert(target),
+                EventBody::Edit { .. } if self.removes_earlier_text(event) => redactions.push(&**event),
+                _ => {}
+            }
+        }
+        let redactions = (!redactions.is_empty()).then(|| LatestEdits::among(redactions));
+        let replacement = |event: &Event| {
+            let message = event.body.is_message().then_some(event.seq).or(event.body.edited())?;
+            if message <= floor || deleted.contains(&message) { Some(erased(event)) } else { redactions.as_ref()?.supersede(event) }
+        };
+        events.into_iter().map(|event| replacement(&event).map_or(event, Arc::new)).collect()
+    }
 }
 
 fn missing_events(room: RoomId, from: u64, to: u64) -> store::Error {
     store::Error::Corrupt(format!("history of room {room} is missing events in {from}..={to}"))
-}
-
-/// Erases the messages, and their edits, that an unprojected deletion targets, and the edits of messages below the floor.
-fn erase_deleted(events: Vec<Arc<Event>>, tail: &[Arc<Event>], floor: u64) -> Vec<Arc<Event>> {
-    let deleted: HashSet<u64> = tail
-        .iter()
-        .filter_map(|e| match e.body {
-            EventBody::Delete { target, .. } => Some(target),
-            _ => None,
-        })
-        .collect();
-    let is_erased = |event: &Event| {
-        let message = event.body.is_message().then_some(event.seq).or(event.body.edited());
-        message.is_some_and(|seq| seq <= floor || deleted.contains(&seq))
-    };
-    events.into_iter().map(|event| if is_erased(&event) { Arc::new(erased(&event)) } else { event }).collect()
 }
 
 /// Returns the event without its body. The author, time and cmid remain, so that a late retry cannot restore it.

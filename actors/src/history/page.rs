@@ -58,7 +58,7 @@ impl Reader {
 
     /// Returns the encoded page if it needs no read or encoding. After `None`, call `encoded_page_of`.
     pub fn cached_page(&self, view: &View, user: UserId, query: PageQuery, format: Format) -> Option<EncodedPage> {
-        let span = span(view, query).ok()??;
+        let span = span(view, query, self.hides_edit_history(user)).ok()??;
         self.cache.cached_page(query.room, view, user, span, format)
     }
 
@@ -77,12 +77,13 @@ impl Reader {
         if !self.has_member(room, view, user).await.map_err(code_of)? {
             return Err(ErrorCode::NotFound.into());
         }
-        match (span(view, query)?, query.at) {
+        let is_current_only = self.hides_edit_history(user);
+        match (span(view, query, is_current_only)?, query.at) {
             (Some(span), _) => Ok(span),
             (None, at) => {
                 let middle = self.first_at(room, view.head, at.unwrap_or(0)).await.map_err(code_of)?;
                 let query = PageQuery { around: Some(middle), at: None, ..query };
-                Ok(span(view, query)?.expect("an `around` query needs no lookup"))
+                Ok(span(view, query, is_current_only)?.expect("an `around` query needs no lookup"))
             }
         }
     }
@@ -91,11 +92,12 @@ impl Reader {
     pub async fn page_after(&self, room: RoomId, after: u64, limit: u64) -> Result<Option<rest::Page>, store::Error> {
         let Some(view) = self.view(room).await? else { return Ok(None) };
         let from = after.saturating_add(1);
-        let span = Span { from, to: after.saturating_add(limit).min(view.head), focus: from };
+        let span = Span { from, to: after.saturating_add(limit).min(view.head), focus: from, is_current_only: false };
         self.read_page(room, &view, span).await.map(Some)
     }
 
-    async fn read_page(&self, room: RoomId, view: &View, Span { from, to, focus }: Span) -> Result<rest::Page, store::Error> {
+    async fn read_page(&self, room: RoomId, view: &View, span: Span) -> Result<rest::Page, store::Error> {
+        let Span { from, to, focus, is_current_only } = span;
         let mut page = rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events: Vec::new(), marks: Vec::new() };
         if from > to {
             return Ok(page);
@@ -111,26 +113,29 @@ impl Reader {
         page.marks = self.annotations(room, page.from.max(floor.through + 1), page.to, &tail).await?;
         page.marks.extend(self.floor_marks(floor, page.from, page.to).await?);
         page.marks.sort_by_key(|mark| mark.seq);
-        page.events = events.iter().map(|event| (**event).clone()).collect();
+        page.events = match is_current_only {
+            true => Box::pin(self.current_versions(events, &page.marks, &tail)).await?,
+            false => events.iter().map(|event| (**event).clone()).collect(),
+        };
         Ok(page)
     }
 }
 
 /// Returns `None` for an `at` query, which needs a lookup.
-fn span(view: &View, query: PageQuery) -> Result<Option<Span>, Refused> {
+fn span(view: &View, query: PageQuery, is_current_only: bool) -> Result<Option<Span>, Refused> {
     let limit = query.limit.map_or(limits::PAGE_DEFAULT, usize::from);
     if limit == 0 || limit > limits::PAGE_MAX {
         return Err(Refused::bad("field `limit`: must be between 1 and `page_max`"));
     }
     let limit = limit as u64;
-    let ending = |to: u64| Span { from: to.saturating_sub(limit - 1).max(1), to, focus: to };
+    let ending = |to: u64| Span { from: to.saturating_sub(limit - 1).max(1), to, focus: to, is_current_only };
     let around = |middle: u64| Span { focus: middle, ..ending((middle + limit / 2).min(view.head)) };
     match (query.before, query.after, query.around, query.at) {
         (None, None, None, None) => Ok(Some(ending(view.head))),
         (Some(before), None, None, None) => Ok(Some(ending(before.saturating_sub(1).min(view.head)))),
         (None, Some(after), None, None) => {
             let from = after.saturating_add(1);
-            Ok(Some(Span { from, to: after.saturating_add(limit).min(view.head), focus: from }))
+            Ok(Some(Span { from, to: after.saturating_add(limit).min(view.head), focus: from, is_current_only }))
         }
         (None, None, Some(middle), None) => Ok(Some(around(middle.clamp(1, view.head)))),
         (None, None, None, Some(_)) => Ok(None),
@@ -144,6 +149,8 @@ pub(super) struct Span {
     pub from: u64,
     pub to: u64,
     pub focus: u64,
+    /// Whether edited-out text is left out. As part of the cache key, it keeps the pages of viewers apart from those of members.
+    pub is_current_only: bool,
 }
 
 /// Maximum bytes of events in a page.

@@ -7,7 +7,7 @@ use schema::record::Annotation;
 use schema::{Event, EventBody, RoomId};
 use store::{Range, RecordsExt};
 
-use super::Reader;
+use super::{LatestEdits, Reader};
 
 /// Pinned messages and their annotations (`marks`). Apply both, as with a page.
 #[derive(Debug, Default)]
@@ -30,6 +30,9 @@ impl Reader {
                 found.events.push((**event).clone());
                 found.marks.extend(self.annotations(room, target, target, &tail).await?);
             }
+        }
+        if !self.keeps_edit_history() {
+            LatestEdits::among(&found.marks).apply(&mut found.events);
         }
         Ok(found)
     }

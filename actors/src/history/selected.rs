@@ -8,7 +8,7 @@ use schema::{Event, EventBody, RoomId};
 use store::Range;
 use store::records::decode;
 
-use super::Reader;
+use super::{LatestEdits, Reader};
 
 /// Messages read at the same time.
 const CHUNK: usize = 32;
@@ -40,6 +40,9 @@ impl Reader {
             annotations.into_iter().partition(|annotation: &Event| matches!(annotation.body, EventBody::Delete { .. }));
         let deleted: HashSet<u64> = deletions.iter().filter_map(|deletion| deletion.body.target()).collect();
         messages.retain(|message| !deleted.contains(&message.seq));
+        let unprojected = tail.iter().map(|event| &**event).filter(|event| self.removes_earlier_text(event));
+        let hidden = if self.keeps_edit_history() { &[] } else { &annotations[..] };
+        LatestEdits::among(unprojected.chain(hidden)).apply(&mut messages);
         Ok((messages, annotations))
     }
 }

@@ -81,7 +81,7 @@ impl Reader {
         if other_events <= SINGLE_SCAN_EVENTS_MAX {
             return Ok((self.all_annotations(room, oldest.seq, newest, &tail).await?, messages.len()));
         }
-        // A single scan could be cut short by one message's reactions, and lose the edits of the next.
+        // A single scan could be cut short by one message's reactions, and lose those of the next.
         let (mut annotations, mut annotated) = (Vec::new(), 0);
         for batch in messages.chunks(CONCURRENT_MESSAGES) {
             let reads: Vec<_> = batch.iter().map(|message| self.all_annotations(room, message.seq, message.seq, &tail)).collect();

@@ -4,6 +4,7 @@ mod batching;
 mod catch_up;
 mod compact;
 mod counting_store;
+mod edits;
 mod emoji;
 mod erasure;
 mod exactly_once;

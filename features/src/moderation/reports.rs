@@ -228,7 +228,7 @@ fn context_message(event: &Event, changes: &[&Event]) -> Option<ContextMessage> 
         _ => None,
     });
     let (text, original) = match edits.max() {
-        Some((_, edited)) => (edited.clone(), Some(message.text.clone())),
+        Some((_, edited)) => (edited.clone(), (message.text != *edited).then(|| message.text.clone())),
         None => (message.text.clone(), None),
     };
     let files = message.attachments.iter().map(|attachment| attachment.name.clone()).collect();

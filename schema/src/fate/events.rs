@@ -47,6 +47,25 @@ impl Event {
         };
         Some(Self { body, ..*self })
     }
+
+    /// Whether this is an API key's edit, which removes the message's earlier text for everybody.
+    #[doc(hidden)]
+    pub fn is_redaction(&self) -> bool {
+        matches!(self.body, EventBody::Edit { .. }) && self.cmid.is_redaction()
+    }
+
+    /// The event without the text that `edit` replaces, or `None` if it has no such text. An earlier edit is erased. The message takes the
+    /// new text, so that a client is right even before it has the edit, and `rewritten` lets a retry of its post still match it.
+    #[doc(hidden)]
+    pub fn superseded_by(&self, edit: &Self) -> Option<Self> {
+        let EventBody::Edit { target, text } = &edit.body else { return None };
+        if let EventBody::Message(message) = &self.body {
+            let message = (self.seq == *target).then(|| Message { text: text.clone(), rewritten: true, ..message.clone() })?;
+            return Some(Self { body: EventBody::Message(message), ..*self });
+        }
+        let is_earlier_edit = self.seq < edit.seq && matches!(self.body, EventBody::Edit { target: edited, .. } if edited == *target);
+        is_earlier_edit.then_some(Self { body: EventBody::Erased, ..*self })
+    }
 }
 
 impl RoomSettings {

@@ -9,7 +9,7 @@ use crate::event::Event;
 use crate::id::{RoomId, UserId};
 use crate::limits::HISTORY_BUCKET;
 
-/// An event of a room; stamp = its seq, or `ERASURE_STAMP + seq of the deletion` once its body was erased.
+/// An event of a room; stamp = its seq, or `ERASURE_STAMP + seq of the deletion or edit` that removed its text.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct HistoryRow(pub Event);

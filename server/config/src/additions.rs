@@ -11,6 +11,7 @@ use super::Config;
 #[serde(default, deny_unknown_fields)]
 pub struct Additions {
     pub cluster: ClusterAdditions,
+    pub privacy: PrivacyAdditions,
     pub trace: TraceAdditions,
     /// Not a key: the loader found no `auth.signup`, which `Config` cannot tell from `open`.
     #[serde(skip)]
@@ -35,6 +36,22 @@ pub struct ClusterAdditions {
 impl Default for ClusterAdditions {
     fn default() -> Self {
         Self { balance_connections: true, slots: 1_024 }
+    }
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct PrivacyAdditions {
+    /// Keep the earlier text of edited messages, and show it to the room's members.
+    ///
+    /// With `false`, each new edit permanently removes the earlier text, and that of older edits is hidden. Set it on every node.
+    pub edit_history: bool,
+}
+
+impl Default for PrivacyAdditions {
+    fn default() -> Self {
+        Self { edit_history: true }
     }
 }
 

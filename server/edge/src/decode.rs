@@ -28,6 +28,12 @@ pub fn decode(format: Format, bytes: &[u8]) -> Result<ClientEvent, Refusal> {
         let code = if is_unknown_event(&error) { ErrorCode::UnknownEvent } else { ErrorCode::BadRequest };
         Refusal { message: error.0, ..Refusal::new(request_id(format, bytes), code) }
     })?;
+    if let ClientEvent::Edit(edit) = &event
+        && edit.cmid.is_redaction()
+    {
+        let message = "field `cmid`: this prefix is reserved for edits by API keys".to_owned();
+        return Err(Refusal { message, ..Refusal::new(edit.id, ErrorCode::BadRequest) });
+    }
     match overlong_field(&event) {
         None => Ok(event),
         Some(field) => {
@@ -157,6 +163,15 @@ mod tests {
         assert_eq!(refused("[1,2]").0, 0);
         assert_eq!(refused(r#"{"ping":{"id":-1}}"#).0, 0);
         assert_eq!(refused(r#"{"post":{"id":4294967296}}"#).0, 0);
+    }
+
+    #[test]
+    fn client_cannot_mark_its_edit_as_a_redaction() {
+        let edit = |cmid: schema::Cmid| format!(r#"{{"edit":{{"id":3,"room":"{cmid}","cmid":"{cmid}","target":2,"text":"x"}}}}"#);
+        let cmid = schema::Cmid::default();
+        assert!(decode(Format::Json, edit(cmid).as_bytes()).is_ok());
+        let (id, code, _) = refused(&edit(cmid.into_redaction()));
+        assert_eq!((id, code), (3, ErrorCode::BadRequest));
     }
 
     #[test]

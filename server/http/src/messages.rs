@@ -1,13 +1,15 @@
 //! `/v1/rooms/{room}/messages`: posts, edits, deletes and pins messages.
 
+use axum::Extension;
 use axum::extract::State;
 use schema::client::RoomCommand;
 use schema::event::Message;
 use schema::level::FeatureLevel;
 use schema::rest::{PostMessage, UpdateMessage};
-use schema::{ErrorCode, RoomId};
+use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 
+use super::integration::acting::Acting;
 use super::request::{Body, Caller, Key, Params, QueryParams};
 use super::{Ack, Http, Problem};
 
@@ -27,13 +29,26 @@ pub async fn edit(
     Caller(who): Caller,
     Params((room, target)): Params<(RoomId, u64)>,
     key: Key,
+    acting: Option<Extension<Acting>>,
     Body(body): Body<UpdateMessage>,
 ) -> Result<Ack, Problem> {
+    let key = if acting.is_some() { redacting(&http, who.user, room, key, &body).await? } else { key };
     let (first, (last_key, last)) = edit_commands(&http, target, key, body)?;
     if let Some((key, act)) = first {
         let _ = http.commit(who, room, key, None, act).await?;
     }
     http.commit(who, room, last_key, None, last).await
+}
+
+/// Marks an API key's edit of text as a redaction. The mark changes the cmid, so it is left out wherever another attempt of the request may
+/// lack it: while the cluster has older nodes, and for a request that such a node has committed.
+pub(super) async fn redacting(http: &Http, user: UserId, room: RoomId, key: Key, update: &UpdateMessage) -> Result<Key, Problem> {
+    let reader = http.0.node.reader();
+    if update.text.is_none() || reader.has_older_nodes() {
+        return Ok(key);
+    }
+    let is_committed = key.is_given() && reader.has_edit(room, user, key.cmid(user, room, None)).await?;
+    Ok(if is_committed { key } else { key.into_redaction() })
 }
 
 type Step = (Key, RoomCommand);

@@ -97,6 +97,7 @@ impl<T: DeserializeOwned> FromRequestParts<Http> for QueryParams<T> {
 /// The `Idempotency-Key` of an ordered request. A request without one gets a unique key.
 pub struct Key {
     given: Option<String>,
+    is_redaction: bool,
     /// The caller's span, from `traceparent`.
     pub parent: Option<Parent>,
 }
@@ -106,9 +107,9 @@ impl FromRequestParts<Http> for Key {
 
     async fn from_request_parts(parts: &mut Parts, _: &Http) -> Result<Self, Problem> {
         let parent = parts.headers.get("traceparent").and_then(|value| traceparent::parse(value.to_str().ok()?));
-        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self { given: None, parent }) };
+        let Some(value) = parts.headers.get("idempotency-key") else { return Ok(Self { given: None, is_redaction: false, parent }) };
         match value.to_str() {
-            Ok(key) if (1..=KEY_BYTES_MAX).contains(&key.len()) => Ok(Self { given: Some(key.to_owned()), parent }),
+            Ok(key) if (1..=KEY_BYTES_MAX).contains(&key.len()) => Ok(Self { given: Some(key.to_owned()), is_redaction: false, parent }),
             _ => Err(Problem::new(
                 ErrorCode::BadRequest,
                 format!("Idempotency-Key must have 1 to {KEY_BYTES_MAX} printable ASCII characters"),
@@ -124,12 +125,17 @@ impl Key {
 
     /// The key of one further event of the same request. A header cannot contain a line break, so no caller's key equals it.
     pub fn step(&self, name: &str) -> Self {
-        Self { given: self.given.as_ref().map(|key| format!("{key}\n{name}")), parent: self.parent }
+        Self { given: self.given.as_ref().map(|key| format!("{key}\n{name}")), is_redaction: false, parent: self.parent }
     }
 
     /// The key of a request that the server makes on behalf of a user.
     pub fn internal(key: String) -> Self {
-        Self { given: Some(key), parent: None }
+        Self { given: Some(key), is_redaction: false, parent: None }
+    }
+
+    /// The key of an edit that removes the message's earlier text.
+    pub(crate) fn into_redaction(self) -> Self {
+        Self { is_redaction: true, ..self }
     }
 
     /// With `after`, a UUID key is the cmid itself, so the same request can be sent over a socket or REST. Otherwise the room must store
@@ -146,7 +152,8 @@ impl Key {
             .chain_update(given.unwrap_or(&generated));
         let mut bytes = [0; 16];
         bytes.copy_from_slice(&hash.finalize()[..16]);
-        Cmid(Uuid::new_v8(bytes))
+        let cmid = Cmid(Uuid::new_v8(bytes));
+        if self.is_redaction { cmid.into_redaction() } else { cmid }
     }
 }
 

@@ -1,4 +1,4 @@
-// What a client drops when a room's floor rises.
+// What a client drops when a room's floor rises or a message is redacted.
 
 import { expect, test } from 'vitest';
 import { SYSTEM_USER } from '../src/events';
@@ -34,4 +34,15 @@ test("a viewer's list loses them too", () => {
   const list = new MessageList(10);
   for (const event of events) list.apply(event);
   expect(list.all.map(({ text }) => text)).toEqual(['stays, edited']);
+});
+
+test("an API key's edit removes the earlier text from the log, and an author's edit does not", () => {
+  const edited = (cmid: string): string => {
+    const edit: Event = { ...events[4]!, seq: 7, cmid, body: { edit: { target: 2, text: 'masked' } } };
+    const log = [...events.slice(0, 6), edit].reduce((known, event) => eraseRemoved(apply(known, event), [event]), EMPTY_LOG);
+    return JSON.stringify([log.spans, [...log.marks]]);
+  };
+  expect(edited('7').match(/"text":"[^"]*"/g)).toContain('"text":"secret edit"');
+  const texts = new Set(edited('72656461-6374-8000-8000-000000000000').match(/(?<="text":")[^"]*/g));
+  expect(texts).toEqual(new Set(['masked', 'stays', 'stays, edited']));
 });

@@ -22,7 +22,7 @@ const BYTES_MAX: usize = 256 * 1024;
 
 #[derive(Debug, Default)]
 pub struct Window {
-    /// Invariant: contiguous, and ends at the room's broadcast head. Deleted content is erased.
+    /// Invariant: contiguous, and ends at the room's broadcast head. It holds neither deleted nor edited-out text.
     events: VecDeque<Arc<Event>>,
     bytes: usize,
     messages: BTreeMap<u64, Arc<Event>>,
@@ -67,6 +67,9 @@ impl Window {
 
     fn fold(&mut self, event: &Arc<Event>) {
         self.ordinal = self.ordinal.max(event.ordinal);
+        if let EventBody::Edit { target, .. } = event.body {
+            self.supersede(target, event);
+        }
         match (&event.body, event.annotation_key()) {
             (EventBody::Message(_), _) => self.add_message(event),
             (EventBody::Delete { target, .. }, _) => self.delete(*target),
@@ -104,6 +107,20 @@ impl Window {
         }
         if self.authors.len() > 2 * RESUME_ROOM_EVENTS_MAX as usize {
             self.authors.retain(|_, author| author.ordinal + RESUME_ROOM_EVENTS_MAX > event.ordinal);
+        }
+    }
+
+    fn supersede(&mut self, target: u64, edit: &Event) {
+        if let Some(message) = self.messages.get_mut(&target)
+            && let Some(superseded) = message.superseded_by(edit)
+        {
+            *message = Arc::new(superseded);
+        }
+        for event in self.events.iter_mut().rev().take_while(|event| event.seq >= target) {
+            if let Some(superseded) = event.superseded_by(edit) {
+                self.bytes = self.bytes - weight(event) + weight(&superseded);
+                *event = Arc::new(superseded);
+            }
         }
     }
 

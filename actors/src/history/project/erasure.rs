@@ -1,4 +1,4 @@
-//! The writes that a deletion needs beyond its own rows. They depend on what is stored.
+//! The writes that a deletion or a redaction needs beyond its own rows. They depend on what is stored.
 
 use std::sync::Arc;
 
@@ -8,43 +8,57 @@ use store::records::decode;
 use store::{Error, Range, Records, Row, Write};
 
 use super::history::edit_sort;
+use super::newest_only;
 use crate::history::erased;
 
-/// Edits of a deleted message that are read per store call. The first call is shared with other messages.
+/// Edits of a message that are read per store call. The first call is shared with other messages.
 const FIRST_EDITS_PAGE: usize = 16;
 const EDITS_PAGE: usize = 1_000;
 
-/// A deleted message and its edits lose their bodies and keep their cmids. The rows of earlier events must be written already.
-pub async fn rows(records: &dyn Records, deletions: &[Arc<Event>]) -> Result<Vec<Write>, Error> {
+/// A deleted message and its edits lose their bodies and keep their cmids. An edit among `removals` removes only the earlier text.
+/// The rows of earlier events must be written already.
+pub async fn rows(records: &dyn Records, removals: &[Arc<Event>]) -> Result<Vec<Write>, Error> {
     let (mut targets, mut ranges, mut writes) = (Vec::new(), Vec::new(), Vec::new());
-    for deletion in deletions {
-        let EventBody::Delete { target, .. } = deletion.body else { continue };
-        targets.push((deletion.room, target, ERASURE_STAMP + deletion.seq));
-        ranges.extend([edits_and_pin(deletion.room, target, FIRST_EDITS_PAGE), Range::one(HistoryRow::key_of(deletion.room, target))]);
+    for removal in removals {
+        let Some(target) = removal.body.target() else { continue };
+        targets.push((&**removal, target));
+        ranges.extend([annotations(removal, target, FIRST_EDITS_PAGE), Range::one(HistoryRow::key_of(removal.room, target))]);
     }
     let mut results = records.scan_all(ranges).await?.into_iter();
-    for (room, target, stamp) in targets {
+    for (removal, target) in targets {
+        let stamp = ERASURE_STAMP + removal.seq;
+        let is_deletion = matches!(removal.body, EventBody::Delete { .. });
         let (mut page, mut limit) = (results.next().unwrap_or_default(), FIRST_EDITS_PAGE);
         loop {
             for row in &page {
-                erase_annotation(row, (room, target), stamp, &mut writes)?;
+                if is_deletion || has_text_to_redact(row, stamp)? {
+                    erase_annotation(row, (removal.room, target), stamp, &mut writes)?;
+                }
             }
             let Some(last) = page.get(limit - 1) else { break };
             limit = EDITS_PAGE;
-            let rest = edits_and_pin(room, target, limit).from([&last.key.sort[..], &[0]].concat());
+            let rest = annotations(removal, target, limit).from([&last.key.sort[..], &[0]].concat());
             page = records.scan(rest).await?;
         }
         for row in results.next().unwrap_or_default() {
-            writes.push(Write::put(&HistoryRow(erased(&decode::<HistoryRow>(&row)?.0)), stamp));
+            let HistoryRow(message) = decode(&row)?;
+            let replacement = if is_deletion { Some(erased(&message)) } else { message.superseded_by(removal) };
+            writes.extend(replacement.map(|event| Write::put(&HistoryRow(event), stamp)));
         }
     }
-    Ok(writes)
+    Ok(newest_only(writes))
 }
 
-/// The message's last pin or unpin (`p`) follows its edits (`h`).
-fn edits_and_pin(room: RoomId, target: u64, limit: usize) -> Range {
-    let (from, to) = (Annotation::key_of(room, target, &edit_sort(0)), Annotation::key_of(room, target, b"q"));
-    Range::all(Annotation::partition(room, target), limit).from(from.sort).to(to.sort)
+/// The message's edits (`h`) before the removal and, for a deletion, its last pin or unpin (`p`).
+fn annotations(removal: &Event, target: u64, limit: usize) -> Range {
+    let end = if matches!(removal.body, EventBody::Delete { .. }) { b"q".to_vec() } else { edit_sort(removal.seq) };
+    let key = |suffix: &[u8]| Annotation::key_of(removal.room, target, suffix).sort;
+    Range::all(Annotation::partition(removal.room, target), limit).from(key(&edit_sort(0))).to(key(&end))
+}
+
+/// Skips what an earlier redaction has erased, so that a message's thousandth edit does not write a thousand rows.
+fn has_text_to_redact(row: &Row, stamp: u64) -> Result<bool, Error> {
+    Ok(!(ERASURE_STAMP..stamp).contains(&row.stamp) && matches!(decode::<Annotation>(row)?.0.body, EventBody::Edit { .. }))
 }
 
 fn erase_annotation(row: &Row, (room, target): (RoomId, u64), stamp: u64, writes: &mut Vec<Write>) -> Result<(), Error> {

@@ -180,9 +180,9 @@ impl Slot<'_> {
 
     async fn write_events(self, events: Vec<Event>) -> Result<(), Error> {
         self.write(project(self.id, &events)).await?;
-        let deletions = events.into_iter().filter(|event| matches!(event.body, EventBody::Delete { .. }));
-        let deletions: Vec<Arc<Event>> = deletions.map(Arc::new).collect();
-        for part in deletions.chunks(READ_BLOCKS) {
+        let removals = events.into_iter().filter(|event| matches!(event.body, EventBody::Delete { .. }) || event.is_redaction());
+        let removals: Vec<Arc<Event>> = removals.map(Arc::new).collect();
+        for part in removals.chunks(READ_BLOCKS) {
             self.write(erasure::rows(self.records, part).await?).await?;
         }
         Ok(())

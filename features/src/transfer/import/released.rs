@@ -26,11 +26,11 @@ impl Released {
     pub fn observe(&mut self, event: &Event) {
         match &event.body {
             _ if event.cmid.0.get_version_num() != 4 => {}
-            EventBody::Message(schema::event::Message { text, origin: Some(origin), .. }) => {
+            EventBody::Message(schema::event::Message { text, origin: Some(origin), rewritten: false, .. }) => {
                 self.authors.insert(event.user);
                 self.by_content.entry(content(origin.at, text)).or_default().push_back(event.ordinal);
             }
-            EventBody::Erased => {
+            EventBody::Erased | EventBody::Message(schema::event::Message { origin: Some(_), .. }) => {
                 self.erased_ids.insert(event.cmid, event.ordinal);
                 self.erased_authors.entry(event.ordinal).or_insert(event.user);
             }

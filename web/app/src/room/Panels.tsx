@@ -52,6 +52,8 @@ function Edits({ view, event }: { view: View; event: Event }) {
   }, [engine, room, event.seq, last]);
   useEncryptionHooks();
   const all = [{ ...event, at: timeOf(event), ...contentOf(event, NO_MARKS) }, ...edits.map((edit) => ({ ...edit, ...contentOf(event, { ...NO_MARKS, edits: [edit] }) }))];
+  // A message whose original text was removed repeats that of an edit.
+  if (all[0]!.text === all[1]?.text) all.shift();
   return (
     <ol className="max-h-80 space-y-2 overflow-y-auto p-2" tabIndex={0}>
       {all.toReversed().map((version, i) => (
