@@ -85,8 +85,8 @@ impl Sharing {
             Err(code) if code.is_temporary() => return Err(code.into()),
             Err(_) => {}
         }
-        let Some(edit) = self.host.last_change(original.room, original.seq).await? else { return Ok(false) };
-        Ok(self.host.events(room, seq, seq).await?.first().is_none_or(|event| edit.at >= event.at))
+        let Some(edit) = self.host.last_change_unchecked(original.room, original.seq).await? else { return Ok(false) };
+        Ok(self.host.event_unchecked(room, seq).await?.is_none_or(|event| edit.at >= event.at))
     }
 
     /// Errors: `NotFound`, whether the message is missing or hidden from the user.

@@ -6,13 +6,11 @@ use std::sync::Arc;
 use schema::record::User;
 use schema::rest::CurrentMessage;
 use schema::{Event, EventBody, RoomId, UserId, mention};
-use store::Range;
-use store::records::decode;
 
 use super::prompt::{Context, Line};
 use super::{Assistant, keywords};
 use crate::Error;
-use crate::platform::current;
+use crate::platform::{current, rows};
 use crate::tenants::Tenants;
 use crate::threads::Threads;
 
@@ -93,17 +91,17 @@ impl Assistant {
         Ok(sources)
     }
 
+    /// Empty if the assistant may not read the room.
     pub(super) async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<Vec<CurrentMessage>, Error> {
-        let (events, marks) = self.host.messages_at(room, seqs).await?;
+        let Some(room) = self.host.try_room_for(UserId::ASSISTANT, room).await? else { return Ok(Vec::new()) };
+        let (events, marks) = room.messages_at(seqs).await?;
         Ok(current_messages(events.iter().chain(&marks).collect()))
     }
 
     /// It reads up to the head, so it sees every edit and deletion.
     pub(super) async fn messages_since(&self, room: RoomId, from: u64, head: u64) -> Result<Vec<CurrentMessage>, Error> {
-        let mut events: Vec<Arc<Event>> = Vec::new();
-        for start in (from..=head).step_by(EVENTS_PER_READ as usize) {
-            events.extend(self.host.events(room, start, head.min(start + EVENTS_PER_READ - 1)).await?);
-        }
+        let Some(room) = self.host.try_room_for(UserId::ASSISTANT, room).await? else { return Ok(Vec::new()) };
+        let events = room.events(from, head).await?;
         Ok(current_messages(events.iter().map(Arc::as_ref).collect()))
     }
 
@@ -134,12 +132,9 @@ impl Assistant {
         let users: Vec<UserId> = users.into_iter().take(NAMES_MAX).collect();
         let mut names = HashMap::from([(UserId::SYSTEM, UserId::SYSTEM_NAME.to_owned())]);
         for chunk in users.chunks(NAMES_PER_READ) {
-            let ranges: Vec<Range> = chunk.iter().map(|user| Range::one(User::key_of(*user))).collect();
-            let rows = self.host.records().scan_all(ranges).await?;
-            for row in rows.iter().flatten() {
-                let user = decode::<User>(row)?;
-                names.insert(user.id, user.display);
-            }
+            let keys = chunk.iter().copied().map(User::key_of).collect();
+            let accounts = rows::get_all::<User>(&self.host, keys).await?;
+            names.extend(accounts.into_iter().flatten().map(|user| (user.id, user.display)));
         }
         Ok(Names(names))
     }

@@ -103,7 +103,7 @@ impl Assistant {
         let is_on = status.state == AssistantState::On && status.settings.enabled_at < Some(event.seq);
         let Some(question) = question.pop().filter(|_| is_on && !is_bot && !is_answered) else { return Ok(None) };
         // Viewers of an open room can post, but only members may use the assistant.
-        if self.host.roles(event.room, &[event.user]).await? == [None] {
+        if self.host.role(event.room, event.user).await?.is_none() {
             return Ok(None);
         }
         // A ban or timeout of the assistant, or an archived room, must stop the stream as well as the final message.

@@ -84,9 +84,8 @@ impl Assistant {
         let Some(view) = self.host.room(room).await? else {
             return Ok(Status { state: AssistantState::Unsupported, settings, head: 0, workspace: None });
         };
-        let is_encrypted = self.host.is_encrypted(room).await?;
         let state = match view.kind {
-            _ if is_encrypted => AssistantState::Encrypted,
+            _ if view.encrypted_since.is_some() => AssistantState::Encrypted,
             RoomKind::Workspace => AssistantState::Unsupported,
             RoomKind::Direct if !is_member => AssistantState::Unsupported,
             kind if is_member && !is_disabled && (kind == RoomKind::Direct || settings.enabled_at.is_some()) => AssistantState::On,
@@ -100,7 +99,7 @@ impl Assistant {
     }
 
     pub(super) async fn is_member(&self, room: RoomId) -> Result<bool, Error> {
-        Ok(self.host.roles(room, &[UserId::ASSISTANT]).await?.iter().any(Option::is_some))
+        Ok(self.host.role(room, UserId::ASSISTANT).await?.is_some())
     }
 
     /// Returns the seq of the invitation. A channel's moderator need not be allowed to add users to its workspace.

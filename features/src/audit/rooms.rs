@@ -28,7 +28,7 @@ impl Consumer for Audit {
         for event in events {
             let (action, mut targets) = match &event.body {
                 EventBody::Delete { target, .. } => {
-                    let message = self.host.events(room, *target, *target).await?.pop();
+                    let message = self.host.event_unchecked(room, *target).await?;
                     let Some(message) = message.filter(|message| message.user != event.user) else { continue };
                     ("room.deleteMessage", vec![("user", message.user.to_string()), ("seq", target.to_string())])
                 }

@@ -21,7 +21,7 @@ impl Bots {
         self.registry.require_level("buttons")?;
         host.permit(user, room, Action::ClickButton).await?;
         host.read_barrier(room).await?;
-        let (messages, marks) = host.messages_at(room, &[seq]).await?;
+        let (messages, marks) = host.room_for(user, room).await?.messages_at(&[seq]).await?;
         let event = messages.first().ok_or_else(|| Error::new(ErrorCode::NotFound, "no message has this seq"))?;
         let custom = event_custom(messages.iter().chain(&marks));
         // Otherwise a user could post a button and click it, and an application could take it for one of its own.
@@ -33,7 +33,7 @@ impl Bots {
         let click = ButtonClick { id, room, seq, author: event.user, button, user, at: now_ms() };
         Notices::new(self.registry.clone()).click(&click).await?;
         // A bot that has left the room must not learn what happens in it.
-        if host.roles(room, &[event.user]).await? != [None] {
+        if host.role(room, event.user).await?.is_some() {
             host.signal_user(event.user, SIGNAL, json!(click).to_string());
         }
         Ok(click)

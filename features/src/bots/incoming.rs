@@ -27,7 +27,7 @@ impl Bots {
         let CreateIncomingWebhook { bot, room } = request;
         self.require(bot).await?;
         validate::capacity("incoming webhooks", self.incoming_webhooks().await?.len(), WEBHOOKS_MAX)?;
-        if !self.is_member(room, bot).await? {
+        if self.registry.host.role(room, bot).await?.is_none() {
             let denied = || Error::new(ErrorCode::Forbidden, "the bot is not in this room, and adding it requires the `rooms` scope");
             self.invite(inviter.ok_or_else(denied)?, bot, room).await?;
         }
@@ -49,17 +49,13 @@ impl Bots {
         webhook.ok_or_else(|| Error::new(ErrorCode::NotFound, "this webhook URL is wrong or was deleted"))
     }
 
-    async fn is_member(&self, room: RoomId, user: UserId) -> Result<bool, Error> {
-        Ok(self.registry.host.roles(room, &[user]).await?.iter().any(Option::is_some))
-    }
-
     async fn invite(&self, inviter: UserId, bot: UserId, room: RoomId) -> Result<(), Error> {
         let (host, cmid) = (&self.registry.host, derive_cmid(&[Uuid::now_v7().as_bytes()]));
         host.permit(inviter, room, Action::Invite { role: Role::Member }).await?;
         let view = host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         validate::require(view.kind != RoomKind::Workspace, "field `room`: a workspace has no messages; choose one of its channels")?;
         if let Some(workspace) = view.settings.workspace
-            && !self.is_member(workspace, bot).await?
+            && host.role(workspace, bot).await?.is_none()
         {
             host.submit(inviter, workspace, cmid, RoomCommand::Role { user: bot, role: Role::Guest }).await?;
         }

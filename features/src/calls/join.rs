@@ -111,7 +111,7 @@ impl Calls {
     async fn callees(&self, caller: UserId, room: RoomId, view: &View) -> Result<Vec<UserId>, Error> {
         let mut callees = Vec::new();
         if view.kind != RoomKind::Channel && view.members as usize <= RINGING_MAX {
-            for (user, _) in self.host.members(room, None, RINGING_MAX).await? {
+            for (user, _) in self.host.room_for(caller, room).await?.members().await? {
                 if user != caller && !self.moderation.blocks.silences(user, caller, room).await? {
                     callees.push(user);
                 }

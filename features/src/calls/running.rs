@@ -1,5 +1,6 @@
 //! Finds the running calls among several rooms from their stored rows, without asking each room's owner.
 
+use schema::authz::Action;
 use schema::record::{CallRow, Record};
 use schema::rest::{CallState, RunningCalls};
 use schema::{RoomId, UserId};
@@ -8,7 +9,6 @@ use store::records::decode;
 
 use super::Calls;
 use crate::Error;
-use crate::platform::current::may_read;
 
 impl Calls {
     /// Leaves out the rooms that the user may not read.
@@ -18,7 +18,7 @@ impl Calls {
         for found in self.host.records().scan_all(ranges).await? {
             let Some(stored) = found.first() else { continue };
             let CallRow { room, call, ended, .. } = decode(stored)?;
-            if call.is_some() && ended.is_none() && may_read(&self.host, user, room).await? {
+            if call.is_some() && ended.is_none() && self.host.may(user, room, Action::Read).await? {
                 calls.push(CallState { room, version: stored.stamp, call });
             }
         }

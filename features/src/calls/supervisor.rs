@@ -135,7 +135,7 @@ impl Supervisor {
     async fn forget_changed_members(&mut self, calls: &Calls) -> Result<(), Error> {
         let head = calls.view(self.room).await?.head;
         let Some(previous) = self.head.replace(head).filter(|previous| *previous < head) else { return Ok(()) };
-        for event in calls.host.events(self.room, previous.max(head.saturating_sub(EVENTS_PER_TICK)) + 1, head).await? {
+        for event in calls.host.events_unchecked(self.room, previous.max(head.saturating_sub(EVENTS_PER_TICK)) + 1, head).await? {
             if let EventBody::Member { user, .. } = &event.body {
                 self.checked.retain(|identity, _| identity.user != *user);
             }

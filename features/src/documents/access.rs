@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use schema::authz::Action;
+use schema::level::FeatureLevel;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::time::Instant;
 
@@ -25,9 +26,7 @@ impl Access {
     }
 
     pub async fn check(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
-        if !self.host.is_upgraded() {
-            return Err(Error::new(ErrorCode::Unavailable, "documents are available once every node is upgraded"));
-        }
+        self.host.require_level(FeatureLevel::WORKSPACES, "documents are available")?;
         self.host.permit(user, room, action).await?;
         // Turning encryption on must not stop anyone from deleting an earlier document.
         if !matches!(action, Action::DeleteDocument { .. }) && self.host.is_encrypted(room).await? {

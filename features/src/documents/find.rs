@@ -93,14 +93,10 @@ impl Finder {
 
     async fn readable(&self, user: UserId, room: RoomId) -> Result<Vec<(RoomId, DocumentEntry)>, Error> {
         let entries = catalog::entries(&self.host, room).await?;
-        if entries.is_empty() || self.host.is_encrypted(room).await? {
+        if entries.is_empty() || self.host.is_encrypted(room).await? || !self.host.may(user, room, Action::Read).await? {
             return Ok(Vec::new());
         }
-        match self.host.authorize(user, room, Action::Read).await {
-            Ok(()) => Ok(entries.into_iter().map(|entry| (room, entry)).collect()),
-            Err(ErrorCode::NotFound) => Ok(Vec::new()),
-            Err(code) => Err(code.into()),
-        }
+        Ok(entries.into_iter().map(|entry| (room, entry)).collect())
     }
 
     async fn evaluate(&self, query: Arc<Expression>, room: RoomId, entry: DocumentEntry) -> Result<Option<DocumentHit>, Error> {

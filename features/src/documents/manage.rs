@@ -2,7 +2,6 @@
 
 use std::cmp::Reverse;
 
-use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::record::{DocumentEntry, DocumentLog};
 use schema::rest::{DocumentFields, DocumentInfo, DocumentList, DocumentState, DocumentText, DocumentVersions};
@@ -14,6 +13,7 @@ use super::protocol::{Command, to_base64};
 use super::replica::Replica;
 use super::storage::{Stored, blocking, purge, snapshot_of, write};
 use super::{Documents, catalog, versions};
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 use crate::{Error, now_ms};
 
@@ -22,13 +22,11 @@ const READS_AT_ONCE: usize = 32;
 impl Documents {
     pub async fn list(&self, user: UserId, room: RoomId) -> Result<DocumentList, Error> {
         let can_edit = self.access.edit_denial(user, room).await?.is_none();
-        let (entries, mut documents) = (catalog::entries(&self.host, room).await?, Vec::new());
-        for chunk in entries.chunks(READS_AT_ONCE) {
-            let reads: Vec<_> = chunk.iter().map(|entry| rows::get::<DocumentLog>(&self.host, DocumentLog::key_of(entry.id))).collect();
-            for (log, entry) in try_join_all(reads).await?.into_iter().zip(chunk) {
-                documents.push(catalog::info(room, entry.clone(), log.map_or(0, |log| log.updated_at)));
-            }
-        }
+        let entries = catalog::entries(&self.host, room).await?;
+        let reads: Vec<_> = entries.iter().map(|entry| rows::get::<DocumentLog>(&self.host, DocumentLog::key_of(entry.id))).collect();
+        let logs = in_batches(READS_AT_ONCE, reads).await?;
+        let describe = |(entry, log): (DocumentEntry, Option<DocumentLog>)| catalog::info(room, entry, log.map_or(0, |log| log.updated_at));
+        let mut documents: Vec<_> = entries.into_iter().zip(logs).map(describe).collect();
         documents.sort_by_key(|document| Reverse(document.updated_at));
         Ok(DocumentList { documents, can_edit })
     }

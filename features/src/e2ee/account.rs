@@ -3,13 +3,14 @@
 use bytes::Bytes;
 use schema::client::RoomCommand;
 use schema::record::{KeyAccount, KeyLogId, PreKeys};
-use schema::{Cmid, RoomId, UserId};
+use schema::{RoomId, UserId};
 use uuid::Uuid;
 
 use super::log::Log;
-use super::{KeyServer, SIGNAL, batches};
+use super::{CALLS_AT_ONCE, KeyServer, SIGNAL};
 use crate::Error;
 use crate::jobs::{Handler, Job};
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 
 /// When a job completes the work of a request that failed or whose node died.
@@ -62,7 +63,7 @@ impl KeyServer {
                 None => self.host.all_rooms_of(user).await?,
             };
             let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
-            batches::in_batches(calls).await?;
+            in_batches(CALLS_AT_ONCE, calls).await?;
         }
         for id in &retired {
             self.delete_rows(user, *id).await?;
@@ -90,16 +91,14 @@ impl KeyServer {
         let mut rooms = self.host.joined_rooms(user).await?;
         rooms.retain(|room| announced.binary_search(room).is_err());
         let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
-        batches::in_batches(calls).await.map(drop)
+        in_batches(CALLS_AT_ONCE, calls).await.map(drop)
     }
 
     async fn announce(&self, user: UserId, room: RoomId) -> Result<(), Error> {
         if !self.host.is_encrypted(room).await? {
             return Ok(());
         }
-        // A repeated announcement is harmless, so the id need not be stable.
-        let cmid = Cmid(Uuid::new_v8(Uuid::new_v4().into_bytes()));
-        match self.host.submit(UserId::SYSTEM, room, cmid, RoomCommand::AnnounceDevices { user }).await {
+        match self.host.submit_new(UserId::SYSTEM, room, RoomCommand::AnnounceDevices { user }).await {
             Err(rejected) if rejected.0.code.is_temporary() => Err(rejected.into()),
             _ => Ok(()),
         }

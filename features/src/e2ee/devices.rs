@@ -3,11 +3,10 @@
 use schema::record::{KeyAccount, KeyDevice, KeyLogId, Login};
 use schema::rest::RegisterKeyDevice;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
-use store::Range;
-use store::records::decode;
 
 use super::{KeyServer, OwnDevice, signed};
 use crate::Error;
+use crate::platform::rows;
 
 const DEVICES_MAX: usize = 100;
 /// A client without persistent storage registers a device at each start. Beyond this, the login's oldest device is removed.
@@ -57,12 +56,8 @@ impl KeyServer {
 
     async fn ended_logins(&self, account: &KeyAccount) -> Result<Vec<LoginId>, Error> {
         let mut logins: Vec<LoginId> = account.devices.iter().map(|device| device.login).collect();
-        if logins.is_empty() {
-            return Ok(logins);
-        }
-        let ranges: Vec<Range> = logins.iter().map(|login| Range::one(Login::key_of(account.user, *login))).collect();
-        for row in self.host.records().scan_all(ranges).await?.concat() {
-            let login: Login = decode(&row)?;
+        let keys = logins.iter().map(|login| Login::key_of(account.user, *login)).collect();
+        for login in rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten() {
             logins.retain(|id| *id != login.id || login.revoked || self.host.try_checked_ms().is_some_and(|now| login.expires_at < now));
         }
         Ok(logins)

@@ -4,8 +4,9 @@ use schema::record::{KeyAccount, KeyIdentity, VerifiedUsers};
 use schema::rest::{PublicDevice, PutKeyIdentity, UploadSignature, UserKeys};
 use schema::{ErrorCode, UserId};
 
-use super::{KeyServer, SIGNAL, backup, batches, check_count, signed};
+use super::{CALLS_AT_ONCE, KeyServer, SIGNAL, backup, check_count, signed};
 use crate::Error;
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 
 const QUERY_USERS_MAX: usize = 100;
@@ -18,7 +19,7 @@ impl KeyServer {
         check_count("users", users.len(), QUERY_USERS_MAX)?;
         let verified = rows::load(&self.host, VerifiedUsers { user: caller, signatures: Vec::new() }).await?;
         let calls: Vec<_> = users.into_iter().map(|user| self.live_account(user)).collect();
-        Ok(batches::in_batches(calls).await?.into_iter().map(|account| public_keys(account, &verified)).collect())
+        Ok(in_batches(CALLS_AT_ONCE, calls).await?.into_iter().map(|account| public_keys(account, &verified)).collect())
     }
 
     pub async fn put_identity(&self, user: UserId, request: PutKeyIdentity) -> Result<(), Error> {

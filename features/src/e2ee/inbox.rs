@@ -6,8 +6,9 @@ use schema::rest::{DeviceAddress, DeviceInbox, DeviceMessage, SendToDevices, Sen
 
 use super::log::{Entry, check_entry};
 use super::writer::Change;
-use super::{ADDRESSES_MAX, KeyServer, OwnDevice, SIGNAL, batches, check_count};
+use super::{ADDRESSES_MAX, CALLS_AT_ONCE, KeyServer, OwnDevice, SIGNAL, check_count};
 use crate::Error;
+use crate::platform::batches::in_batches;
 
 impl KeyServer {
     pub async fn send(&self, caller: UserId, request: SendToDevices) -> Result<SentToDevices, Error> {
@@ -19,7 +20,7 @@ impl KeyServer {
         let (known, unknown): (Vec<_>, Vec<_>) =
             messages.into_iter().partition(|message| reachable.contains(&(message.to.user, message.to.device)));
         let calls: Vec<_> = known.into_iter().map(|message| self.deliver(caller, &id, message)).collect();
-        let full = batches::in_batches(calls).await?.into_iter().flatten().collect();
+        let full = in_batches(CALLS_AT_ONCE, calls).await?.into_iter().flatten().collect();
         Ok(SentToDevices { unknown: unknown.into_iter().map(|message| message.to).collect(), full })
     }
 

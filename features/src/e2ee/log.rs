@@ -11,7 +11,8 @@ use schema::rest::KeyLogEntry;
 use serde::{Deserialize, Serialize};
 use store::{Expect, RecordsExt};
 
-use super::{batches, check_bytes};
+use super::{CALLS_AT_ONCE, check_bytes, keep_last};
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 use crate::{Error, Host};
 
@@ -69,7 +70,7 @@ impl Log<'_> {
             if let Some(segment) = segment {
                 self.host.records().store(&segment, Expect::Any).await?;
             }
-            batches::keep_last(&mut head.requests, REQUESTS_REMEMBERED);
+            keep_last(&mut head.requests, REQUESTS_REMEMBERED);
             Ok::<_, Error>((Some(head), accepted))
         };
         rows::transact(self.host.records(), self.empty().key(), append).await
@@ -118,7 +119,7 @@ impl Log<'_> {
     pub async fn delete_segments(self, up_to: u64) -> Result<u64, Error> {
         let head = rows::load(self.host, self.empty()).await?;
         let calls: Vec<_> = head.segments.iter().filter(|(last, _)| *last <= up_to).map(|(last, _)| self.delete_segment(*last)).collect();
-        Ok(batches::in_batches(calls).await?.pop().unwrap_or(0))
+        Ok(in_batches(CALLS_AT_ONCE, calls).await?.pop().unwrap_or(0))
     }
 
     async fn delete_segment(self, last: u64) -> Result<u64, Error> {

@@ -4,7 +4,6 @@
 
 mod account;
 mod backup;
-mod batches;
 mod devices;
 mod identity;
 mod inbox;
@@ -24,6 +23,7 @@ use tokio::task::JoinSet;
 
 use crate::{Error, Host, jobs};
 
+const CALLS_AT_ONCE: usize = 16;
 /// Tells a user's connections to synchronise. The data is the id of the device concerned, or empty for all.
 const SIGNAL: &str = "keys";
 /// Per claim or send.
@@ -59,4 +59,8 @@ fn check_bytes(field: &str, value: &str, max: usize) -> Result<(), Error> {
 
 fn check_count(field: &str, count: usize, max: usize) -> Result<(), Error> {
     if count <= max { Ok(()) } else { Err(Error::new(ErrorCode::TooLong, format!("`{field}` must have at most {max} entries"))) }
+}
+
+fn keep_last<T>(items: &mut Vec<T>, count: usize) {
+    items.drain(..items.len().saturating_sub(count));
 }

@@ -4,8 +4,9 @@ use schema::record::PreKeys;
 use schema::rest::{ClaimKeys, ClaimedKey, PreKey, PreKeyCounts, UploadPreKeys};
 use schema::{DeviceId, ErrorCode, UserId};
 
-use super::{ADDRESSES_MAX, KeyServer, OwnDevice, batches, check_bytes, check_count};
+use super::{ADDRESSES_MAX, CALLS_AT_ONCE, KeyServer, OwnDevice, check_bytes, check_count, keep_last};
 use crate::Error;
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 
 const KEYS_MAX: usize = 200;
@@ -30,7 +31,7 @@ impl KeyServer {
         check_count("devices", request.devices.len(), ADDRESSES_MAX)?;
         let devices = self.reachable(caller, request.room, &request.devices).await?;
         let calls: Vec<_> = devices.into_iter().map(|(user, device)| self.claim_one(user, device)).collect();
-        Ok(batches::in_batches(calls).await?.into_iter().flatten().collect())
+        Ok(in_batches(CALLS_AT_ONCE, calls).await?.into_iter().flatten().collect())
     }
 
     async fn claim_one(&self, user: UserId, device: DeviceId) -> Result<Option<ClaimedKey>, Error> {
@@ -73,6 +74,6 @@ fn take(stored: &mut PreKeys) -> Option<PreKey> {
     }
     let key = stored.unclaimed.remove(0);
     stored.claimed.push(key.id.clone());
-    batches::keep_last(&mut stored.claimed, KEYS_MAX);
+    keep_last(&mut stored.claimed, KEYS_MAX);
     Some(key)
 }

@@ -39,11 +39,8 @@ pub async fn add(host: &Host, report: &MessageReport, reporter: UserId, text: &s
 }
 
 pub async fn remove(host: &Host, report: &MessageReport) -> Result<(), Error> {
-    let change = |row: &mut RevealedTexts| {
-        row.texts.retain(|each| each.report != report.id);
-        Ok(())
-    };
-    rows::modify(host, empty(report), change).await
+    rows::edit(host, empty(report), |row| row.texts.retain(|each| each.report != report.id)).await?;
+    Ok(())
 }
 
 /// Reduces the context to the reported message, with each distinct text that reporters revealed.

@@ -66,7 +66,7 @@ impl Files {
         let head = host.room(room).await?.map_or(0, |view| view.head);
         let end = head.min(file.checked_seq + SCAN_EVENTS_PER_RUN);
         for from in (file.checked_seq + 1..=end).step_by(SCAN_PAGE as usize) {
-            for event in host.events(room, from, end.min(from + SCAN_PAGE - 1)).await? {
+            for event in host.events_unchecked(room, from, end.min(from + SCAN_PAGE - 1)).await? {
                 if attached(&event).contains(&file.id) {
                     self.attach(room, event.seq, event.user, &attached(&event)).await?;
                 }

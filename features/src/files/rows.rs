@@ -12,6 +12,7 @@ use store::RecordsExt;
 
 use super::{ByteStream, Files, storage_error, telemetry};
 use crate::Error;
+use crate::platform::batches::in_batches;
 
 pub(super) const PART_BYTES: usize = 4 << 20;
 
@@ -29,12 +30,8 @@ impl Files {
 
     /// The files among `ids` that are ready, in the same order.
     pub(super) async fn all_ready(&self, ids: &[FileId]) -> Result<Vec<FileRecord>, Error> {
-        let mut files = Vec::new();
-        for batch in ids.chunks(16) {
-            let reads: Vec<_> = batch.iter().map(|id| self.ready(*id)).collect();
-            files.extend(futures_util::future::try_join_all(reads).await?.into_iter().flatten());
-        }
-        Ok(files)
+        let reads: Vec<_> = ids.iter().map(|id| self.ready(*id)).collect();
+        Ok(in_batches(16, reads).await?.into_iter().flatten().collect())
     }
 
     /// Changes a row, which starts as `empty`, and returns it as it was before and after. `change` runs again after a conflict.

@@ -4,7 +4,6 @@
 
 use std::collections::HashSet;
 
-use schema::authz::Action;
 use schema::level::FeatureLevel;
 use schema::record::{Record, StoredSections};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
@@ -43,11 +42,8 @@ impl HiddenRooms {
     ///
     /// Errors: `not_found`, `bad_request`, `quota_exceeded`, and `unavailable` during a rolling upgrade.
     pub async fn hide(&self, user: UserId, room: RoomId, seen: Option<u64>) -> Result<(), Error> {
-        self.host.permit(user, room, Action::Read).await?;
-        if self.host.has_older_nodes() {
-            return Err(Error::new(ErrorCode::Unavailable, "rooms can be hidden once every node of the cluster is upgraded"));
-        }
-        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        let view = self.host.room_for(user, room).await?.view().await?;
+        self.host.require_no_older_nodes("rooms can be hidden")?;
         require(view.kind != RoomKind::Workspace, "a workspace is not in the inbox, so it cannot be hidden")?;
         let ordinal = seen.unwrap_or(view.ordinal);
         require(ordinal <= view.ordinal, "`ordinal` must not exceed the room's")?;

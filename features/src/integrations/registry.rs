@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use schema::level::FeatureLevel;
 use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, StoredWebhook, WebhookRecord};
-use schema::{ErrorCode, IntegrationId, UserId};
+use schema::{IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
 
 use super::external_ids::ExternalIds;
@@ -54,10 +54,7 @@ impl Registry {
 
     /// Refuses what nodes of release 0.2.0 do not know. `what` is a plural.
     pub(crate) fn require_level(&self, what: &str) -> Result<(), Error> {
-        if self.host.has_level(FeatureLevel::APPLICATIONS) {
-            return Ok(());
-        }
-        Err(Error::new(ErrorCode::Unavailable, format!("{what} are available once every node is upgraded")))
+        self.host.require_level(FeatureLevel::APPLICATIONS, &format!("{what} are available"))
     }
 
     pub(crate) fn current(&self) -> Arc<Snapshot> {

@@ -18,7 +18,6 @@ const SIGNAL: &str = "reports";
 /// A scope's moderators are listed, and get a push, at most this often per node.
 const PUSH_EVERY: Duration = Duration::from_secs(60);
 const WATCHERS_MAX: usize = 200;
-const MEMBERS_PAGE: usize = 1_000;
 
 type Push = Box<dyn Fn(RoomId, Vec<UserId>) -> BoxFuture<'static, Result<(), Error>> + Send + Sync>;
 
@@ -84,18 +83,14 @@ impl Reports {
     }
 
     async fn moderators(&self, scope: RoomId) -> Result<Vec<UserId>, Error> {
-        let (mut found, mut after) = (Vec::new(), None);
         if scope == SERVER {
+            let mut found = Vec::new();
             for user in rows::load(&self.host, ReportWatchers::default()).await?.users {
                 found.extend(rows::get::<User>(&self.host, User::key_of(user)).await?.filter(|user| user.admin).map(|user| user.id));
             }
             return Ok(found);
         }
-        loop {
-            let page = self.host.members(scope, after, MEMBERS_PAGE).await?;
-            found.extend(page.iter().filter(|(_, role)| *role >= Role::Moderator).map(|(user, _)| *user));
-            let Some((last, _)) = page.get(MEMBERS_PAGE - 1) else { return Ok(found) };
-            after = Some(*last);
-        }
+        let members = self.host.all_members_unchecked(scope).await?;
+        Ok(members.into_iter().filter(|(_, role)| *role >= Role::Moderator).map(|(user, _)| user).collect())
     }
 }

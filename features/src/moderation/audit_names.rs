@@ -76,10 +76,7 @@ impl AuditNames {
 
     /// An API key has no rights beyond the log's scope here, because it may be limited to a workspace.
     async fn may(&self, reader: UserId, room: RoomId, action: Action) -> Result<bool, Error> {
-        match self.registry.host.authorize(reader, room, action).await {
-            Err(code) if code.is_temporary() => Err(code.into()),
-            decision => Ok(decision.is_ok() && reader != UserId::SYSTEM),
-        }
+        Ok(reader != UserId::SYSTEM && self.registry.host.may(reader, room, action).await?)
     }
 }
 

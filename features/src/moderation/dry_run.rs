@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use schema::rest::{DryRunMatch, DryRunResult, DryRunRules, RuleAction};
-use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
+use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::sync::Semaphore;
 
 use super::Moderation;
@@ -36,7 +36,8 @@ impl Moderation {
 fn replay(rules: &RuleSet, events: &[Arc<Event>], before: Option<u64>) -> Result<DryRunResult, Error> {
     let mut result = DryRunResult { scanned: 0, blocked: 0, flagged: 0, matches: Vec::new(), evaluation_us: 0, before };
     let (mut histories, started) = (HashMap::<UserId, History>::new(), Instant::now());
-    for post in events.iter().filter_map(|event| Post::of(event, sent_at(event))) {
+    // An import posts years of messages within seconds, which is not a flood.
+    for post in events.iter().filter_map(|event| Post::of(event, event.sent_at())) {
         if started.elapsed() > TIME_LIMIT {
             return Err(Error::new(ErrorCode::BadRequest, "these rules are too slow to test; simplify their patterns"));
         }
@@ -60,12 +61,4 @@ fn replay(rules: &RuleSet, events: &[Arc<Event>], before: Option<u64>) -> Result
         }
     }
     Ok(DryRunResult { evaluation_us: started.elapsed().as_micros() as u64, ..result })
-}
-
-/// An import posts years of messages within seconds, which is not a flood.
-fn sent_at(event: &Event) -> u64 {
-    match &event.body {
-        EventBody::Message(message) => message.origin.as_ref().map_or(event.at, |origin| origin.at),
-        _ => event.at,
-    }
 }

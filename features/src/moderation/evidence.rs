@@ -29,7 +29,7 @@ impl Reports {
     }
 
     pub(super) async fn text_of(&self, room: RoomId, seq: u64, author: UserId) -> Result<Option<String>, Error> {
-        let (events, marks) = self.host.messages_at(room, &[seq]).await?;
+        let (events, marks) = self.host.messages_at_unchecked(room, &[seq]).await?;
         let message = events.first().and_then(|event| current::message_of(event, current::edits(&marks).get(&seq).copied()));
         let Some(mut message) = message.filter(|message| message.text != schema::ciphertext::PLACEHOLDER) else { return Ok(None) };
         // Another user's original is not copied, because their erasure would not find it.

@@ -59,7 +59,7 @@ async fn file(host: &Host, reports: &Reports, flag: &Flag) -> Result<(), Error> 
     if room != SERVER && host.room(room).await?.is_none_or(|view| view.head < flag.event) {
         return Err(ErrorCode::Unavailable.into());
     }
-    if room != SERVER && host.events(room, flag.event, flag.event).await?.first().is_none_or(|event| event.cmid != flag.cmid) {
+    if room != SERVER && host.event_unchecked(room, flag.event).await?.is_none_or(|event| event.cmid != flag.cmid) {
         return Err(ErrorCode::NotFound.into());
     }
     let reported = if seq > 0 { reports.message(scope, room, seq).await? } else { flag.reported.clone() };

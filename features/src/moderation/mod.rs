@@ -49,8 +49,6 @@ pub use crate::platform::SERVER;
 use crate::tenants::Tenants;
 use crate::{Error, Host};
 
-const READ_EVENTS: u64 = 500;
-
 #[derive(Clone)]
 pub struct Moderation {
     host: Host,
@@ -91,10 +89,7 @@ impl Moderation {
     async fn events_before(&self, room: RoomId, before: Option<u64>, count: u64) -> Result<(Vec<Arc<Event>>, Option<u64>), Error> {
         let head = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
         let to = before.map_or(head, |before| head.min(before.saturating_sub(1)));
-        let (from, mut events) = (to.saturating_sub(count) + 1, Vec::new());
-        for start in (from..=to).step_by(READ_EVENTS as usize) {
-            events.extend(self.host.events(room, start, to.min(start + READ_EVENTS - 1)).await?);
-        }
-        Ok((events, (from > 1).then_some(from)))
+        let from = to.saturating_sub(count) + 1;
+        Ok((self.host.all_events_unchecked(room, from, to).await?, (from > 1).then_some(from)))
     }
 }

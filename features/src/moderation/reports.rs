@@ -67,7 +67,7 @@ impl Reports {
 
     pub(super) async fn message(&self, scope: RoomId, room: RoomId, seq: u64) -> Result<Reported, Error> {
         let head = self.host.room(room).await?.map_or(0, |view| view.head);
-        let event = if (1..=head).contains(&seq) { self.host.events(room, seq, seq).await?.pop() } else { None };
+        let event = if (1..=head).contains(&seq) { self.host.event_unchecked(room, seq).await? } else { None };
         let author = event.filter(|event| event.body.is_message()).ok_or_else(|| Error::new(ErrorCode::NotFound, "no such message"))?.user;
         let text = self.text_of(room, seq, author).await?;
         Ok(Reported { scope, room, seq, author, context_to: head.min(seq + CONTEXT_EVENTS), text })
@@ -141,7 +141,7 @@ impl Reports {
         let view = self.host.room(report.room).await?.ok_or(ErrorCode::NotFound)?;
         let (mut messages, mut from) = (Vec::<ContextMessage>::new(), report.seq.saturating_sub(CONTEXT_EVENTS).max(1));
         while from <= report.context_to {
-            let page = self.host.page_between(report.room, from, report.context_to).await?;
+            let page = self.host.page_between_unchecked(report.room, from, report.context_to).await?;
             let Some(page) = page.filter(|page| page.to >= from) else { break };
             let changes: Vec<&Event> = page.events.iter().chain(&page.marks).collect();
             messages.extend(page.events.iter().filter_map(|event| context_message(event, &changes)));

@@ -44,7 +44,7 @@ impl Blocks {
         let (mut listed, mut stale) = (Vec::new(), Vec::new());
         for &StoredRequest { room, workspace, from, at, state } in lists.requests.iter().rev() {
             let is_pending = state == RequestState::Pending;
-            if is_pending && now_ms() > at + COMMIT_WITHIN_MS && self.host.roles(room, &[user]).await? == [None] {
+            if is_pending && now_ms() > at + COMMIT_WITHIN_MS && self.host.role(room, user).await?.is_none() {
                 stale.push((room, at));
             } else if is_pending && workspace.and_then(|workspace| lists.state(workspace)) != Some(RequestState::Pending) {
                 listed.push(RoomRequest { room, from, at, declined: false });
@@ -70,11 +70,8 @@ impl Blocks {
             return Err(Error::new(ErrorCode::NotFound, "you have accepted this room; leave it or block its sender instead"));
         }
         self.answer(user, room, RequestState::Declined).await?;
-        if !room.is_direct()
-            && let Err(rejected) = self.host.submit_new(UserId::SYSTEM, room, RoomCommand::Kick { user }).await
-            && rejected.0.code != ErrorCode::NotFound
-        {
-            return Err(rejected.into());
+        if !room.is_direct() {
+            self.host.submit_if_present(room, RoomCommand::Kick { user }).await?;
         }
         Ok(())
     }

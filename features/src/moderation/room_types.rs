@@ -62,7 +62,8 @@ impl RoomTypes {
     /// Creates or replaces a type. It applies to every room that has this name.
     pub async fn put(&self, tenant: Option<RoomId>, name: String, request: PutRoomType) -> Result<RoomType, Error> {
         validate_name(&name)?;
-        require_upgrade(&self.host)?;
+        // An older node would not enforce the type.
+        self.host.require_no_older_nodes("room types become available")?;
         let new = RoomType::new(name, request);
         let save = |types: &mut Vec<RoomType>| -> Result<(), Error> {
             types.retain(|other| other.name != new.name);
@@ -148,7 +149,7 @@ pub(super) async fn load_scope(host: &Host, scope: RoomId) -> Result<HashMap<Str
 /// Checks that a room of this tenant can be given the type.
 pub(crate) async fn require_usable(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<(), Error> {
     validate_name(name)?;
-    require_upgrade(host)?;
+    host.require_no_older_nodes("room types become available")?;
     let unknown = format!("field `room_type`: neither the room's tenant nor the server has the type `{name}`; create it first");
     validate::require(find(host, tenant, name).await?.is_some(), unknown)
 }
@@ -178,12 +179,4 @@ fn validate_name(name: &str) -> Result<(), Error> {
     let is_valid =
         (1..=NAME_BYTES_MAX).contains(&name.len()) && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_".contains(&byte));
     validate::require(is_valid, format!("the name of a room type must have 1 to {NAME_BYTES_MAX} ASCII letters, digits, `-` or `_`"))
-}
-
-/// An older node would not enforce the type.
-fn require_upgrade(host: &Host) -> Result<(), Error> {
-    if host.has_older_nodes() {
-        return Err(Error::new(ErrorCode::Unavailable, "room types become available once every node of the cluster is upgraded"));
-    }
-    Ok(())
 }

@@ -2,7 +2,6 @@
 
 use schema::UserId;
 use schema::record::NotifyAccount;
-use store::RecordsExt;
 
 use super::Notifier;
 use crate::Error;
@@ -11,8 +10,7 @@ use crate::platform::rows;
 impl Notifier {
     /// The stored account, or the defaults.
     pub(super) async fn account(&self, user: UserId) -> Result<NotifyAccount, store::Error> {
-        let stored = self.host.records().fetch::<NotifyAccount>(NotifyAccount::key_of(user)).await?;
-        Ok(stored.map_or_else(|| NotifyAccount { user, ..NotifyAccount::default() }, |(account, _)| account))
+        rows::load(&self.host, NotifyAccount { user, ..NotifyAccount::default() }).await
     }
 
     pub(super) async fn accounts(&self, users: &[UserId]) -> Result<Vec<Option<NotifyAccount>>, store::Error> {

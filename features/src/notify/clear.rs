@@ -10,11 +10,11 @@ use quick_cache::sync::Cache;
 use schema::record::Attention;
 use schema::{Event, RoomId, SlotId, UserId};
 use store::RecordsExt;
-use tokio::sync::broadcast::error::RecvError;
 
 use super::decide::Subject;
 use super::{CACHE_ENTRIES, Notifier};
 use crate::platform::host::CommitListener;
+use crate::platform::host::next_notice;
 use crate::push::{Payload, PayloadKind, accepts_silent_push};
 use crate::{Error, Host, now_ms};
 
@@ -34,12 +34,7 @@ pub async fn run(notifier: Arc<Notifier>) {
     let mut announcements = notifier.host.subscribe(TOPIC);
     let pushed = Arc::new(Pushed { notifier, latest: Cache::new(CACHE_ENTRIES) });
     pushed.notifier.host.listen(Arc::<Pushed>::downgrade(&pushed));
-    loop {
-        let announcement = match announcements.recv().await {
-            Ok(announcement) => announcement,
-            Err(RecvError::Lagged(_)) => continue,
-            Err(RecvError::Closed) => return,
-        };
+    while let Some(announcement) = next_notice(&mut announcements).await {
         let Ok((room, seq, users)) = serde_json::from_str::<(RoomId, u64, Vec<UserId>)>(&announcement) else { continue };
         for user in users {
             pushed.latest.insert((user, room), seq.max(pushed.latest.peek(&(user, room)).unwrap_or(0)));

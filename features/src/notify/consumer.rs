@@ -120,7 +120,7 @@ impl Events {
         let (host, mut after) = (&self.notifier.host, None);
         loop {
             let started = Instant::now();
-            let members = host.members(subject.room, after, USERS_PER_PAGE).await?;
+            let members = host.members_unchecked(subject.room, after, USERS_PER_PAGE).await?;
             let mut users: Vec<UserId> = members.iter().map(|(user, _)| *user).filter(|user| !done.contains(user)).collect();
             if subject.mentions_here {
                 let mut statuses = host.presence_in(subject.room, &users).await.into_iter();

@@ -107,7 +107,9 @@ impl Notifier {
             return Ok(None);
         }
         let applies = match (&self.reaction(row).await?, row.kind) {
-            (Some(emoji), _) => self.host.last_reaction(row.room, row.seq, row.actor, emoji).await?.is_some_and(|event| event.at == row.at),
+            (Some(emoji), _) => {
+                self.host.last_reaction_unchecked(row.room, row.seq, row.actor, emoji).await?.is_some_and(|event| event.at == row.at)
+            }
             (None, ActivityKind::Mention) => {
                 let mentions_all = subject.mentions_channel || subject.mentions_here;
                 mentions_all || subject.mentioned.contains(&row.user) || keywords::any_in(words, &subject.searchable)
@@ -121,7 +123,7 @@ impl Notifier {
     async fn reaction(&self, row: &InboxRow) -> Result<Option<String>, Error> {
         let seq = row.emoji.as_deref().and_then(|emoji| emoji.strip_prefix(BY_SEQ)?.parse::<u64>().ok());
         let Some(seq) = seq else { return Ok(row.emoji.clone()) };
-        Ok(match self.host.events(row.room, seq, seq).await?.first().map(|event| &event.body) {
+        Ok(match self.host.events_unchecked(row.room, seq, seq).await?.first().map(|event| &event.body) {
             Some(EventBody::React { emoji, .. }) => Some(emoji.clone()),
             _ => None,
         })
@@ -139,7 +141,7 @@ impl Notifier {
         let (mut writes, mut authors) = (Vec::new(), Vec::new());
         for event in events {
             let EventBody::React { target, emoji, on: true } = &event.body else { continue };
-            let Some(message) = self.host.events(room, *target, *target).await?.pop() else { continue };
+            let Some(message) = self.host.event_unchecked(room, *target).await? else { continue };
             let (user, at, week) = (message.user, event.at, event.at / NOTIFY_WEEK_MS);
             if user == event.user || !message.body.is_message() {
                 continue;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::join_all;
 use schema::UserId;
 use schema::client::Status;
 use schema::record::{ChosenStatus, Marker, PushDevice};
@@ -15,6 +15,7 @@ use super::devices::is_live;
 use super::dispatch::Cause;
 use super::plan::Stored;
 use super::profiles::Profile;
+use crate::platform::batches::in_batches;
 use crate::{Error, now_ms};
 
 /// A new message of this age is taken to be unread by a user who is not active, which saves a read.
@@ -36,11 +37,9 @@ pub struct Recipient {
 impl Notifier {
     /// One recipient for each user, in the same order. `has_read` is left to `load_reads`.
     pub(super) async fn recipients(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<Recipient>, Error> {
-        let (access, mut recipients) = (self.access(subject, users).await?, Vec::new());
-        for (users, access) in users.chunks(CONCURRENT_USERS).zip(access.chunks(CONCURRENT_USERS)) {
-            let loads: Vec<_> = users.iter().zip(access).map(|(user, has_access)| self.recipient(subject, *user, *has_access)).collect();
-            recipients.extend(try_join_all(loads).await?);
-        }
+        let access = self.access(subject, users).await?;
+        let loads: Vec<_> = users.iter().zip(access).map(|(user, has_access)| self.recipient(subject, *user, has_access)).collect();
+        let mut recipients = in_batches(CONCURRENT_USERS, loads).await?;
         if subject.mentions_here || recipients.iter().any(|recipient| recipient.situation.has_device && !recipient.reports_attention) {
             let statuses = self.host.presence_in(subject.room, users).await;
             for (recipient, status) in recipients.iter_mut().zip(statuses) {
@@ -59,15 +58,13 @@ impl Notifier {
         cause: Cause,
     ) -> Result<(), store::Error> {
         let is_recent = cause == Cause::NewMessage && now_ms() < subject.at + UNREAD_FOR_MS;
-        for chunk in recipients.chunks_mut(CONCURRENT_USERS) {
-            let mut loads = Vec::new();
-            for Recipient { situation, was_active, .. } in chunk {
-                if situation.has_device && (!is_recent || situation.is_active || *was_active) {
-                    loads.push(self.load_marker(subject, situation));
-                }
+        let mut loads = Vec::new();
+        for Recipient { situation, was_active, .. } in recipients.iter_mut() {
+            if situation.has_device && (!is_recent || situation.is_active || *was_active) {
+                loads.push(self.load_marker(subject, situation));
             }
-            try_join_all(loads).await?;
         }
+        in_batches(CONCURRENT_USERS, loads).await?;
         self.load_recent_reads(subject, recipients, stored).await;
         Ok(())
     }

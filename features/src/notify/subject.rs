@@ -24,14 +24,14 @@ impl Notifier {
     pub(super) async fn message(&self, room: RoomId, seq: u64) -> Result<Option<(Subject, Option<u64>)>, store::Error> {
         let Some(view) = self.host.room(room).await?.filter(|view| (1..=view.head).contains(&seq)) else { return Ok(None) };
         let is_recent = view.head - seq < RECENT_EVENTS;
-        let events = self.host.events(room, seq, if is_recent { view.head } else { seq }).await?;
+        let events = self.host.events_unchecked(room, seq, if is_recent { view.head } else { seq }).await?;
         let Some(event) = events.first().filter(|event| event.seq == seq) else { return Ok(None) };
         let message = match &event.body {
             EventBody::Message(message) => Some(message),
             EventBody::Erased => None,
             _ => return Ok(None),
         };
-        let change = if is_recent { last_change(seq, &events) } else { self.host.last_change(room, seq).await? };
+        let change = if is_recent { last_change(seq, &events) } else { self.host.last_change_unchecked(room, seq).await? };
         let text = message.and_then(|message| match change.map(|change| change.body) {
             None => Some(message.text.clone()),
             Some(EventBody::Edit { text, .. }) => Some(text),
@@ -77,6 +77,6 @@ impl Notifier {
     }
 
     pub(super) async fn author_of(&self, room: RoomId, seq: u64) -> Result<Option<UserId>, store::Error> {
-        Ok(self.host.events(room, seq, seq).await?.pop().filter(|event| event.body.is_message()).map(|event| event.user))
+        Ok(self.host.event_unchecked(room, seq).await?.filter(|event| event.body.is_message()).map(|event| event.user))
     }
 }

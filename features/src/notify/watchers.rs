@@ -8,11 +8,11 @@ use schema::content::Thread;
 use schema::record::{NotifyAccount, Record, RoomWatcher};
 use schema::rest::NotifyLevel;
 use schema::{RoomId, RoomKind, UserId};
-use store::{Error, Range, RecordsExt, Write};
+use store::{Error, Range, Write};
 use uuid::Uuid;
 
 use super::decide::{reaches_room, room_level};
-use super::{Notifier, after, keywords};
+use super::{Notifier, keywords};
 use crate::platform::cache::Source;
 use crate::platform::rows;
 use crate::{Host, now_ms};
@@ -59,20 +59,15 @@ impl Source for Watchers {
 
     async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, crate::Error> {
         let room = RoomId(room);
-        let (mut watchers, mut range) = (Vec::new(), Range::all(RoomWatcher { room, user: UserId::default() }.key(), PAGE));
-        loop {
-            let rows = host.records().list::<RoomWatcher>(range.clone()).await?;
-            let users: Vec<UserId> = rows.iter().map(|(row, _)| row.user).collect();
-            let Some(last) = users.last() else { break };
+        let range = Range::all(RoomWatcher { room, user: UserId::default() }.key(), PAGE);
+        let mut watchers = Vec::new();
+        for page in rows::list_all::<RoomWatcher>(host, range).await?.chunks(PAGE) {
+            let users: Vec<UserId> = page.iter().map(|row| row.user).collect();
             let Some(view) = host.room(room).await? else { break };
             let keys = users.iter().copied().map(NotifyAccount::key_of).collect();
             let (accounts, are_members) = tokio::try_join!(rows::get_all::<NotifyAccount>(host, keys), host.are_members(room, &users))?;
             let members = accounts.into_iter().zip(are_members).filter_map(|(account, is_member)| account.filter(|_| is_member));
             watchers.extend(members.filter_map(|account| Watcher::of(&account, room, view.kind)));
-            if users.len() < PAGE {
-                break;
-            }
-            range = range.from(after(last.as_bytes()));
         }
         Ok(watchers)
     }

@@ -124,10 +124,8 @@ impl Offboarding {
 
     /// An older node would go on serving the tenant.
     fn require_upgrade(&self) -> Result<(), Error> {
-        if self.host.has_older_nodes() || !self.host.has_level(FeatureLevel::APPLICATIONS) {
-            return Err(Error::new(ErrorCode::Unavailable, "tenants can be suspended and erased once every node is upgraded"));
-        }
-        Ok(())
+        let what = "tenants can be suspended and erased";
+        self.host.require_level(FeatureLevel::APPLICATIONS, what).and(self.host.require_no_older_nodes(what))
     }
 }
 

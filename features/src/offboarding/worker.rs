@@ -5,7 +5,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use schema::client::RoomCommand;
 use schema::record::{TenancyKind, TenantState, User};
 use schema::rest::{ErasureRequester, ErasureStage, TenantErasure};
@@ -17,6 +16,7 @@ use uuid::Uuid;
 
 use super::Offboarding;
 use crate::jobs::{self, Handler, Job};
+use crate::platform::batches::in_batches;
 use crate::platform::lifecycle::BoxFuture;
 use crate::platform::rows;
 use crate::privacy::Erasures;
@@ -125,11 +125,8 @@ impl Worker {
             Step::Rooms => TenancyKind::Room,
         };
         let page = self.offboarding.tenants.page(kind, workspace, after, PAGE).await?;
-        let mut outcomes: Vec<Outcome> = Vec::with_capacity(page.len());
-        for ids in page.chunks(CONCURRENCY) {
-            let visits: Vec<_> = ids.iter().map(|id| self.visit(walk, *id)).collect();
-            outcomes.extend(try_join_all(visits).await?);
-        }
+        let visits: Vec<_> = page.iter().map(|id| self.visit(walk, *id)).collect();
+        let outcomes = in_batches(CONCURRENCY, visits).await?;
         let done = walk.done + outcomes.iter().filter(|outcome| **outcome == Outcome::Done).count() as u64;
         match step {
             Step::Rooms => self.record(workspace, move |erasure| erasure.rooms = erasure.rooms.max(done)).await?,
@@ -152,7 +149,7 @@ impl Worker {
             Step::SignOut => Ok(None),
             Step::Keys => Ok(Some(Step::Rooms)),
             Step::Rooms => {
-                self.delete(workspace).await?;
+                self.host().submit_if_present(workspace, RoomCommand::DeleteRoom).await?;
                 Ok(Some(Step::Users))
             }
             Step::Users => {
@@ -199,16 +196,9 @@ impl Worker {
         if room.is_direct() {
             self.retention.clear(room).await?;
         } else {
-            self.delete(room).await?;
+            self.host().submit_if_present(room, RoomCommand::DeleteRoom).await?;
         }
         Ok(Outcome::Done)
-    }
-
-    async fn delete(&self, room: RoomId) -> anyhow::Result<()> {
-        match self.host().submit_new(UserId::SYSTEM, room, RoomCommand::DeleteRoom).await {
-            Err(rejected) if rejected.0.code != ErrorCode::NotFound => Err(rejected.into()),
-            _ => Ok(()),
-        }
     }
 
     async fn record(&self, workspace: RoomId, change: impl Fn(&mut TenantErasure) + Send + Sync) -> Result<(), store::Error> {

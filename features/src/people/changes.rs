@@ -9,9 +9,9 @@ use std::time::Duration;
 use schema::record::BlockList;
 use schema::{RoomId, UserId};
 use store::RecordsExt;
-use tokio::sync::broadcast::error::RecvError;
 
 use crate::Host;
+use crate::platform::host::next_notice;
 
 const TOPIC: &str = "people.changes";
 const SIGNAL: &str = "profile";
@@ -29,12 +29,7 @@ pub fn publish(host: &Host, user: UserId) {
 
 pub(crate) async fn run(host: Host) {
     let mut changes = host.subscribe(TOPIC);
-    loop {
-        let first = match changes.recv().await {
-            Ok(user) => user,
-            Err(RecvError::Lagged(_)) => continue,
-            Err(RecvError::Closed) => return,
-        };
+    while let Some(first) = next_notice(&mut changes).await {
         let queued = (0..changes.len()).filter_map(|_| changes.try_recv().ok());
         let users: HashSet<UserId> = queued.chain([first]).filter_map(|user| user.parse().ok()).collect();
         for user in users {

@@ -62,12 +62,15 @@ impl Groups {
         Ok(None)
     }
 
-    /// `users` must be sorted. A wrong match would show messages to the wrong users, so the reads must be current.
+    /// `users` must be distinct. A wrong match would show messages to the wrong users, so the reads must be current.
     async fn is_group_of(&self, room: RoomId, users: &[UserId]) -> Result<bool, Error> {
         self.host.read_barrier(room).await?;
-        let members: Vec<UserId> = self.host.members(room, None, users.len() + 1).await?.into_iter().map(|(user, _)| user).collect();
-        Ok(members == users
-            && self.host.room(room).await?.is_some_and(|view| is_unnamed_group(view.kind, &view.settings))
+        Ok(!self.host.are_members(room, users).await?.contains(&false)
+            && self
+                .host
+                .room(room)
+                .await?
+                .is_some_and(|view| view.members as usize == users.len() && is_unnamed_group(view.kind, &view.settings))
             && !self.host.is_deleted(room).await?
             && !self.host.room_access(room).await?.is_open())
     }

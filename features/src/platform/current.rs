@@ -2,11 +2,11 @@
 
 use std::collections::HashMap;
 
-use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::rest::CurrentMessage;
-use schema::{ErrorCode, Event, EventBody, RoomId, UserId};
+use schema::{Event, EventBody, RoomId, UserId};
 
+use super::batches::in_batches;
 use crate::{Error, Host};
 
 const ROOMS_AT_ONCE: usize = 16;
@@ -50,20 +50,8 @@ pub(crate) enum Access {
 
 impl Access {
     pub async fn allows(self, host: &Host, user: UserId, room: RoomId) -> Result<bool, Error> {
-        let decision = match (host.authorize(user, room, Action::Read).await, self) {
-            (Err(ErrorCode::NotFound), Self::Browse) => host.authorize_browsing(user, room).await,
-            (decision, _) => decision,
-        };
-        match decision {
-            Ok(()) => Ok(true),
-            Err(ErrorCode::NotFound | ErrorCode::Forbidden) => Ok(false),
-            Err(code) => Err(code.into()),
-        }
+        Ok(host.may(user, room, Action::Read).await? || matches!(self, Self::Browse) && host.may_browse(user, room).await?)
     }
-}
-
-pub async fn may_read(host: &Host, user: UserId, room: RoomId) -> Result<bool, Error> {
-    Access::Member.allows(host, user, room).await
 }
 
 /// The referenced messages that exist and that the user may read, in the given order.
@@ -79,18 +67,14 @@ pub(crate) async fn with_reactions(host: &Host, user: UserId, access: Access, re
     for (room, seq) in references {
         by_room.entry(*room).or_default().push(*seq);
     }
-    let rooms: Vec<(RoomId, Vec<u64>)> = by_room.into_iter().collect();
-    let mut found = HashMap::new();
-    for chunk in rooms.chunks(ROOMS_AT_ONCE) {
-        let reads: Vec<_> = chunk.iter().map(|(room, seqs)| visible_in(host, user, access, *room, seqs)).collect();
-        let messages = try_join_all(reads).await?;
-        found.extend(messages.into_iter().flatten().map(|reacted| ((reacted.0.room, reacted.0.seq), reacted)));
-    }
+    let reads: Vec<_> = by_room.iter().map(|(room, seqs)| visible_in(host, user, access, *room, seqs)).collect();
+    let messages = in_batches(ROOMS_AT_ONCE, reads).await?.into_iter().flatten();
+    let mut found: HashMap<_, _> = messages.map(|reacted| ((reacted.0.room, reacted.0.seq), reacted)).collect();
     Ok(references.iter().filter_map(|reference| found.remove(reference)).collect())
 }
 
 async fn visible_in(host: &Host, user: UserId, access: Access, room: RoomId, seqs: &[u64]) -> Result<Vec<Reacted>, Error> {
-    let (events, marks) = host.messages_at(room, seqs).await?;
+    let (events, marks) = host.messages_at_unchecked(room, seqs).await?;
     // After the read, so that nothing written since a removal is returned.
     if !access.allows(host, user, room).await? {
         return Ok(Vec::new());

@@ -49,7 +49,7 @@ pub async fn read(host: &Host, user: UserId, room: RoomId, seq: u64) -> Result<O
     if !host.room(room).await?.is_some_and(|view| view.encrypted_since.is_none() && (1..=view.head).contains(&seq)) {
         return Ok(None);
     }
-    let (events, marks) = host.messages_at(room, &[seq]).await?;
+    let (events, marks) = host.messages_at_unchecked(room, &[seq]).await?;
     // After the read, so that nothing written since a removal is returned.
     if !Access::Browse.allows(host, user, room).await? {
         return Ok(None);
@@ -71,7 +71,7 @@ pub async fn resolve(host: &Host, mut forwarder: UserId, mut reference: Referenc
 
 /// The forwarder and the original, if the message is a forward. It does not check who may read the forward.
 pub async fn original_of(host: &Host, room: RoomId, seq: u64) -> Result<Option<(UserId, CurrentMessage)>, Error> {
-    let (events, _) = host.messages_at(room, &[seq]).await?;
+    let (events, _) = host.messages_at_unchecked(room, &[seq]).await?;
     let Some((forwarder, reference)) = events.first().and_then(|event| Some((event.user, Reference::of(event)?))) else { return Ok(None) };
     Ok(resolve(host, forwarder, reference).await?.map(|original| (forwarder, original)))
 }

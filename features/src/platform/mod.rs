@@ -1,6 +1,7 @@
 //! What every feature builds on. Nothing here imports a feature.
 
 pub mod attempts;
+pub(crate) mod batches;
 pub(crate) mod cache;
 pub(crate) mod cmid;
 pub mod credentials;

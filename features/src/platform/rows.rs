@@ -54,6 +54,19 @@ pub async fn list<R: Record>(host: &Host, partition: Key) -> Result<Vec<R>, Erro
     Ok(host.records().list::<R>(Range::all(partition, LIST_MAX)).await?.into_iter().map(|(record, _)| record).collect())
 }
 
+/// Every row of the range, read in pages of its limit.
+pub(crate) async fn list_all<R: Record>(host: &Host, mut range: Range) -> Result<Vec<R>, store::Error> {
+    let mut rows = Vec::new();
+    loop {
+        let page = host.records().scan(range.clone()).await?;
+        for row in &page {
+            rows.push(decode(row)?);
+        }
+        let Some(last) = page.get(range.limit - 1) else { return Ok(rows) };
+        range = range.from(Range::one(last.key.clone()).to);
+    }
+}
+
 /// Errors: `NotFound`.
 pub async fn delete(host: &Host, key: Key) -> Result<(), Error> {
     host.records().get(key.clone()).await?.ok_or(ErrorCode::NotFound)?;

@@ -116,7 +116,7 @@ impl Eraser {
             match &event.body {
                 // Release 0.2.0 let authors give a reason for deleting their own message, and did not index it.
                 EventBody::Erased if is_first_pass => {
-                    related.extend(host.last_change(room, event.seq).await?.filter(|change| change.user == user).map(Arc::new));
+                    related.extend(host.last_change_unchecked(room, event.seq).await?.filter(|change| change.user == user).map(Arc::new));
                 }
                 EventBody::React { target, emoji, on: true } => related.extend(self.remove_reaction(event, *target, emoji).await?),
                 _ => {}

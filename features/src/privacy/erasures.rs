@@ -1,5 +1,6 @@
 //! Erasure requests and their receipts. The `Eraser` does the work.
 
+use schema::level::FeatureLevel;
 use schema::record::ErasureRow;
 use schema::rest::{ErasureReceipt, ErasureRequester, ErasureStage};
 use schema::wire::to_msgpack;
@@ -9,6 +10,7 @@ use store::{Expect, Range, RecordsExt};
 use uuid::Uuid;
 
 use crate::jobs::Queue;
+use crate::platform::rows;
 use crate::{Error, Host, now_ms};
 
 const PAGE: usize = 500;
@@ -41,9 +43,7 @@ impl Erasures {
 
     /// Starts the erasure, or returns the existing one. The caller must have authorised it and checked that the user exists.
     pub async fn request(&self, user: UserId, requested_by: ErasureRequester) -> Result<ErasureReceipt, Error> {
-        if !self.host.is_upgraded() {
-            return Err(Error::new(ErrorCode::Unavailable, "erasure is unavailable until every node has started with this release"));
-        }
+        self.host.require_level(FeatureLevel::WORKSPACES, "erasure is available")?;
         if self.load(user).await?.is_none() {
             let row = ErasureRow {
                 user,
@@ -74,12 +74,8 @@ impl Erasures {
     pub async fn all(&self) -> Result<Vec<ErasureReceipt>, Error> {
         let mut receipts = Vec::new();
         for shard in 0..ErasureRow::SHARDS {
-            let mut next = Some(Vec::new());
-            while let Some(from) = next {
-                let rows = self.host.records().list::<ErasureRow>(Range::all(ErasureRow::partition(shard), PAGE).from(from)).await?;
-                next = rows.get(PAGE - 1).map(|(last, _)| [&last.user.as_bytes()[..], &[0]].concat());
-                receipts.extend(rows.into_iter().map(|(row, _)| receipt_of(row)));
-            }
+            let stored = rows::list_all::<ErasureRow>(&self.host, Range::all(ErasureRow::partition(shard), PAGE)).await?;
+            receipts.extend(stored.into_iter().map(receipt_of));
         }
         receipts.sort_by_key(|receipt| std::cmp::Reverse((receipt.requested_at, receipt.user)));
         Ok(receipts)

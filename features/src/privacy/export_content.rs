@@ -85,10 +85,10 @@ impl Content<'_> {
 
     async fn describe_room(&self, room: RoomId) -> Result<Option<Value>, store::Error> {
         let Some(view) = self.host.room(room).await? else { return Ok(None) };
-        let role = self.host.roles(room, &[self.user]).await?.pop().flatten();
+        let role = self.host.role(room, self.user).await?;
         let draft = self.host.records().fetch::<DraftRow>(DraftRow::key_of(self.user, room)).await?.map(|(row, _)| row.text);
         // A former member must not learn of later renames.
-        let name = match self.host.events(room, 1, 1).await?.first().map(|event| &event.body) {
+        let name = match self.host.events_unchecked(room, 1, 1).await?.first().map(|event| &event.body) {
             Some(EventBody::Created { settings, .. }) if role.is_none() => settings.name.clone(),
             _ => view.settings.name.clone(),
         };

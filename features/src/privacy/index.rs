@@ -139,7 +139,7 @@ pub async fn rooms(host: &Host, user: UserId) -> Result<Vec<RoomId>, store::Erro
 pub async fn read(host: &Host, AuthorSpan { user, room, span }: AuthorSpan) -> anyhow::Result<(Vec<Arc<Event>>, u64)> {
     host.read_barrier(room).await?;
     let (before, head) = (span * AuthorSpan::EVENTS, host.room(room).await?.map_or(0, |view| view.head));
-    let mut events = host.events(room, before.max(1), head.min(before + AuthorSpan::EVENTS)).await?;
+    let mut events = host.events_unchecked(room, before.max(1), head.min(before + AuthorSpan::EVENTS)).await?;
     let posts = events.windows(2).filter(|pair| pair[1].user == user && pair[1].ordinal > pair[0].ordinal).count();
     events.retain(|event| event.seq > before && event.user == user);
     Ok((events, posts as u64))

@@ -25,7 +25,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
     }
     // A refusal fails the step, and the retry decides again from current state.
     let (submit, is_deleted) = (|act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act), host.is_deleted(room).await?);
-    if let Some(role) = host.roles(room, &[user]).await?.pop().flatten() {
+    if let Some(role) = host.role(room, user).await? {
         if role == Role::Owner
             && !is_deleted
             && let Some((successor, Role::Member | Role::Moderator)) = senior_member(host, room).await?
@@ -41,7 +41,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
     }
     // Nobody could ever read or delete such a room. A channel belongs to its workspace, and a room with a derived id to its backend.
     let is_abandoned = !is_deleted && view.kind != RoomKind::Channel && room.is_client_generated();
-    if is_abandoned && host.members(room, None, 2).await?.iter().all(|(member, _)| [user, UserId::ASSISTANT].contains(member)) {
+    if is_abandoned && host.members_unchecked(room, None, 2).await?.iter().all(|(member, _)| [user, UserId::ASSISTANT].contains(member)) {
         submit(RoomCommand::DeleteRoom).await?;
     }
     Ok(())
@@ -50,7 +50,7 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
 /// The answers in a private chat with the assistant or another bot repeat what the user told it.
 async fn delete_answers(host: &Host, room: RoomId, head: u64) -> anyhow::Result<()> {
     for from in (1..=head).step_by(PAGE) {
-        let events = host.events(room, from, head.min(from + PAGE as u64 - 1)).await?;
+        let events = host.events_unchecked(room, from, head.min(from + PAGE as u64 - 1)).await?;
         let answers: Vec<u64> = events.iter().filter(|event| event.body.is_message()).map(|event| event.seq).collect();
         host.delete_messages(room, &answers, None).await?;
     }
@@ -59,14 +59,7 @@ async fn delete_answers(host: &Host, room: RoomId, head: u64) -> anyhow::Result<
 
 /// The enabled person with the highest role. Ids rise with time, so the oldest account wins a tie.
 async fn senior_member(host: &Host, room: RoomId) -> Result<Option<(UserId, Role)>, store::Error> {
-    let mut members: Vec<(UserId, Role)> = Vec::new();
-    loop {
-        let page = host.members(room, members.last().map(|(user, _)| *user), PAGE).await?;
-        if page.is_empty() {
-            break;
-        }
-        members.extend(page);
-    }
+    let mut members = host.all_members_unchecked(room).await?;
     members.sort_by_key(|(user, role)| (Reverse(*role), *user));
     for (user, role) in members {
         if !host.is_disabled(user).await? && !host.is_bot(user).await? {

@@ -60,7 +60,7 @@ impl Retention {
         if self.host.room(room).await?.is_none_or(|view| view.head < floor + STEP_EVENTS_MIN) {
             return Ok(None);
         }
-        let events = self.host.events(room, floor + 1, floor + STEP_EVENTS_MIN).await?;
+        let events = self.host.events_unchecked(room, floor + 1, floor + STEP_EVENTS_MIN).await?;
         Ok(events.iter().all(|event| can_drop(event, (0, 0))).then_some(floor))
     }
 
@@ -86,7 +86,7 @@ impl Retention {
         let (mut through, mut ordinal, mut has_messages, mut writes) = (floor.through, floor.ordinal, false, Vec::new());
         while through < limit {
             let end = limit.min((through / DroppedEvents::EVENTS + 1) * DroppedEvents::EVENTS);
-            let events = self.host.events(room, through + 1, end).await?;
+            let events = self.host.events_unchecked(room, through + 1, end).await?;
             let passed = &events[..events.iter().take_while(|event| can_drop(event, expired)).count()];
             let Some(last) = passed.last() else { break };
             writes.extend(self.describe_chunk(room, through, ordinal, passed).await?);

@@ -48,7 +48,7 @@ pub async fn redate_runs(
         if last.seq >= head.min(cursor + STEP_EVENTS_MAX) || !page[..=waiting].windows(2).any(may_fit) {
             return Ok(());
         }
-        let more = host.events(last.room, last.seq + 1, head.min(last.seq + PAGE_EVENTS)).await?;
+        let more = host.events_unchecked(last.room, last.seq + 1, head.min(last.seq + PAGE_EVENTS)).await?;
         if more.is_empty() {
             return Ok(());
         }
@@ -119,7 +119,7 @@ async fn next_in_present(host: &Host, room: RoomId, mut future: u64, head: u64, 
 }
 
 async fn event_in_present(host: &Host, room: RoomId, seq: u64, now: u64) -> anyhow::Result<Option<Arc<Event>>> {
-    Ok(host.events(room, seq, seq).await?.pop().filter(|event| !is_in_future(event, now)))
+    Ok(host.event_unchecked(room, seq).await?.filter(|event| !is_in_future(event, now)))
 }
 
 #[cfg(test)]

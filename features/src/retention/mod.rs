@@ -67,8 +67,7 @@ impl Retention {
     }
 
     pub async fn policy(&self, user: UserId, room: RoomId) -> Result<RetentionPolicy, Error> {
-        self.host.authorize(user, room, Action::Read).await?;
-        let view = self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
+        let view = self.host.room_for(user, room).await?.view().await?;
         self.describe(&self.load(room).await?.0, &view).await
     }
 

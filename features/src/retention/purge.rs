@@ -48,7 +48,7 @@ impl Handler for Purger {
         let head = self.host.room(room).await?.map_or(0, |view| view.head);
         let last = head.min(first + EVENTS_PER_RUN - 1);
         for from in (first..=last).step_by(PAGE_EVENTS as usize) {
-            let events = self.host.events(room, from, last.min(from + PAGE_EVENTS - 1)).await?;
+            let events = self.host.events_unchecked(room, from, last.min(from + PAGE_EVENTS - 1)).await?;
             self.host.redact(&events, Removal::RoomDeletion).await?;
             self.host.delete_drafts(room, &events.iter().flat_map(|event| joined(event)).collect::<Vec<_>>()).await?;
         }

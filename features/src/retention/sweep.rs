@@ -157,7 +157,7 @@ impl Retention {
         let lifetime_ms = u64::from(timer.seconds) * 1_000;
         while timer.cursor < limit {
             let from = timer.cursor.saturating_sub(misdated::LOOK_BACK_EVENTS).max(1);
-            let mut events = self.host.events(room, from, limit.min(timer.cursor + PAGE_EVENTS)).await?;
+            let mut events = self.host.events_unchecked(room, from, limit.min(timer.cursor + PAGE_EVENTS)).await?;
             misdated::redate_runs(&self.host, &mut events, timer.cursor, view.head, lifetime_ms, now).await?;
             // The event at the cursor shows whether the next one is backdated.
             events.retain(|event| (timer.cursor..=limit).contains(&event.seq));
@@ -186,7 +186,7 @@ impl Retention {
         let last_old = floor::last_old_ordinal(self.host.room(room).await?.context("the room does not exist")?.ordinal);
         if last_old > 0
             && to <= floor::expired_prefix(row)
-            && self.host.events(room, from, from).await?.iter().any(|event| event.ordinal <= last_old)
+            && self.host.event_unchecked(room, from).await?.is_some_and(|event| event.ordinal <= last_old)
         {
             self.drop_old_messages(room, to, last_old).await?;
             from = from.max(self.host.floor(room).await?.through + 1);
@@ -201,7 +201,7 @@ impl Retention {
 
     async fn delete_range(&self, room: RoomId, from: u64, to: u64) -> anyhow::Result<()> {
         let head = self.host.room(room).await?.context("the room does not exist")?.head;
-        let events = self.host.events(room, from, to).await?;
+        let events = self.host.events_unchecked(room, from, to).await?;
         let (messages, others): (Vec<_>, Vec<_>) = events.into_iter().partition(|event| event.body.is_message());
         let targets: Vec<u64> = messages.iter().map(|message| message.seq).collect();
         self.host.expire_messages(room, &targets, head).await?;
@@ -211,7 +211,7 @@ impl Retention {
         for event in others {
             let target = event.body.target().unwrap_or(event.seq);
             if event.redacted(Removal::Retention).is_some()
-                && !self.host.events(room, target, target).await?.iter().any(|event| event.body.is_message())
+                && !self.host.event_unchecked(room, target).await?.is_some_and(|event| event.body.is_message())
             {
                 orphans.push(event);
             }

@@ -63,7 +63,7 @@ impl Consumer for Indexer {
                     continue;
                 }
                 EventBody::Edit { target, text } => {
-                    let original = self.service.0.host.events(room, *target, *target).await?;
+                    let original = self.service.0.host.events_unchecked(room, *target, *target).await?;
                     original.first().and_then(|original| message_of(original, Some(text.as_str())))
                 }
                 _ => message_of(event, None),

@@ -31,7 +31,7 @@ pub async fn resolve(host: &Host, user: UserId, rooms: &[RoomId], query: &mut Ex
 async fn pinned(host: &Host, rooms: &[RoomId]) -> Result<Messages, store::Error> {
     let mut messages = Messages::new();
     for chunk in rooms.chunks(ROOMS_AT_ONCE) {
-        let reads: Vec<_> = chunk.iter().map(|room| host.pinned_seqs(*room, PINS_PER_ROOM_MAX)).collect();
+        let reads: Vec<_> = chunk.iter().map(|room| host.pinned_seqs_unchecked(*room, PINS_PER_ROOM_MAX)).collect();
         let pins = try_join_all(reads).await?;
         for (room, seqs) in chunk.iter().zip(pins) {
             messages.extend(seqs.into_iter().map(|seq| (room.0, seq)));

@@ -3,10 +3,10 @@
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use tokio::sync::broadcast::error::RecvError;
 use tokio::time::Instant;
 
 use crate::Host;
+use crate::platform::host::next_notice;
 
 const TOPIC: &str = "search-progress";
 /// Ordinary traffic stays below this many unindexed events.
@@ -65,12 +65,7 @@ impl Progress {
     /// Receives the other nodes' estimates.
     pub async fn listen(&self) {
         let mut notices = self.host.subscribe(TOPIC);
-        loop {
-            let notice = match notices.recv().await {
-                Ok(notice) => notice,
-                Err(RecvError::Lagged(_)) => continue,
-                Err(RecvError::Closed) => return,
-            };
+        while let Some(notice) = next_notice(&mut notices).await {
             if let Ok((sender, percent)) = serde_json::from_str::<(u64, u8)>(&notice)
                 && sender != self.sender
                 && self.remote_within(ESTIMATE_TTL / 2).is_none_or(|known| percent <= known)

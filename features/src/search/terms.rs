@@ -37,7 +37,7 @@ impl Search {
         let (first, mut end) = (before.saturating_sub(EVENTS_MAX).max(1), before);
         while end > first {
             let from = first.max(end.saturating_sub(EVENTS_PER_READ));
-            let events = self.0.host.events(room, from, end - 1).await?;
+            let events = self.0.host.events_unchecked(room, from, end - 1).await?;
             for event in events.iter().rev() {
                 match &event.body {
                     EventBody::Message(message) => record_matches(event.seq, &message.text, terms, &mut matches),

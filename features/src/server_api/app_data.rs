@@ -5,7 +5,7 @@ use std::sync::Arc;
 use quick_cache::sync::Cache;
 use schema::content::Custom;
 use schema::record::{RoomAppData, RoomExtra, StoredRoomData, UserAppData};
-use schema::{ErrorCode, RoomId, UserId};
+use schema::{RoomId, UserId};
 use serde_json::Value;
 use uuid::Version;
 
@@ -66,10 +66,7 @@ impl AppData {
 
     /// An older node drops the labels when it writes the row.
     pub(super) fn require_labels_supported(&self) -> Result<(), Error> {
-        if self.host.has_older_nodes() {
-            return Err(Error::new(ErrorCode::Unavailable, "labels become available once every node of the cluster is upgraded"));
-        }
-        Ok(())
+        self.host.require_no_older_nodes("labels become available")
     }
 
     async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {

@@ -93,7 +93,7 @@ impl Streams {
         // The room takes a rewritten message for a retry whatever its text, and answers with the original seq.
         let probe = RoomCommand::post(Message { rewritten: true, ..Message::default() });
         let seq = self.host.submit(user, room, cmid, probe).await?.seq;
-        let events = self.host.events(room, seq, seq).await?;
+        let events = self.host.events_unchecked(room, seq, seq).await?;
         let (length, marker) = match events.first().map(|event| &event.body) {
             Some(EventBody::Message(message)) => (message.text.len(), message.custom.as_ref().and_then(|data| data.fields().get(MARKER))),
             _ => (0, None),

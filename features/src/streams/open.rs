@@ -69,7 +69,7 @@ impl Streams {
         }
         for (field, seq) in [("reply", stream.reply), ("thread", stream.thread.map(|thread| thread.root))] {
             let Some(seq) = seq else { continue };
-            let (messages, _) = self.host.messages_at(stream.room, &[seq]).await?;
+            let (messages, _) = self.host.room_for(stream.user, stream.room).await?.messages_at(&[seq]).await?;
             validate::require(!messages.is_empty(), format!("field `{field}`: no such message"))?;
         }
         Ok(())

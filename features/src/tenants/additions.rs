@@ -2,13 +2,13 @@
 //!
 //! Invariant: a user can add a tenant's user only to that tenant's rooms.
 
-use futures_util::future::try_join_all;
 use schema::record::{InviteLink, TenancyKind, User};
 use schema::refusal::{Reason, RequestError};
 use schema::{ErrorCode, InviteId, RoomId, RoomKind, UserId};
 
 use super::{Permission, Tenants, assign};
 use crate::Error;
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 
 const READS_AT_ONCE: usize = 32;
@@ -38,10 +38,8 @@ impl Tenants {
             return Ok(Some(Permission::Invite.refusal()));
         }
 
-        let mut tenants: Vec<RoomId> = Vec::new();
-        for users in users.chunks(READS_AT_ONCE) {
-            tenants.extend(try_join_all(users.iter().map(|user| self.of_user(*user)).collect::<Vec<_>>()).await?.into_iter().flatten());
-        }
+        let reads: Vec<_> = users.iter().map(|user| self.of_user(*user)).collect();
+        let mut tenants: Vec<RoomId> = in_batches(READS_AT_ONCE, reads).await?.into_iter().flatten().collect();
         tenants.extend(own.filter(|_| creates.is_some()));
         let tenant = match creates {
             _ if tenants.is_empty() => None,

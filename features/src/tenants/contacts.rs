@@ -11,6 +11,7 @@ use store::{Range, RecordsExt};
 
 use super::{Contacts, Tenants};
 use crate::Error;
+use crate::platform::batches::in_batches;
 
 const READS_AT_ONCE: usize = 32;
 
@@ -33,12 +34,10 @@ impl Tenants {
         let workspaces = self.host.without_hidden(viewer, self.workspaces_of(viewer).await?).await?;
         let strangers = self.outside(&workspaces, others).await?;
         let rooms = if strangers.is_empty() { Vec::new() } else { self.host.visible_rooms(viewer).await? };
-        for users in strangers.chunks(READS_AT_ONCE) {
-            let checks: Vec<_> = users.iter().map(|user| self.knows(viewer, *user, &rooms)).collect();
-            for (user, is_known) in users.iter().zip(try_join_all(checks).await?) {
-                if !is_known {
-                    visible.remove(user);
-                }
+        let checks: Vec<_> = strangers.iter().map(|user| self.knows(viewer, *user, &rooms)).collect();
+        for (user, is_known) in strangers.iter().zip(in_batches(READS_AT_ONCE, checks).await?) {
+            if !is_known {
+                visible.remove(user);
             }
         }
         Ok(visible)
@@ -52,7 +51,7 @@ impl Tenants {
                 None => true,
                 Some(tenant) => self.workspace_of(room).await? == Some(tenant) && !self.is_customer_of(tenant, user).await?,
             };
-            if is_known || self.host.roles(room, &[user]).await? != [None] {
+            if is_known || self.host.role(room, user).await?.is_some() {
                 nameable.push(user);
             }
         }
@@ -74,13 +73,13 @@ impl Tenants {
     pub async fn hides(&self, user: UserId, room: RoomId) -> Result<bool, Error> {
         Ok(self.is_foreign(user, room).await?
             && self.host.room_access(room).await?.viewers != ViewerPolicy::Anyone
-            && self.host.roles(room, &[user]).await? == [None])
+            && self.host.role(room, user).await?.is_none())
     }
 
     /// The workspaces that give the user contacts. For a tenant's user, only the tenant counts.
     pub async fn workspaces_of(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
         if let Some(tenant) = self.of_user(user).await? {
-            return Ok(if self.host.roles(tenant, &[user]).await? == [None] { Vec::new() } else { vec![tenant] });
+            return Ok(if self.host.role(tenant, user).await?.is_none() { Vec::new() } else { vec![tenant] });
         }
         let (mut rooms, mut workspaces) = (self.host.joined_rooms(user).await?, Vec::new());
         rooms.retain(|room| !room.is_direct());

@@ -174,8 +174,5 @@ pub async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, 
 }
 
 fn require_level(host: &Host) -> Result<(), Error> {
-    if host.has_level(FeatureLevel::APPLICATIONS) {
-        return Ok(());
-    }
-    Err(Error::new(ErrorCode::Unavailable, "tenants become available once every node of the cluster is upgraded"))
+    host.require_level(FeatureLevel::APPLICATIONS, "tenants become available")
 }

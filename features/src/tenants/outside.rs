@@ -9,8 +9,8 @@ use schema::{ErrorCode, Role, RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::Tenants;
+use crate::Error;
 use crate::platform::rows;
-use crate::{Error, Rejected};
 
 type StoredEntry = Extended<TenantEntry, TenantEntryExtra>;
 
@@ -35,12 +35,8 @@ impl Tenants {
             Ok(())
         };
         rows::modify(&self.host, entry(workspace, user), change).await?;
-        if !is_member && self.host.roles(workspace, &[user]).await? != [None] {
-            match self.host.submit_new(UserId::SYSTEM, workspace, RoomCommand::Kick { user }).await {
-                Ok(_) => {}
-                Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => {}
-                Err(rejected) => return Err(rejected.into()),
-            }
+        if !is_member && self.host.role(workspace, user).await?.is_some() {
+            self.host.submit_if_present(workspace, RoomCommand::Kick { user }).await?;
         }
         Ok(!is_member)
     }
@@ -55,7 +51,7 @@ impl Tenants {
         if !self.host.has_level(FeatureLevel::APPLICATIONS) || self.of_user(user).await?.is_some_and(|own| own != workspace) {
             return Ok(false);
         }
-        let role = self.host.roles(workspace, &[user]).await?.pop().flatten();
+        let role = self.host.role(workspace, user).await?;
         Ok(role >= Some(Role::Member) && !self.host.without_hidden(user, vec![workspace]).await?.is_empty())
     }
 

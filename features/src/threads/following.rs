@@ -4,13 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use schema::authz::Action;
 use schema::mention::Mentions;
 use schema::record::{ThreadFollowersRow, ThreadMarker, ThreadRow, ThreadUpdate};
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::{Instant, sleep};
 
 use super::{Threads, list, markers, rows};
+use crate::platform::current;
 use crate::{Error, Host};
 
 const FOLLOWERS_MAX: usize = 10_000;
@@ -47,7 +47,7 @@ impl Threads {
         let mut involved: Vec<UserId> =
             replies.iter().filter_map(|reply| Mentions::of(reply)).flat_map(|mentions| mentions.users).collect();
         if before.posted == 0 {
-            let events = self.host.events(room, root, root).await?;
+            let events = self.host.events_unchecked(room, root, root).await?;
             involved.extend(events.iter().filter(|event| event.body.is_message()).map(|event| event.user));
         }
         let involved = members_among(&self.host, room, &involved).await?;
@@ -85,14 +85,13 @@ impl Threads {
         if before.last_seq == 0 {
             return Ok(last.seq);
         }
-        let previous = self.host.events(before.room, before.last_seq, before.last_seq).await?;
+        let previous = self.host.events_unchecked(before.room, before.last_seq, before.last_seq).await?;
         Ok(if previous.iter().all(|event| event.cmid.is_imported()) { last.seq } else { 0 })
     }
 
     /// The room's head. Errors: `NotFound` if the user may not read the room, or it has no event `root`.
     async fn head_for(&self, user: UserId, room: RoomId, root: u64) -> Result<u64, Error> {
-        self.host.authorize(user, room, Action::Read).await?;
-        let head = self.host.room(room).await?.map_or(0, |view| view.head);
+        let head = self.host.room_for(user, room).await?.view().await?.head;
         if (1..=head).contains(&root) { Ok(head) } else { Err(ErrorCode::NotFound.into()) }
     }
 
@@ -100,7 +99,7 @@ impl Threads {
     pub async fn follow(&self, user: UserId, room: RoomId, root: u64) -> Result<(), Error> {
         let head = self.head_for(user, room, root).await?;
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
-        if thread.posted == 0 && self.host.messages_at(room, &[root]).await?.0.is_empty() {
+        if thread.posted == 0 && current::visible(&self.host, user, &[(room, root)]).await?.is_empty() {
             return Err(ErrorCode::NotFound.into());
         }
         let row = rows::update(&self.host, rows::followers(room, root), |row| add_follower(row, user, u64::MAX)).await?;

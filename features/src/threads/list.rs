@@ -7,7 +7,7 @@ use futures_util::future::try_join_all;
 use schema::level::FeatureLevel;
 use schema::record::{Record, ThreadMarker, ThreadUpdate};
 use schema::{RoomId, UserId};
-use store::{Error, Range, RecordsExt, Write};
+use store::{Error, Range, Write};
 
 use super::{markers, rows};
 use crate::Host;
@@ -107,15 +107,6 @@ async fn merge(
     Ok(merged.threads)
 }
 
-async fn scan(host: &Host, mut range: Range) -> Result<Vec<ThreadUpdate>, Error> {
-    let mut updates = Vec::new();
-    if !host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-        return Ok(updates);
-    }
-    loop {
-        let page = host.records().list::<ThreadUpdate>(range.clone()).await?;
-        updates.extend(page.iter().map(|(update, _)| *update));
-        let Some((last, _)) = page.get(PAGE - 1) else { return Ok(updates) };
-        range = range.from(Range::one(last.key()).to);
-    }
+async fn scan(host: &Host, range: Range) -> Result<Vec<ThreadUpdate>, Error> {
+    if host.has_level(FeatureLevel::SCALABLE_FEATURES) { rows::list_all(host, range).await } else { Ok(Vec::new()) }
 }

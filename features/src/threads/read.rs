@@ -11,6 +11,7 @@ use store::{Range, RecordsExt};
 use super::markers::is_followed;
 use super::{Threads, list, read_seq, rows};
 use crate::Error;
+use crate::platform::batches::in_batches;
 use crate::platform::current;
 
 const UNREAD_MAX: u64 = 100;
@@ -65,12 +66,12 @@ impl Threads {
 
     /// `cursor` is the number of the page's last reply, and `limit` at least 1.
     pub async fn page(&self, user: UserId, room: RoomId, root: u64, cursor: Option<u64>, limit: u64) -> Result<ThreadPage, Error> {
-        self.host.authorize(user, room, Action::Read).await?;
+        let permitted = self.host.room_for(user, room).await?;
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
         let last = cursor.map_or(thread.posted, |cursor| cursor.min(thread.posted));
         let mut seqs = self.reply_seqs(room, root, last, limit).await?;
         seqs.insert(0, root);
-        let (events, marks) = self.host.messages_at(room, &seqs).await?;
+        let (events, marks) = permitted.messages_at(&seqs).await?;
         if events.is_empty() && thread.posted == 0 {
             return Err(ErrorCode::NotFound.into());
         }
@@ -101,10 +102,8 @@ impl Threads {
 
     /// Fills in each thread's `latest`.
     pub async fn add_latest(&self, user: UserId, threads: &mut [FollowedThread]) -> Result<(), Error> {
-        for chunk in threads.chunks_mut(THREADS_AT_ONCE) {
-            try_join_all(chunk.iter_mut().map(|thread| self.add_latest_to(user, thread)).collect::<Vec<_>>()).await?;
-        }
-        Ok(())
+        let reads: Vec<_> = threads.iter_mut().map(|thread| self.add_latest_to(user, thread)).collect();
+        in_batches(THREADS_AT_ONCE, reads).await.map(drop)
     }
 
     async fn add_latest_to(&self, user: UserId, thread: &mut FollowedThread) -> Result<(), Error> {
@@ -121,7 +120,7 @@ impl Threads {
         let ThreadMarker { room, root, read, .. } = marker;
         // A reply that races with an unfollow can put the thread back into the list.
         let is_following = rows::load(&self.host, rows::followers(room, root)).await?.following.contains(&user);
-        if !is_following || !current::may_read(&self.host, user, room).await? {
+        if !is_following || !self.host.may(user, room, Action::Read).await? {
             return Ok(None);
         }
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;

@@ -5,6 +5,7 @@ use schema::{RoomId, UserId};
 use store::Error;
 
 use crate::Host;
+pub(super) use crate::platform::rows::list_all;
 pub use crate::platform::rows::load;
 
 pub fn thread(room: RoomId, root: u64) -> ThreadRow {

@@ -36,7 +36,7 @@ impl Transfers {
     async fn invite_author(&self, by: UserId, request: &InviteAuthors, author: ImportedAuthor) -> Result<Option<AuthorInvitation>, Error> {
         let (host, accounts, user) = (&self.context.host, &self.context.accounts, author.user);
         if let Some(workspace) = request.workspace
-            && host.roles(workspace, &[user]).await? == [None]
+            && host.role(workspace, user).await?.is_none()
         {
             return Ok(None);
         }

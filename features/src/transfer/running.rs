@@ -12,8 +12,7 @@ use crate::{Error, Host, now_ms};
 const STALE_MS: u64 = 30_000;
 
 pub fn require_level(host: &Host) -> Result<(), Error> {
-    let too_old = || Error::new(ErrorCode::Unavailable, "this becomes available once every node of the cluster is upgraded");
-    host.has_level(FeatureLevel::APPLICATIONS).then_some(()).ok_or_else(too_old)
+    host.require_level(FeatureLevel::APPLICATIONS, "this becomes available")
 }
 
 fn is_alive(run: &ImportRun) -> bool {

@@ -118,7 +118,7 @@ impl Handler for DeadLetterSender {
                 webhooks.dead_letter_replays.schedule(0, to_msgpack(&Replay { from: letter.at, ..replay })).await?;
                 break;
             }
-            let event = host.events(letter.room, letter.seq, letter.seq).await?.pop().context("the room's history is not available")?;
+            let event = host.event_unchecked(letter.room, letter.seq).await?.context("the room's history is not available")?;
             match webhooks.deliver(&record, &event, letter.target, true).await {
                 Err(failure) if refusal(&failure).is_some() => continue,
                 delivered => delivered?,

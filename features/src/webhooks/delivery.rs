@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use futures_util::future::try_join_all;
 use schema::record::{Restored, WebhookRecord};
 use schema::rest::{UpdateWebhook, Webhook, WebhookDelivery, WebhookEventType};
 use schema::{Event, EventBody, RoomId, UserId};
@@ -13,6 +12,7 @@ use serde::Serialize;
 use super::Webhooks;
 use crate::integrations::ExternalId;
 use crate::integrations::endpoint::{self, Endpoint, Failure};
+use crate::platform::batches::in_batches;
 use crate::platform::rows;
 use crate::{Error, now_ms};
 
@@ -87,12 +87,10 @@ impl Webhooks {
             EventBody::Created { members, .. } => members.iter().map(|member| member.user).collect(),
             _ => Vec::new(),
         };
-        let (ids, mut external_ids) = (&self.registry.external_ids, BTreeMap::new());
-        for users in members.chunks(READS_IN_FLIGHT) {
-            let reads: Vec<_> = users.iter().map(|user| ids.get(*user)).collect();
-            let found = try_join_all(reads).await?;
-            external_ids.extend(users.iter().copied().zip(found).filter(|(_, id)| id.user_external_id.is_some()));
-        }
+        let ids = &self.registry.external_ids;
+        let reads: Vec<_> = members.iter().map(|user| ids.get(*user)).collect();
+        let found = members.iter().copied().zip(in_batches(READS_IN_FLIGHT, reads).await?);
+        let external_ids = found.filter(|(_, id)| id.user_external_id.is_some()).collect();
         let (room_external_id, author) = (self.data.external_id(event.room).await?, ids.get(event.user).await?);
         let room_tenant = ids.room_tenant(event.room).await?;
         Ok(Data { event, room_external_id, room_tenant, author, external_ids, replay })

@@ -47,7 +47,8 @@ impl Webhooks {
     async fn replay_step(&self, record: &WebhookRecord, replay: &mut Replay) -> anyhow::Result<()> {
         let started = Instant::now();
         while replay.from <= replay.to {
-            let events = self.registry.host.events(replay.room, replay.from, replay.to.min(replay.from + EVENTS_PER_READ - 1)).await?;
+            let events =
+                self.registry.host.events_unchecked(replay.room, replay.from, replay.to.min(replay.from + EVENTS_PER_READ - 1)).await?;
             anyhow::ensure!(!events.is_empty(), "the room's history is not available");
             for event in events {
                 let parts = if matches_filters(&record.webhook, &event) { self.parts(&event).await? } else { Vec::new() };

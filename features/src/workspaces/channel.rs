@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use futures_util::future::join_all;
 use schema::client::RoomCommand;
-use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
+use schema::{Cmid, Event, EventBody, RoomId, RoomKind, RoomSettings, UserId};
 
 use uuid::Uuid;
 
@@ -90,7 +90,8 @@ impl Reconciler<'_> {
     pub async fn check_all_members(&self) -> anyhow::Result<usize> {
         let (is_deleted, mut after, mut removed) = (self.host.is_deleted(self.channel).await?, None, 0);
         loop {
-            let members: Vec<UserId> = self.host.members(self.channel, after, PAGE).await?.into_iter().map(|(user, _)| user).collect();
+            let members: Vec<UserId> =
+                self.host.members_unchecked(self.channel, after, PAGE).await?.into_iter().map(|(user, _)| user).collect();
             after = members.last().copied().filter(|_| members.len() == PAGE);
             let unwanted = if is_deleted { members } else { self.outsiders(&members).await? };
             removed += self.remove(&unwanted).await?;
@@ -140,12 +141,7 @@ impl Reconciler<'_> {
         Ok(request.is_some_and(|(author, cmid)| author == UserId::SYSTEM && !cmid.as_bytes().starts_with(DELIBERATE)))
     }
 
-    /// Returns false if the member or the channel is already gone.
     async fn submit(&self, act: RoomCommand) -> Result<bool, Rejected> {
-        match self.host.submit_new(UserId::SYSTEM, self.channel, act).await {
-            Ok(_) => Ok(true),
-            Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),
-            Err(rejected) => Err(rejected),
-        }
+        self.host.submit_if_present(self.channel, act).await
     }
 }

@@ -17,6 +17,7 @@ pub(crate) use self::channel::deliberate_cmid;
 use self::channel::{Changes, Check, Reconciler};
 use crate::Host;
 use crate::feed::Consumer;
+use crate::platform::rows;
 
 const PAGE: usize = 1_000;
 /// Channels of one workspace that are reconciled at the same time.
@@ -97,7 +98,7 @@ impl Cascade {
     /// Writes a new channel's row ahead of the projection, and before the workspace is read. A concurrent removal from the workspace
     /// then either finds the channel, or is seen by that read.
     async fn register(&self, workspace: RoomId, room: RoomId) -> Result<(), store::Error> {
-        let first = self.host.events(room, 1, 1).await?.pop();
+        let first = self.host.event_unchecked(room, 1).await?;
         let Some(EventBody::Created { settings, .. }) = first.as_ref().map(|event| &event.body) else { return Ok(()) };
         self.host.records().put_many(vec![Write::put(&Channel { workspace, room, settings: settings.clone(), seq: 1 }, 1)]).await
     }
@@ -115,15 +116,9 @@ impl Cascade {
 
     /// All channels of the workspace. Those in the users' room lists come first; the lists can lag, so the rest is checked too.
     async fn channels(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<RoomId>, store::Error> {
-        let (records, mut channels, mut joined) = (self.host.records(), Vec::<RoomId>::new(), BTreeSet::new());
-        loop {
-            let from = channels.last().map(|last| [&last.as_bytes()[..], &[0]].concat()).unwrap_or_default();
-            let page = records.list::<Channel>(Range::all(Channel::key_of(workspace, RoomId::default()), PAGE).from(from)).await?;
-            channels.extend(page.iter().map(|(row, _)| row.room));
-            if page.len() < PAGE {
-                break;
-            }
-        }
+        let stored = rows::list_all::<Channel>(&self.host, Range::all(Channel::key_of(workspace, RoomId::default()), PAGE)).await?;
+        let mut channels: Vec<RoomId> = stored.into_iter().map(|row| row.room).collect();
+        let (records, mut joined) = (self.host.records(), BTreeSet::new());
         for user in users {
             let rooms = records.list::<RoomListEntry>(Range::all(RoomListEntry::key_of(*user, RoomId::default()), PAGE)).await?;
             joined.extend(rooms.iter().map(|(row, _)| row.room));

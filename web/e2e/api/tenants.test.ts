@@ -10,7 +10,7 @@ import { until } from '../src/notified';
 import { Receiver } from '../src/receiver';
 import { unzip } from '../src/unzip';
 import { Actor, anonymous } from './support/actor';
-import { appRoom, appUser, appWorkspace, createKey, createTenant, outcome, RequestSocket, send } from './support/tenant';
+import { appRoom, appUser, appWorkspace, createKey, createTenant, outcome, type Reply, RequestSocket, send } from './support/tenant';
 
 const SECRET = 'a shared secret of at least 32 bytes';
 let node: HubbubNode, model: ModelServer, root: Actor, admin: Actor;
@@ -80,9 +80,9 @@ test("a limited key reads only its own tenant's external ids, also when it acts 
   await root.ask(`POST /server/rooms/${a.workspace}/members`, { add: [{ user: staff.id }] });
   const room = await appRoom(a.key, 'external ids', [staff, ann]);
   for (const { id } of [staff, ann]) await root.ask('POST /server/messages', { room, user: id, text: 'hello' });
-  const externalIds = (body: unknown): string[] => [...new Set(JSON.stringify(body).match(/(?<="external_id":")\w+-id/g))].sort();
-  expect(externalIds(await root.ask(`GET /server/rooms/${room}/transcript`))).toEqual(['foreign-id', 'own-id']);
-  expect(externalIds(await a.key.ask(`GET /server/rooms/${room}/transcript`))).toEqual(['own-id']);
+  const externalIds = ({ text }: Reply): string[] => [...new Set(text.match(/(?<="external_id":")\w+-id/g))].sort();
+  expect(externalIds(await send(root, `GET /server/rooms/${room}/transcript`))).toEqual(['foreign-id', 'own-id']);
+  expect(externalIds(await send(a.key, `GET /server/rooms/${room}/transcript`))).toEqual(['own-id']);
   for (const route of [`GET /rooms/${room}/transcript`, 'GET /inbox']) {
     await expect.poll(async () => externalIds(await send(a.key, route, undefined, { 'hubbub-user': ann.id }))).toEqual(['own-id']);
   }

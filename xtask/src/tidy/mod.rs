@@ -11,6 +11,7 @@ mod length;
 mod names;
 mod portability;
 mod purity;
+mod reads;
 mod shortcuts;
 mod views;
 
@@ -44,8 +45,17 @@ impl Finding {
 
 type Rule = fn(&Source) -> Vec<Finding>;
 
-const RULES: &[Rule] =
-    &[imports::check, length::check, names::check, header::check, portability::check, purity::check, shortcuts::check, views::check];
+const RULES: &[Rule] = &[
+    imports::check,
+    length::check,
+    names::check,
+    header::check,
+    portability::check,
+    purity::check,
+    reads::check,
+    shortcuts::check,
+    views::check,
+];
 
 /// Applies the per-file rules to every file, then the rules that span files.
 pub fn run() -> Result<()> {

@@ -7,12 +7,12 @@ use std::time::Duration;
 
 use anyhow::Context;
 use serde::{Deserialize, Serialize};
-use tokio::sync::broadcast::error::RecvError;
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 
 use super::Consumer;
 use super::worker::Feed;
 use crate::Host;
+use crate::platform::host::next_notice;
 
 const REQUESTS: &str = "feed.barrier";
 const REPLIES: &str = "feed.barrier.reply";
@@ -51,12 +51,8 @@ pub async fn barrier(host: &Host, consumer: &str) -> anyhow::Result<()> {
 impl<C: Consumer> Feed<C> {
     pub(super) async fn answer_barriers(&self) {
         let (mut received, prefix) = (self.host.subscribe(REQUESTS), format!("{} ", self.consumer.name()));
-        loop {
-            let mut requests = match received.recv().await {
-                Ok(request) => HashSet::from([request]),
-                Err(RecvError::Lagged(_)) => continue,
-                Err(RecvError::Closed) => return,
-            };
+        while let Some(request) = next_notice(&mut received).await {
+            let mut requests = HashSet::from([request]);
             requests.extend(std::iter::from_fn(|| received.try_recv().ok()));
             requests.retain(|request| request.starts_with(&prefix));
             if requests.is_empty() {

@@ -9,7 +9,7 @@ pub async fn last_seq_before(host: &Host, room: RoomId, head: u64, time: u64) ->
     // Most rooms have had no event since, so the binary search tries the head first.
     let (mut low, mut high, mut probe) = (0, head, head);
     while low < high {
-        if host.events(room, probe, probe).await?.first().is_some_and(|event| event.at < time) {
+        if host.event_unchecked(room, probe).await?.is_some_and(|event| event.at < time) {
             low = probe;
         } else {
             high = probe - 1;

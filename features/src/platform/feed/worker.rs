@@ -207,6 +207,6 @@ impl<C: Consumer> Feed<C> {
             return Ok((cursor, Vec::new()));
         }
         let last = head.min(cursor + BATCH_EVENTS);
-        Ok((last, self.host.events(room, cursor + 1, last).await?))
+        Ok((last, self.host.events_unchecked(room, cursor + 1, last).await?))
     }
 }

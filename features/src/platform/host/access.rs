@@ -31,9 +31,14 @@ impl Host {
         self.node.authorize(user, room, action).await
     }
 
+    /// Like [`Self::permit`], but only a failure to decide is an error.
+    pub(crate) async fn may(&self, user: UserId, room: RoomId, action: Action) -> Result<bool, ErrorCode> {
+        is_permitted(self.authorize(user, room, action).await)
+    }
+
     /// Decides whether a non-member may search the channel.
-    pub(crate) async fn authorize_browsing(&self, user: UserId, room: RoomId) -> Result<(), ErrorCode> {
-        self.node.reader().permit_browsing(user, room).await.map_err(|refusal| refusal.code)
+    pub(crate) async fn may_browse(&self, user: UserId, room: RoomId) -> Result<bool, ErrorCode> {
+        is_permitted(self.node.reader().permit_browsing(user, room).await.map_err(|refusal| refusal.code))
     }
 
     /// Whether the user has not accepted the room, whose members must therefore not see their receipts.
@@ -56,5 +61,12 @@ impl Host {
 
     pub(crate) fn refresh_online_count(&self, room: RoomId) {
         self.node.refresh_online_count(room);
+    }
+}
+
+fn is_permitted(decision: Result<(), ErrorCode>) -> Result<bool, ErrorCode> {
+    match decision {
+        Err(ErrorCode::NotFound | ErrorCode::Forbidden | ErrorCode::Archived) => Ok(false),
+        decision => decision.map(|()| true),
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
-use schema::{RoomId, SlotId};
+use schema::{ErrorCode, RoomId, SlotId};
 use store::{Error, RecordsExt};
 
 use super::{BatchListener, CommitListener, Host};
@@ -27,6 +27,16 @@ impl Host {
     #[doc(hidden)]
     pub fn has_older_nodes(&self) -> bool {
         self.node.reader().has_older_nodes()
+    }
+
+    /// Errors: `Unavailable` below the level. `what` starts the message, as in "buttons are available".
+    pub(crate) fn require_level(&self, level: FeatureLevel, what: &str) -> Result<(), crate::Error> {
+        if self.has_level(level) { Ok(()) } else { Err(not_upgraded(what)) }
+    }
+
+    /// Like [`Self::require_level`], while [`Self::has_older_nodes`].
+    pub(crate) fn require_no_older_nodes(&self, what: &str) -> Result<(), crate::Error> {
+        if self.has_older_nodes() { Err(not_upgraded(what)) } else { Ok(()) }
     }
 
     /// Waits until every node of the cluster supports the level.
@@ -75,4 +85,8 @@ impl Host {
         let key = FeedCursor::key_of(consumer, self.node.reader().slot(room), room);
         Ok(self.records().fetch::<FeedCursor>(key).await?.map_or(0, |(cursor, _)| cursor.seq))
     }
+}
+
+fn not_upgraded(what: &str) -> crate::Error {
+    crate::Error::new(ErrorCode::Unavailable, format!("{what} once every node of the cluster is upgraded"))
 }

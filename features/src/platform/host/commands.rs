@@ -89,7 +89,7 @@ impl Host {
                     Ok(landed) => after = after.max(landed.seq),
                     // A busy room gives the same answer if `after` is far behind its head.
                     Err(refusal) if refusal.code == ErrorCode::NotFound => {
-                        let remains = self.events(room, target, target).await?.iter().any(|event| event.body.is_message());
+                        let remains = self.event_unchecked(room, target).await?.is_some_and(|event| event.body.is_message());
                         ensure!(!remains, "room {room} did not accept the deletion of message {target}");
                     }
                     Err(refusal) => return Err(Rejected(refusal).into()),
@@ -97,6 +97,14 @@ impl Host {
             }
         }
         Ok(())
+    }
+
+    /// Submits a command as the system user. Returns false if the room or the member is already gone.
+    pub(crate) async fn submit_if_present(&self, room: RoomId, act: RoomCommand) -> Result<bool, Rejected> {
+        match self.submit_new(UserId::SYSTEM, room, act).await {
+            Err(Rejected(refusal)) if refusal.code == ErrorCode::NotFound => Ok(false),
+            result => result.map(|_| true),
+        }
     }
 
     /// Submits a command under a new id. Use it where repeating the command is harmless.

@@ -11,23 +11,38 @@ use store::{Error, Range};
 
 use super::Host;
 
+const EVENTS_PER_READ: u64 = 256;
+
 impl Host {
     /// The committed events `from..=to`. Deleted messages are erased.
-    pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
+    pub(crate) async fn events_unchecked(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
         self.node.reader().events(room, from, to).await
     }
 
+    /// Like `events_unchecked`, for a range that is too long for one read.
+    pub(crate) async fn all_events_unchecked(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
+        let mut events = Vec::new();
+        for start in (from..=to).step_by(EVENTS_PER_READ as usize) {
+            events.extend(self.events_unchecked(room, start, to.min(start + EVENTS_PER_READ - 1)).await?);
+        }
+        Ok(events)
+    }
+
+    pub(crate) async fn event_unchecked(&self, room: RoomId, seq: u64) -> Result<Option<Arc<Event>>, Error> {
+        Ok(self.events_unchecked(room, seq, seq).await?.pop())
+    }
+
     /// The events `from..=to` with their latest edits. A page of large messages ends early.
-    pub(crate) async fn page_between(&self, room: RoomId, from: u64, to: u64) -> Result<Option<Page>, store::Error> {
+    pub(crate) async fn page_between_unchecked(&self, room: RoomId, from: u64, to: u64) -> Result<Option<Page>, store::Error> {
         self.node.reader().page_after(room, from - 1, to + 1 - from).await
     }
 
     /// The undeleted messages among `seqs`, and their latest edits, reactions and pins. Other seqs are skipped.
-    pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
+    pub(crate) async fn messages_at_unchecked(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
         self.node.reader().messages_at(room, seqs).await
     }
 
-    pub(crate) async fn pinned_seqs(&self, room: RoomId, limit: usize) -> Result<Vec<u64>, store::Error> {
+    pub(crate) async fn pinned_seqs_unchecked(&self, room: RoomId, limit: usize) -> Result<Vec<u64>, store::Error> {
         self.node.reader().pinned_seqs(room, limit).await
     }
 
@@ -39,12 +54,12 @@ impl Host {
     }
 
     /// The message's deletion or latest edit.
-    pub(crate) async fn last_change(&self, room: RoomId, seq: u64) -> Result<Option<Event>, Error> {
+    pub(crate) async fn last_change_unchecked(&self, room: RoomId, seq: u64) -> Result<Option<Event>, Error> {
         self.last_annotation(room, seq, vec![b"d".to_vec(), b"e".to_vec()]).await
     }
 
     /// The event that last added or removed the reaction.
-    pub(crate) async fn last_reaction(&self, room: RoomId, seq: u64, user: UserId, emoji: &str) -> Result<Option<Event>, Error> {
+    pub(crate) async fn last_reaction_unchecked(&self, room: RoomId, seq: u64, user: UserId, emoji: &str) -> Result<Option<Event>, Error> {
         self.last_annotation(room, seq, vec![[b"r", user.as_bytes().as_slice(), emoji.as_bytes()].concat()]).await
     }
 

@@ -1,6 +1,7 @@
 //! The interface between features and the core. Only this folder may name `actors`.
 
 pub(crate) mod access;
+mod aliases;
 mod clock;
 mod cluster;
 mod commands;
@@ -9,6 +10,7 @@ mod floor;
 mod history;
 mod labels;
 mod notices;
+mod permitted;
 mod rooms;
 mod rpc;
 mod tenancies;
@@ -25,11 +27,14 @@ pub(crate) use actors::node::RoomSelection;
 pub(crate) use actors::{BatchListener, CommitListener, View};
 pub use actors::{now_ms, tick};
 pub(crate) use commands::validate_content;
+pub(crate) use notices::next_notice;
 pub use rpc::{Caller, RoomService};
 use schema::server::Refusal;
 use store::Records;
 
-/// A node as features see it. Reads and commands work for rooms on any node, and reads check no permission.
+/// A node as features see it. Reads and commands work for rooms on any node.
+///
+/// A request reads messages and members through `room_for`, which takes the caller. The reads named `_unchecked` are for background work.
 #[derive(Clone)]
 pub struct Host {
     node: Node,

@@ -37,3 +37,13 @@ impl Host {
         self.node.subscribe(topic)
     }
 }
+
+/// The next notice, skipping any that were lost. `None` once the node has stopped.
+pub(crate) async fn next_notice(notices: &mut broadcast::Receiver<String>) -> Option<String> {
+    loop {
+        match notices.recv().await {
+            Err(broadcast::error::RecvError::Lagged(_)) => {}
+            received => return received.ok(),
+        }
+    }
+}

@@ -7,6 +7,7 @@ use store::Error;
 use super::{Host, View};
 
 const CHANNELS_PAGE: usize = 200;
+const MEMBERS_PAGE: usize = 1_000;
 
 impl Host {
     /// Reads that follow include everything committed to the room before this call. Without it, they can be up to three seconds
@@ -49,9 +50,24 @@ impl Host {
         self.node.reader().roles(room, users).await
     }
 
+    pub(crate) async fn role(&self, room: RoomId, user: UserId) -> Result<Option<Role>, Error> {
+        Ok(self.roles(room, &[user]).await?.pop().flatten())
+    }
+
     /// A page of members, ordered by id.
-    pub async fn members(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, Error> {
+    pub(crate) async fn members_unchecked(&self, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<(UserId, Role)>, Error> {
         self.node.reader().members(room, after, limit).await
+    }
+
+    pub(crate) async fn all_members_unchecked(&self, room: RoomId) -> Result<Vec<(UserId, Role)>, Error> {
+        let mut members: Vec<(UserId, Role)> = Vec::new();
+        loop {
+            let page = self.members_unchecked(room, members.last().map(|(user, _)| *user), MEMBERS_PAGE).await?;
+            members.extend(&page);
+            if page.len() < MEMBERS_PAGE {
+                return Ok(members);
+            }
+        }
     }
 
     /// The channels that `member` has joined, or all of them.

@@ -21,8 +21,6 @@ use crate::platform::zip::{Sender, ZipStream};
 use crate::tenants::Tenants;
 use html::PAGE_EVENTS;
 
-const MEMBERS_PAGE: usize = 500;
-
 /// The room, followed by its channels if it is a workspace.
 pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<Vec<RoomId>, Error> {
     if let Some(reader) = reader {
@@ -73,19 +71,15 @@ struct Archive<'a> {
 
 impl Archive<'_> {
     async fn describe(&mut self, id: RoomId, view: &View) -> anyhow::Result<Room> {
-        let (mut members, mut after) = (Vec::new(), None);
+        let mut members = Vec::new();
         // A guest must not learn who else is in the workspace.
         let is_listed = match self.reader.filter(|_| view.kind == RoomKind::Workspace) {
             Some(reader) => self.cx.host.authorize(reader, id, Action::BrowseChannels).await.is_ok(),
             None => true,
         };
-        while is_listed
-            && let page = self.cx.host.members(id, after, MEMBERS_PAGE).await?
-            && !page.is_empty()
-        {
-            for (user, role) in page {
+        if is_listed {
+            for (user, role) in self.cx.host.all_members_unchecked(id).await? {
                 members.push((self.author(user).await?, role));
-                after = Some(user);
             }
         }
         let schema::RoomSettings { name, topic, public, archived, .. } = (*view.settings).clone();
@@ -113,7 +107,8 @@ impl Archive<'_> {
     async fn messages(&mut self, room: RoomId, mut from: u64, to: u64) -> anyhow::Result<Vec<Message>> {
         let (tenants, mut messages) = (Tenants::new(self.cx.host.clone()), Vec::new());
         while from <= to {
-            let mut page = self.cx.host.page_between(room, from, to).await?.filter(|page| page.to >= from).context("history is missing")?;
+            let mut page =
+                self.cx.host.page_between_unchecked(room, from, to).await?.filter(|page| page.to >= from).context("history is missing")?;
             page.marks.sort_by_key(|mark| mark.seq);
             let mut fold = RoomFold::of(room, page.events.iter().chain(&page.marks));
             // The fold leaves custom data out.

@@ -46,7 +46,7 @@ impl Annotations {
             {
                 // It has been corrected already, or its author has withdrawn it.
                 let seq = room.seq(id)?;
-                if run.cx.host.last_reaction(room.id, seq, user, wrong).await?.is_none_or(|last| last.cmid != id_of(wrong)) {
+                if run.cx.host.last_reaction_unchecked(room.id, seq, user, wrong).await?.is_none_or(|last| last.cmid != id_of(wrong)) {
                     continue;
                 }
                 changes.push((ids::related(id_of(wrong), "removal"), wrong, false));

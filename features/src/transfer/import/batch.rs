@@ -38,7 +38,7 @@ impl BatchWriter {
             (&mut channel, RoomKind::Channel, RoomSettings { workspace: Some(id), public: true, ..named(channel_name) }),
         ];
         for (room, kind, settings) in rooms {
-            if host.roles(room.id, &[owner]).await? == [None] {
+            if host.role(room.id, owner).await?.is_none() {
                 room.change(owner, RoomCommand::Create { kind, settings, members: Vec::new() }).await?;
             }
         }
@@ -49,7 +49,7 @@ impl BatchWriter {
     pub async fn add_member(&mut self, user: UserId) -> anyhow::Result<()> {
         if self.members.insert(user) {
             for room in [&mut self.workspace, &mut self.channel] {
-                if self.host.roles(room.id, &[user]).await? == [None] {
+                if self.host.role(room.id, user).await?.is_none() {
                     crate::moderation::waive_request(&self.host, user, room.id).await?;
                     room.change(self.owner, RoomCommand::Invite { user }).await?;
                 }

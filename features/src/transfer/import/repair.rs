@@ -103,7 +103,7 @@ fn part_seqs(room: &mut Target, id: Cmid) -> anyhow::Result<Vec<u64>> {
 /// Deleted and expired messages are absent.
 async fn load(run: &Run<'_>, room: &Target, mut seqs: Vec<u64>) -> anyhow::Result<HashMap<u64, Part>> {
     seqs.sort_unstable();
-    let (events, marks) = store::retry_unknown(|| run.cx.host.messages_at(room.id, &seqs)).await?;
+    let (events, marks) = store::retry_unknown(|| run.cx.host.messages_at_unchecked(room.id, &seqs)).await?;
     let mut parts = HashMap::new();
     for event in events.into_iter().chain(marks) {
         match event.body {

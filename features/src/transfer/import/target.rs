@@ -196,7 +196,7 @@ impl Target {
         let head = store::retry_unknown(|| host.room(id)).await?.map_or(0, |view| view.head);
         while self.head < head {
             let (from, to) = (self.head + 1, head.min(self.head + PAGE_EVENTS));
-            for event in store::retry_unknown(|| host.events(id, from, to)).await? {
+            for event in store::retry_unknown(|| host.events_unchecked(id, from, to)).await? {
                 self.observe(&event)?;
             }
             self.head = to;

@@ -5,11 +5,11 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use bytes::Bytes;
-use futures_util::future::try_join_all;
 use schema::SlotId;
 use schema::record::{JobCursor, JobMigration, JobRow, Key, Record, Table};
 use store::{Error, Expect, Range, RecordsExt};
 
+use crate::platform::batches::in_batches;
 use crate::platform::host::tick;
 use crate::platform::jobs::bucket::Bucket;
 use crate::platform::jobs::runner::next_page;
@@ -56,10 +56,8 @@ async fn move_all(queue: &Queue) -> Result<(), Error> {
                 pending.push(partition);
             }
         }
-        for part in pending.chunks(CONCURRENT_BUCKETS) {
-            let moves: Vec<_> = part.iter().map(|partition| move_bucket(queue, partition)).collect();
-            moved += try_join_all(moves).await?.into_iter().sum::<usize>();
-        }
+        let moves: Vec<_> = pending.iter().map(|partition| move_bucket(queue, partition)).collect();
+        moved += in_batches(CONCURRENT_BUCKETS, moves).await?.into_iter().sum::<usize>();
         if !pending.is_empty() {
             tracing::info!(moved, "migrating the jobs of an earlier release");
         }
