@@ -136,3 +136,34 @@ test('a report raises a badge and keeps its text; a deleted workspace leaves eve
     expect(await each.page.locator(`[data-room="${room}"], [href="/workspace/${workspace}"]`).count()).toBe(0);
   expect([...tab.complaints, ...member.complaints].filter((text) => !/40[14]/.test(text))).toEqual([]);
 });
+
+test('a request and its sender’s profile are reported, and an administrator clears both', async () => {
+  const gus = await api.person('Gus');
+  await api.ask('PATCH', '/v1/me', gus, { status_text: 'An insult' });
+  const room = await api.room(gus, 'group', { name: 'Cheap pills' }, [ben]);
+  await api.post(gus, room, 'Buy now');
+  await tab.page.goto(`${node.url}/r/${room}`);
+  await button(tab, 'Report request').click();
+  await inspect(tab, 'report-request');
+  await confirm(tab, 'Send report');
+  await sees(tab, 'Report sent. Thank you.');
+  await tab.enter(await api.room(ben, 'group', { name: 'Hall' }, [gus]).then((hall) => api.post(gus, hall, 'Hello').then(() => hall)));
+  await button(tab, 'Gus').last().click();
+  await inspect(tab, 'profile-card-report');
+  await button(tab, 'Report profile').click();
+  await confirm(tab, 'Send report');
+
+  await admin.page.getByRole('link', { name: /^Server reports [23]$/ }).click();
+  const card = (text: string) => admin.page.getByRole('listitem').filter({ hasText: text });
+  await card('Profile ·').getByRole('region', { name: 'The profile now' }).getByText('An insult').waitFor();
+  await card('Message request').getByText('Buy now').waitFor();
+  await inspect(admin, 'report-profile');
+  await button(admin, 'Clear request').click();
+  await card('Message request').waitFor({ state: 'detached' });
+  await button(admin, 'Clear profile').click();
+  await inspect(admin, 'clear-profile');
+  await confirm(admin, 'Clear profile');
+  await card('Profile ·').waitFor({ state: 'detached' });
+  expect(JSON.stringify(await api.ask('GET', '/v1/me', gus))).not.toContain('An insult');
+  expect(await api.ask('GET', '/v1/me/requests', ben)).not.toMatchObject({ requests: expect.arrayContaining([expect.objectContaining({ room })]) });
+});

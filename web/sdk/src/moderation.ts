@@ -17,7 +17,9 @@ import type {
   MessageReport,
   MessageReports,
   PostingStatus,
+  Profile,
   PutSanction,
+  ReportCategory,
   ReportContext,
   ReportOutcome,
   RoomId,
@@ -67,6 +69,21 @@ export class ModerationApi {
 
   report(report: CreateReport): Promise<CreatedReport> {
     return this.ask('/v1/reports', { method: 'POST', body: report });
+  }
+
+  /** Goes to the moderators of the user's tenant. Without one, or with `escalate`, it goes to the server administrators. */
+  reportProfile(user: UserId, report: { category: ReportCategory; escalate?: boolean }): Promise<CreatedReport> {
+    return this.ask(`/v1/users/${user}/report`, { method: 'POST', body: report });
+  }
+
+  /** The room must be one of `requests`, so report it before declining it. */
+  reportRequest(room: RoomId, report: { category: ReportCategory; escalate?: boolean }): Promise<CreatedReport> {
+    return this.ask(`/v1/me/requests/${room}/report`, { method: 'POST', body: report });
+  }
+
+  /** Removes the display name, status and picture. `username` also replaces the username with a random one. */
+  clearProfile(scope: ModerationScope, user: UserId, options: { username?: boolean } = {}): Promise<Profile> {
+    return this.ask(`/v1/moderation/${scope}/profiles/${user}/clear`, { method: 'POST', body: options });
   }
 
   /** A `reports` signal announces a new report. Listing the server's queue subscribes an administrator to it. */

@@ -85,15 +85,15 @@ pub async fn resolve(
     if report.room != SERVER {
         audit::target("room", report.room);
     }
-    match report.seq {
-        0 => audit::target("subject", if report.room == SERVER { "profile" } else { "room" }),
-        seq => audit::target("seq", seq),
+    if report.seq > 0 {
+        audit::target("seq", report.seq);
     }
     audit::target("user", report.author);
-    audit::target("outcome", format!("{:?}", body.outcome).to_lowercase());
-    if body.outcome == ReportOutcome::Deleted && report.room == SERVER {
+    let clears = body.outcome == ReportOutcome::Deleted && report.seq == 0;
+    audit::target("outcome", if clears { "cleared".to_owned() } else { format!("{:?}", body.outcome).to_lowercase() });
+    if clears && report.room == SERVER {
         profiles::clear_in(&http, who, &moderation, report.workspace.unwrap_or(SERVER), report.author, false).await?;
-    } else if body.outcome == ReportOutcome::Deleted && report.seq == 0 {
+    } else if clears {
         Box::pin(requests::clear(&http, &report)).await?;
     }
     Ok(Json(Reports::seen_by(who.user, moderation.reports.resolve(&report, who.user, body.outcome).await?)))

@@ -1,4 +1,4 @@
-// A scope's reports, each with the conversation around the message.
+// A scope's reports, each with the reported profile or the conversation around the message.
 
 import {
   ModerationApi,
@@ -22,10 +22,21 @@ import { useBusy } from '../rooms/useBusy';
 import { t as encryptionText } from '../words/features/e2ee';
 import { t as common } from '../words/features/moderation';
 import { t } from '../words/features/moderation-admin';
+import { CurrentProfile } from './CurrentProfile';
 import { SanctionDialog } from './dialogs';
 import { onNewReport, setOpenReports } from './openReports';
+import { ClearProfileDialog } from './profileDialogs';
 import { SourceText } from './SourceText';
 import { usePages } from './usePages';
+
+const NO_ROOM = '00000000-0000-0000-0000-000000000000';
+
+/** Only a rule reports a room's name alone. */
+function subjectOf({ room, seq, context_to: contextTo, reporters }: MessageReport): 'message' | 'profile' | 'request' | 'name' {
+  if (seq > 0) return 'message';
+  if (room === NO_ROOM) return 'profile';
+  return contextTo > 0 || reporters.length > 0 ? 'request' : 'name';
+}
 
 export function ReportQueue({ scope, resolved }: { scope: ModerationScope; resolved: boolean }): ReactNode {
   const api = useApi(ModerationApi);
@@ -55,20 +66,25 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
   const api = useApi(ModerationApi);
   const context = useLoad(`${report.id} ${report.reporters.length}`, () => api.reportContext(report.id));
   const [sanctioning, setSanctioning] = useState(false);
+  const [clearing, setClearing] = useState(false);
+  const subject = subjectOf(report);
+  const hasProfile = subject === 'profile' || subject === 'request';
   const { busy, error, run } = useBusy();
   const { resolution, workspace } = report;
   const own = useApp(({ me }) => me === report.author);
   const resolvable = useApp(({ me, rooms }) => canResolve(report.author, me, rooms[workspace ?? '']?.state));
   const current = context.data?.messages.find(({ seq }) => seq === report.seq);
   const earlierTexts = context.data?.reported?.filter((text) => text && text !== current?.text) ?? [];
-  const resolveButton = (outcome: ReportOutcome): ReactNode => (
+  const hasConversation = subject === 'message' || Boolean(context.data?.messages.length);
+  const scope = workspace ?? 'server';
+  const resolveButton = (outcome: ReportOutcome, label = t(`resolve.${outcome}`)): ReactNode => (
     <button
       type="button"
       className={`btn btn-quiet ${outcome === 'deleted' ? 'text-danger' : ''}`}
       disabled={busy}
       onClick={() => void run(() => api.resolveReport(report.id, outcome).then(onResolved))}
     >
-      {t(`resolve.${outcome}`)}
+      {label}
     </button>
   );
   return (
@@ -78,7 +94,13 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
           <ProfileTrigger user={report.author} />
         </h2>
         <span className="text-sm text-ink-2">
-          <bdi>{context.data && (context.data.room_name || t('reports.private'))}</bdi> · {agoOf(report.created_at)}
+          {subject !== 'message' && `${t(`reports.${subject}`)} · `}
+          {subject !== 'profile' && (
+            <>
+              <bdi>{context.data && (context.data.room_name || t('reports.private'))}</bdi> ·{' '}
+            </>
+          )}
+          {agoOf(report.created_at)}
         </span>
       </div>
       <div className="flex flex-wrap gap-2 text-sm text-ink-2">
@@ -96,13 +118,20 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
       {earlierTexts.length > 0 && (
         <section aria-label={t('reports.reported')} className="space-y-1 rounded-lg border-s-3 border-loud bg-loud-soft px-3 py-2 text-sm">
           <h3 className="text-xs font-semibold text-loud">{t('reports.reported')}</h3>
-          {earlierTexts.map((text) => (
-            <SourceText key={text} user={report.author} text={text} />
-          ))}
+          {earlierTexts.map((text) =>
+            subject === 'message' ? (
+              <SourceText key={text} user={report.author} text={text} />
+            ) : (
+              <p key={text} dir="auto" className="whitespace-pre-wrap">
+                {text}
+              </p>
+            ),
+          )}
         </section>
       )}
-      {earlierTexts.length > 0 && <h3 className="text-xs font-semibold text-ink-2">{t('reports.now')}</h3>}
-      {context.data ? (
+      {hasProfile && <CurrentProfile user={report.author} />}
+      {earlierTexts.length > 0 && hasConversation && <h3 className="text-xs font-semibold text-ink-2">{t('reports.now')}</h3>}
+      {context.data && hasConversation && (
         <div className="overflow-hidden rounded-lg border border-line text-sm">
           {context.data.messages.map((message) => (
             <Line
@@ -112,15 +141,14 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
             />
           ))}
           {context.data.revealed && <p className="px-3 py-2 text-ink-2 italic">{encryptionText('report.unverified')}</p>}
-          {!current && <p className="px-3 py-2 text-ink-2 italic">{t('reports.gone')}</p>}
+          {!current && subject === 'message' && <p className="px-3 py-2 text-ink-2 italic">{t('reports.gone')}</p>}
         </div>
-      ) : (
-        <Pending source={context} />
       )}
+      {!context.data && <Pending source={context} />}
       <ErrorText>{error}</ErrorText>
       {resolution && (
         <p className="text-sm text-ink-2">
-          <Badge>{t(`outcome.${resolution.outcome}`)}</Badge> <ProfileTrigger user={resolution.by} /> · {agoOf(resolution.at)}
+          <Badge>{t(resolution.outcome === 'deleted' && subject !== 'message' ? 'outcome.cleared' : `outcome.${resolution.outcome}`)}</Badge> <ProfileTrigger user={resolution.by} /> · {agoOf(resolution.at)}
         </p>
       )}
       <div className="flex flex-wrap gap-2">
@@ -135,14 +163,28 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
             {resolveButton('dismissed')}
             {resolveButton('handled')}
             {current && resolveButton('deleted')}
+            {(subject === 'request' || subject === 'name') && resolveButton('deleted', t(`resolve.${subject}`))}
+            {hasProfile && (
+              <button type="button" className="btn btn-quiet text-danger" onClick={() => setClearing(true)}>
+                {common('clear')}
+              </button>
+            )}
           </>
         )}
       </div>
       {sanctioning && (
         <SanctionDialog
           user={report.author}
-          reaches={[{ level: workspace ? 'workspace' : 'server', scope: workspace ?? 'server' }]}
+          reaches={[{ level: workspace ? 'workspace' : 'server', scope }]}
           onClose={() => setSanctioning(false)}
+        />
+      )}
+      {clearing && (
+        <ClearProfileDialog
+          scope={scope}
+          user={report.author}
+          onCleared={subject === 'profile' ? () => api.resolveReport(report.id, 'deleted').then(onResolved) : undefined}
+          onClose={() => setClearing(false)}
         />
       )}
     </li>

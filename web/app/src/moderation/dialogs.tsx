@@ -71,6 +71,18 @@ export function FormDialog({
   );
 }
 
+export function CategoryField(): ReactNode {
+  return (
+    <SelectField data-first name="category" label={t('reason')}>
+      {CATEGORIES.map((category) => (
+        <option key={category} value={category}>
+          {t(`category.${category}`)}
+        </option>
+      ))}
+    </SelectField>
+  );
+}
+
 export function ReportDialog({ room, seq, text, onClose }: { room: RoomState; seq: number; text: string; onClose: Close }): ReactNode {
   const api = useApi(ModerationApi);
   const status = useLoad(room.room, () => api.postingStatus(room.room));
@@ -83,13 +95,7 @@ export function ReportDialog({ room, seq, text, onClose }: { room: RoomState; se
   };
   return (
     <FormDialog title={t('report')} action={t('report.send')} onSubmit={send} onClose={onClose}>
-      <SelectField data-first name="category" label={t('reason')}>
-        {CATEGORIES.map((category) => (
-          <option key={category} value={category}>
-            {t(`category.${category}`)}
-          </option>
-        ))}
-      </SelectField>
+      <CategoryField />
       {/* The key selects the first option again once it is known. */}
       <SelectField key={String(hasModerators)} name="to" label={t('report.to')} hint={encrypted ? undefined : t('report.text')}>
         {hasModerators && <option value="workspace">{t('report.moderators')}</option>}

@@ -1,7 +1,7 @@
 // A user's picture, names, presence and status, with ways to reach them.
 
 import { ASSISTANT_USER, type UserId } from '@hubbub/sdk';
-import { useEffect, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { createPortal } from 'react-dom';
 import { useLocation } from 'wouter';
 import { CallIcon } from '../calls/CallIcon';
@@ -19,10 +19,14 @@ import { agoOf } from '../model/times';
 import { useEngine, useFreshProfile, useHere, usePerson } from '../model/use';
 import type { Open } from '../rooms/dialogs';
 import { useBusy } from '../rooms/useBusy';
+import { lazy } from '../shell/lazy';
 import { listOf, say } from '../words';
 import { t } from '../words/features/people';
 import { untilText } from './StatusExpiry';
 import { useAffiliation } from './useAffiliation';
+
+const ReportUserDialog = lazy(() => import('../moderation/profileDialogs').then((module) => ({ default: module.ReportUserDialog })));
+const ClearProfileDialog = lazy(() => import('../moderation/profileDialogs').then((module) => ({ default: module.ClearProfileDialog })));
 
 type OnOpen = (open: Open | null) => void;
 
@@ -34,6 +38,11 @@ export default function ProfileCard({ card: { user, anchor, container }, onOpen 
   const shared = useApp(({ rooms }) => listOf(workspaces.flatMap((id) => rooms[id]?.state.settings.name ?? [])));
   const { pictures } = useFileService();
   useEffect(() => pictures.load(`users/${user}`, 0), [pictures, user]);
+  const [dialog, setDialog] = useState<'report' | 'clear'>();
+  const reportable = useApp(({ me }) => me !== user) && user !== ASSISTANT_USER;
+  const clearable = useApp(({ me, people }) => people[me]?.admin === true) && !profile?.admin;
+  if (dialog === 'report') return <ReportUserDialog subject="profile" id={user} onClose={closeProfile} />;
+  if (dialog === 'clear') return <ClearProfileDialog scope="server" user={user} onClose={closeProfile} />;
   return createPortal(
     <Popover anchor={anchor} label={t('card', { name })} className="w-80" onClose={closeProfile}>
       <div className="space-y-3 p-2.5 wrap-anywhere">
@@ -60,6 +69,18 @@ export default function ProfileCard({ card: { user, anchor, container }, onOpen 
         {shared && <p className="text-sm text-ink-2">{t('shared', { names: shared })}</p>}
         {external && <p className="rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('outsider.hint')}</p>}
         {profile && <Actions user={user} callable={isPerson} onOpen={onOpen} />}
+        {profile && reportable && (
+          <div className="flex flex-wrap gap-2 *:grow">
+            <button type="button" className="btn btn-quiet" onClick={() => setDialog('report')}>
+              {t('report')}
+            </button>
+            {clearable && (
+              <button type="button" className="btn btn-quiet text-danger" onClick={() => setDialog('clear')}>
+                {t('clear')}
+              </button>
+            )}
+          </div>
+        )}
       </div>
     </Popover>,
     container,

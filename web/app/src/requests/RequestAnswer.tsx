@@ -1,7 +1,7 @@
-// Replaces the composer in a requested room: who added the user, with Accept, Decline and Block.
+// Replaces the composer in a requested room: who added the user, with Accept, Decline, Block and Report.
 
 import { ModerationApi, type RoomKind, type RoomRequest, type RoomState, type UserId } from '@hubbub/sdk';
-import type { ReactNode } from 'react';
+import { useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { useConfirm } from '../components/Confirm';
 import { ErrorText } from '../components/Form';
@@ -10,6 +10,7 @@ import { useApp } from '../model/state';
 import { useEngine, usePerson } from '../model/use';
 import { selectWorkspace } from '../model/workspace';
 import { useSetBlocked } from '../moderation/Blocked';
+import { ReportUserDialog } from '../moderation/profileDialogs';
 import { useBusy } from '../rooms/useBusy';
 import { t as moderationText } from '../words/features/moderation';
 import { t } from '../words/features/requests';
@@ -27,6 +28,7 @@ export function RequestAnswer({ room: { room, kind }, request }: { room: RoomSta
   const setBlocked = useSetBlocked();
   const [, go] = useLocation();
   const [dialog, confirm] = useConfirm();
+  const [reporting, setReporting] = useState(false);
   const { busy, error, run } = useBusy();
   const name = usePerson(request.from);
   const origin = useOrigin(kind, request.from);
@@ -75,7 +77,11 @@ export function RequestAnswer({ room: { room, kind }, request }: { room: RoomSta
             </button>
           </>
         )}
+        <button type="button" className="btn btn-quiet" onClick={() => setReporting(true)}>
+          {moderationText('report.request')}
+        </button>
       </div>
+      {reporting && <ReportUserDialog subject="request" id={room} onClose={() => setReporting(false)} />}
       {dialog}
     </section>
   );

@@ -6,6 +6,8 @@ export const t = defineWords(
   {
     card: 'Profile of {name}',
     view: 'View profile',
+    report: 'Report profile',
+    clear: 'Clear profile',
     notes: 'Notes to self',
     shared: 'Shared workspaces: {names}',
     'status.show': 'Show status',
@@ -25,6 +27,8 @@ export const t = defineWords(
     de: {
       card: 'Profil von {name}',
       view: 'Profil ansehen',
+      report: 'Profil melden',
+      clear: 'Profil leeren',
       notes: 'Eigene Notizen',
       shared: 'Gemeinsame Arbeitsbereiche: {names}',
       'status.show': 'Status anzeigen',
@@ -43,6 +47,8 @@ export const t = defineWords(
     ar: {
       card: 'الملف الشخصي: {name}',
       view: 'عرض الملف الشخصي',
+      report: 'الإبلاغ عن الملف الشخصي',
+      clear: 'مسح الملف الشخصي',
       notes: 'ملاحظات لنفسي',
       shared: 'مساحات العمل المشتركة: {names}',
       'status.show': 'مدة عرض الحالة',
