@@ -118,7 +118,7 @@ impl Assistant {
     }
 
     pub async fn info(&self) -> Result<AssistantInfo, Error> {
-        let exists = crate::bots::is_bot(self.host.records(), UserId::ASSISTANT).await?;
+        let exists = self.host.is_bot(UserId::ASSISTANT).await?;
         let available = exists && !self.is_disabled().await?;
         Ok(AssistantInfo { available, user: UserId::ASSISTANT, model: self.model.name.clone() })
     }

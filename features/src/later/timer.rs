@@ -3,6 +3,7 @@
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, UserId};
 
+use crate::integrations::validate::require;
 use crate::jobs::{Job, Queue};
 use crate::{Error, now_ms};
 
@@ -14,10 +15,8 @@ const WRITE_MARGIN_MS: u64 = 15_000;
 
 pub fn validate(at: u64) -> Result<(), Error> {
     let now = now_ms();
-    if (now.saturating_sub(BEHIND_MAX_MS)..=now + AHEAD_MAX_MS).contains(&at) {
-        return Ok(());
-    }
-    Err(Error::new(ErrorCode::BadRequest, "field `at`: must be a Unix time in milliseconds within the next 366 days"))
+    let is_in_range = (now.saturating_sub(BEHIND_MAX_MS)..=now + AHEAD_MAX_MS).contains(&at);
+    require(is_in_range, "field `at`: must be a Unix time in milliseconds within the next 366 days")
 }
 
 /// Must precede the row's write, so that a crash leaves no entry without a job.

@@ -9,6 +9,7 @@ use store::records::decode;
 use uuid::Uuid;
 
 use super::requests::COMMIT_WITHIN_MS;
+use crate::integrations::validate;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::cache::{Cache, Source};
 use crate::platform::rows;
@@ -120,9 +121,7 @@ impl Blocks {
     }
 
     pub async fn set(&self, user: UserId, other: UserId, is_blocked: bool) -> Result<(), Error> {
-        if user == other {
-            return Err(Error::new(ErrorCode::BadRequest, "you cannot block yourself"));
-        }
+        validate::require(user != other, "you cannot block yourself")?;
         if is_blocked && self.host.records().get(User::key_of(other)).await?.is_none() {
             return Err(Error::new(ErrorCode::NotFound, "no such user"));
         }
@@ -130,10 +129,7 @@ impl Blocks {
             list.blocked.retain(|id| *id != other);
             list.blocked.extend(is_blocked.then_some(other));
             list.blocked.sort_unstable();
-            if list.blocked.len() > BLOCKED_MAX {
-                return Err(Error::new(ErrorCode::BadRequest, format!("you can block at most {BLOCKED_MAX} users")));
-            }
-            Ok(())
+            validate::require(list.blocked.len() <= BLOCKED_MAX, format!("you can block at most {BLOCKED_MAX} users"))
         };
         rows::modify(&self.host, BlockList { user, blocked: Vec::new() }, change).await?;
         self.publish(user, &[RoomId::direct(user, other)]).await?;

@@ -18,6 +18,15 @@ impl Notifier {
         rows::get_all(&self.host, keys).await
     }
 
+    /// [`Self::update`] for a change that cannot fail.
+    pub(super) async fn edit(&self, user: UserId, change: impl Fn(&mut NotifyAccount) + Send) -> Result<NotifyAccount, Error> {
+        let apply = move |account: &mut NotifyAccount| {
+            change(account);
+            Ok(())
+        };
+        self.update(user, apply).await
+    }
+
     /// Atomic read-modify-write. `change` runs again after a conflict.
     pub(super) async fn update(
         &self,

@@ -16,6 +16,7 @@ use super::dispatch::Cause;
 use super::watchers::Watcher;
 use super::{Notifier, preview, send};
 use crate::feed::{Consumer, last_seq_before};
+use crate::platform::current::added_members;
 
 pub const NAME: &str = "notify";
 const USERS_PER_PAGE: usize = 100;
@@ -71,7 +72,8 @@ impl Consumer for Events {
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
         let first_new = self.notifier.attempted.begin(room, events);
-        self.notifier.index_members(room, &joined(events)).await?;
+        let joined: Vec<UserId> = events.iter().flat_map(|event| added_members(event)).collect();
+        self.notifier.index_members(room, &joined).await?;
         let has_posts = events.iter().any(|event| event.body.is_message());
         let watchers = if has_posts { self.notifier.watchers.get(room.0).await? } else { Arc::default() };
         for chunk in triggers(events, &watchers).chunks(CONCURRENT_MESSAGES) {
@@ -133,18 +135,6 @@ impl Events {
             sleep(started.elapsed()).await;
         }
     }
-}
-
-fn joined(events: &[Arc<Event>]) -> Vec<UserId> {
-    let mut users = Vec::new();
-    for event in events {
-        match &event.body {
-            EventBody::Created { members, .. } => users.extend(members.iter().map(|member| member.user)),
-            EventBody::Member { user, .. } => users.push(*user),
-            _ => {}
-        }
-    }
-    users
 }
 
 /// The messages that may notify a user, each once.

@@ -53,12 +53,11 @@ impl Notifier {
             self.config.outbound.check(&device.address).await?;
         }
         let (_, ended) = self.partition_devices(user).await?;
-        let account = self.update(user, |account| {
+        let account = self.edit(user, |account| {
             let is_replaced = |old: &PushDevice| old.id == device.id || (old.login, old.provider) == (device.login, device.provider);
             account.devices.retain(|old| !is_replaced(old) && !ended.contains(old));
             account.devices.insert(0, device.clone());
             account.devices.truncate(DEVICES_MAX);
-            Ok(())
         });
         self.index_account(&account.await?, None).await?;
         self.host.signal_user(user, SIGNAL, "");
@@ -91,11 +90,7 @@ impl Notifier {
 
     /// Keeps a subscription that was registered again since the push.
     pub(super) async fn remove_dead_device(&self, user: UserId, dead: &PushDevice) -> Result<(), Error> {
-        let removal = self.update(user, |account| {
-            account.devices.retain(|device| device != dead);
-            Ok(())
-        });
-        removal.await.map(drop)
+        self.edit(user, |account| account.devices.retain(|device| device != dead)).await.map(drop)
     }
 
     pub(super) async fn live_devices(&self, user: UserId) -> Result<Vec<PushDevice>, Error> {

@@ -1,6 +1,6 @@
 //! The e-mail digest of missed mentions. Each interval's mentions get one more interval to be read before they are mailed.
 
-use schema::record::{DisabledAccount, NotifyAccount, VerifiedEmail};
+use schema::record::{NotifyAccount, VerifiedEmail};
 use schema::rest::ActivityKind;
 use schema::{ErrorCode, UserId};
 
@@ -31,7 +31,7 @@ impl Notifier {
         let account = self.account(user).await?;
         let is_wanted = account.preferences.email_digest && now_ms() < until + GIVE_UP_MS;
         let Some(email) = account.email.as_ref().filter(|_| is_wanted) else { return Ok(()) };
-        if self.host.records().get(DisabledAccount::key_of(user)).await?.is_some() {
+        if self.host.is_disabled(user).await? {
             return Ok(());
         }
         let missed = self.missed_mentions(&account, until).await?;
@@ -51,12 +51,11 @@ impl Notifier {
             lease => lease?,
         };
         let retry = self.mailer()?.send(&email.address, &letter).await.err().filter(|error| error.code.is_temporary());
-        let release = self.update(user, |current| {
+        let release = self.edit(user, |current| {
             current.digest_lease = 0;
             if retry.is_none() {
                 current.digested = current.digested.max(newest);
             }
-            Ok(())
         });
         release.await?;
         retry.map_or(Ok(()), |error| Err(error.into()))

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 use super::tasks::Task;
 use super::{Notifier, after};
 use crate::now_ms;
+use crate::platform::rows;
 
 /// Whole weeks kept besides the current one.
 const WEEKS_KEPT: u64 = 4;
@@ -25,7 +26,6 @@ pub const REINDEX_AFTER: Duration = Duration::from_secs(3600);
 const SHARDS_PER_STEP: u16 = 64;
 const RUN_MS: u64 = 1_000;
 const USERS_PER_STEP: usize = 50;
-const ROWS_PER_PAGE: usize = 500;
 
 pub fn oldest_week(now: u64) -> u64 {
     (now / NOTIFY_WEEK_MS).saturating_sub(WEEKS_KEPT)
@@ -121,14 +121,7 @@ impl Notifier {
 
     pub(super) async fn delete_week(&self, user: UserId, week: u64) -> Result<(), store::Error> {
         for partition in [InboxRow::partition(user, week), OutcomeRow::key_of(user, week, RoomId::default(), 0, "")] {
-            let mut range = Range::all(partition, ROWS_PER_PAGE);
-            loop {
-                let rows = self.host.records().scan(range.clone()).await?;
-                let Some(last) = rows.last() else { break };
-                range = range.from(after(&last.key.sort));
-                let deletions = rows.into_iter().map(|row| Write::delete(row.key, row.stamp)).collect();
-                self.host.records().put_many(deletions).await?;
-            }
+            rows::delete_stamped(self.host.records(), partition).await?;
         }
         Ok(())
     }

@@ -73,11 +73,7 @@ impl Notifier {
     }
 
     async fn raise_read(&self, user: UserId, until: u64) -> Result<NotifyAccount, Error> {
-        let raise = self.update(user, |account| {
-            account.activity_read = account.activity_read.max(until);
-            Ok(())
-        });
-        raise.await
+        self.edit(user, |account| account.activity_read = account.activity_read.max(until)).await
     }
 
     /// The newest rows later than `since`, below the sort key `before` unless it is empty.

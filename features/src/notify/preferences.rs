@@ -20,7 +20,7 @@ impl Notifier {
     pub async fn update_preferences(&self, user: UserId, update: UpdateNotifyPreferences) -> Result<NotifyPreferences, Error> {
         let keywords = update.keywords.as_deref().map(clean_keywords).transpose()?;
         update.quiet_hours.as_ref().map(quiet_hours::parse).transpose().map_err(invalid)?;
-        let account = self.update(user, |account| {
+        let account = self.edit(user, |account| {
             let preferences = &mut account.preferences;
             preferences.level = update.level.unwrap_or(preferences.level);
             preferences.paused_until = update.paused_until.unwrap_or(preferences.paused_until);
@@ -30,7 +30,6 @@ impl Notifier {
             if let Some(keywords) = &keywords {
                 preferences.keywords.clone_from(keywords);
             }
-            Ok(())
         });
         let account = account.await?;
         self.host.signal_user(user, SIGNAL, "");
@@ -77,11 +76,10 @@ impl Notifier {
         room: RoomId,
         change: impl Fn(&mut NotifyPreferences) + Send + Sync,
     ) -> Result<NotifyPreferences, Error> {
-        let account = self.update(user, |account| {
+        let account = self.edit(user, |account| {
             change(&mut account.preferences);
             account.preferences.rooms.truncate(ENTRIES_MAX);
             account.preferences.threads.truncate(ENTRIES_MAX);
-            Ok(())
         });
         let account = account.await?;
         self.host.signal_user(user, SIGNAL, "");

@@ -8,6 +8,7 @@ use schema::rest::OpenedGroup;
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId, limits};
 use uuid::{Builder, Uuid, Version};
 
+use crate::integrations::validate;
 use crate::{Error, Host, derive_cmid};
 
 /// A group that is named or changes its members keeps its id, so a set of users has a sequence of ids. Random ones follow this many.
@@ -33,9 +34,7 @@ impl Groups {
         users.push(caller);
         users.sort_unstable();
         users.dedup();
-        if users.len() < 3 {
-            return Err(Error::new(ErrorCode::BadRequest, "field `members`: a group needs two other users; use a direct room for one"));
-        }
+        validate::require(users.len() >= 3, "field `members`: a group needs two other users; use a direct room for one")?;
         if let Some(room) = self.find(caller, &users).await? {
             return Ok(OpenedGroup { room, created: false });
         }
@@ -65,12 +64,11 @@ impl Groups {
     /// `users` must be distinct. A wrong match would show messages to the wrong users, so the reads must be current.
     async fn is_group_of(&self, room: RoomId, users: &[UserId]) -> Result<bool, Error> {
         self.host.read_barrier(room).await?;
-        Ok(!self.host.are_members(room, users).await?.contains(&false)
-            && self
-                .host
-                .room(room)
-                .await?
-                .is_some_and(|view| view.members as usize == users.len() && is_unnamed_group(view.kind, &view.settings))
+        let are_members = self.host.are_members(room, users).await?;
+        let Some(view) = self.host.room(room).await? else { return Ok(false) };
+        Ok(!are_members.contains(&false)
+            && view.members as usize == users.len()
+            && is_unnamed_group(view.kind, &view.settings)
             && !self.host.is_deleted(room).await?
             && !self.host.room_access(room).await?.is_open())
     }

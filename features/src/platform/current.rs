@@ -40,6 +40,15 @@ pub fn edits<'a>(events: impl IntoIterator<Item = &'a Event>) -> HashMap<u64, &'
     edits.collect()
 }
 
+/// The users whom the event adds to its room, or gives a new role.
+pub fn added_members(event: &Event) -> Vec<UserId> {
+    match &event.body {
+        EventBody::Created { members, .. } => members.iter().map(|member| member.user).collect(),
+        EventBody::Member { user, role: Some(_), .. } => vec![*user],
+        _ => Vec::new(),
+    }
+}
+
 /// Which rooms' messages a user gets.
 #[derive(Clone, Copy)]
 pub(crate) enum Access {

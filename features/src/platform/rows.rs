@@ -8,7 +8,7 @@ use schema::ErrorCode;
 use schema::level::FeatureLevel;
 use schema::record::{Key, Record};
 use store::records::decode;
-use store::{Expect, Put, Range, Records, RecordsExt};
+use store::{Expect, Put, Range, Records, RecordsExt, Write};
 
 use crate::{Error, Host};
 
@@ -85,6 +85,18 @@ pub async fn delete_where<R: Record>(records: &dyn Records, partition: Key, matc
         }
         let Some(last) = page.get(PAGE - 1) else { return Ok(()) };
         from = [&last.key.sort[..], &[0]].concat();
+    }
+}
+
+/// Deletes the plainly written rows of a partition, each with its own stamp.
+pub(crate) async fn delete_stamped(records: &dyn Records, partition: Key) -> Result<(), store::Error> {
+    let mut range = Range::all(partition, PAGE);
+    loop {
+        let page = records.scan(range.clone()).await?;
+        let Some(last) = page.last() else { return Ok(()) };
+        range = range.from(Range::one(last.key.clone()).to);
+        let deletions = page.into_iter().map(|row| Write::delete(row.key, row.stamp)).collect();
+        records.put_many(deletions).await?;
     }
 }
 

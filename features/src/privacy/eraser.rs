@@ -10,21 +10,20 @@ use schema::record::{AuthorSpan, ChosenStatus, DraftRow, ErasureRow, ExportRow};
 use schema::rest::{Committed, ErasureStage};
 use schema::wire::from_msgpack;
 use schema::{Event, EventBody, RoomId, UserId};
-use store::{Expect, Put, Range, RecordsExt, Write};
+use store::{Expect, Put, RecordsExt};
 use tokio::time::Instant;
 
 use super::erasures::Task;
 use super::{Erasures, Ledger, LedgerEntry, index, leave};
 use crate::jobs::{self, Handler, Job};
 use crate::personal::{BoxFuture, PersonalData};
-use crate::platform::quota;
+use crate::platform::{quota, rows};
 use crate::{Host, derive_cmid, now_ms};
 
 /// A large erasure yields to other jobs after this long.
 const TIME_SLICE: Duration = Duration::from_secs(10);
 /// The delay of the second pass: longer than an access token lives.
 const REPEAT_AFTER_MS: u64 = 15 * 60_000;
-const PAGE: usize = 500;
 
 /// The account store, which lives outside this crate.
 pub trait Accounts: Send + Sync + 'static {
@@ -145,7 +144,8 @@ impl Eraser {
 
     async fn finish(&self, row: &mut ErasureRow) -> anyhow::Result<()> {
         let user = row.user;
-        self.erase_session_rows(user).await?;
+        self.host().delete_time_stamped(&[ChosenStatus::key_of(user)]).await?;
+        rows::delete_stamped(self.host().records(), DraftRow::key_of(user, RoomId::default())).await?;
         // Before the files: a running export discards its archive when its row is gone.
         self.host().records().delete(ExportRow::key_of(user)).await?;
         let mut outcome = Ok(());
@@ -165,18 +165,5 @@ impl Eraser {
             tracing::info!(%user, messages = row.messages, rooms_handed_over = row.rooms_handed_over, "account erased");
         }
         Ok(())
-    }
-
-    async fn erase_session_rows(&self, user: UserId) -> Result<(), store::Error> {
-        let records = self.host().records();
-        self.host().delete_time_stamped(&[ChosenStatus::key_of(user)]).await?;
-        loop {
-            let drafts = records.scan(Range::all(DraftRow::key_of(user, RoomId::default()), PAGE)).await?;
-            let writes: Vec<Write> = drafts.into_iter().map(|row| Write::delete(row.key, row.stamp)).collect();
-            if writes.is_empty() {
-                return Ok(());
-            }
-            records.put_many(writes).await?;
-        }
     }
 }

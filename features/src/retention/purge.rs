@@ -3,12 +3,13 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::RoomId;
 use schema::fate::Removal;
 use schema::wire::{from_msgpack, to_msgpack};
-use schema::{Event, EventBody, RoomId, UserId};
 
 use crate::Host;
 use crate::jobs::{self, Handler, Job, Queue};
+use crate::platform::current::added_members;
 use crate::platform::lifecycle::RoomData;
 
 const PAGE_EVENTS: u64 = 500;
@@ -50,20 +51,12 @@ impl Handler for Purger {
         for from in (first..=last).step_by(PAGE_EVENTS as usize) {
             let events = self.host.events_unchecked(room, from, last.min(from + PAGE_EVENTS - 1)).await?;
             self.host.redact(&events, Removal::RoomDeletion).await?;
-            self.host.delete_drafts(room, &events.iter().flat_map(|event| joined(event)).collect::<Vec<_>>()).await?;
+            self.host.delete_drafts(room, &events.iter().flat_map(|event| added_members(event)).collect::<Vec<_>>()).await?;
         }
         self.host.records().sync().await?;
         if last < head {
             schedule(&self.host, room, last + 1).await?;
         }
         Ok(())
-    }
-}
-
-fn joined(event: &Event) -> Vec<UserId> {
-    match &event.body {
-        EventBody::Created { members, .. } => members.iter().map(|member| member.user).collect(),
-        EventBody::Member { user, role: Some(_), .. } => vec![*user],
-        _ => Vec::new(),
     }
 }

@@ -16,6 +16,7 @@ use sha2::{Digest, Sha256};
 use store::{Expect, Range, RecordsExt};
 
 use super::Files;
+use crate::platform::rows;
 use crate::{Error, now_ms};
 
 const SHARDS_PER_READ: usize = 16;
@@ -35,9 +36,8 @@ impl Files {
 
     pub async fn folder_status(&self, room: RoomId) -> Result<FolderStatus, Error> {
         self.require_folder(room).await?;
-        let (records, unchanged) = (self.0.host.records(), FolderRevision { room, revision: 0 });
-        let row = records.fetch::<FolderRevision>(unchanged.key()).await?.map_or(unchanged, |(row, _)| row);
-        let (installation, _) = records.fetch::<Installation>(Installation::key_of()).await?.ok_or(ErrorCode::Unavailable)?;
+        let row = rows::load(&self.0.host, FolderRevision { room, revision: 0 }).await?;
+        let installation = rows::get::<Installation>(&self.0.host, Installation::key_of()).await?.ok_or(ErrorCode::Unavailable)?;
         Ok(FolderStatus { revision: format!("{:x}", row.revision), installation: installation.id })
     }
 
@@ -163,8 +163,7 @@ impl Files {
     }
 
     async fn shard(&self, room: RoomId, shard: u8) -> Result<FolderShard, Error> {
-        let empty = FolderShard::empty(room, shard);
-        Ok(self.0.host.records().fetch::<FolderShard>(empty.key()).await?.map_or(empty, |(row, _)| row))
+        Ok(rows::load(&self.0.host, FolderShard::empty(room, shard)).await?)
     }
 
     /// Some of the stored shards, and where to continue.
