@@ -51,6 +51,7 @@ mod people;
 mod previews;
 mod privacy;
 mod profile_reports;
+mod recovery;
 mod room_types;
 mod rules;
 mod search;
@@ -82,6 +83,8 @@ pub use previews::*;
 pub use privacy::*;
 #[doc(hidden)]
 pub use profile_reports::*;
+#[doc(hidden)]
+pub use recovery::*;
 #[doc(hidden)]
 pub use room_types::*;
 pub use rules::*;

@@ -107,6 +107,9 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
             tracing::warn!(%error, "cannot load webhooks; they will not receive this command's account changes");
         }
         auth.announce_to(features::webhooks::Notices::new(registry));
+        if !config.mail.smtp_url.is_empty() {
+            auth.mail_notices_through(crate::auth::notice_queue(features::Host::new(node.clone())));
+        }
     }
     let observer = Observer::new(node.clone(), None);
     let backup = file_transfer::with_files(backup, config);

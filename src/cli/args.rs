@@ -264,9 +264,14 @@ pub enum UserCommand {
         note: String,
     },
     /// Disable an account and sign out its devices within 2 s; its messages remain
+    ///
+    /// Its linked identities, address, scheduled messages and export link are suspended until the user confirms them.
     Disable {
         /// Username
         name: String,
+        /// Also revoke the API keys that the user created; otherwise they are listed and keep working
+        #[arg(long)]
+        revoke_api_keys: bool,
     },
     /// Permanently erase an account with its messages and files, and print the receipt
     Delete {
@@ -293,10 +298,14 @@ pub enum UserCommand {
     },
     /// Set a user's password and sign out all their devices
     ///
-    /// Without --password-stdin or --password-file, a password is generated and printed once.
+    /// Without --password-stdin or --password-file, a password is generated and printed once. The user's linked identities, address,
+    /// scheduled messages and export link are suspended until the user confirms them.
     Password {
         /// Username
         name: String,
+        /// Also revoke the API keys that the user created; otherwise they are listed and keep working
+        #[arg(long)]
+        revoke_api_keys: bool,
         #[command(flatten)]
         password: PasswordFrom,
     },
@@ -398,11 +407,11 @@ pub fn user_admin_command(command: UserCommand) -> anyhow::Result<AdminCommand> 
         UserCommand::List { after, limit } => AdminCommand::ListUsers { after, limit },
         UserCommand::Invite { uses, days, note } => AdminCommand::Invite(MakeInvite { uses, days, note }),
         UserCommand::Delete { .. } => anyhow::bail!("`user delete` is not a single admin command"),
-        UserCommand::Disable { name } => AdminCommand::DisableUser { name, disabled: true },
+        UserCommand::Disable { name, .. } => AdminCommand::DisableUser { name, disabled: true },
         UserCommand::Enable { name } => AdminCommand::DisableUser { name, disabled: false },
         UserCommand::Promote { name } => AdminCommand::PromoteUser { name },
         UserCommand::ResetTotp { name } => AdminCommand::ResetTotp { name },
-        UserCommand::Password { name, password } => AdminCommand::SetPassword { name, password: super::secret::read(&password)? },
+        UserCommand::Password { name, password, .. } => AdminCommand::SetPassword { name, password: super::secret::read(&password)? },
     })
 }
 

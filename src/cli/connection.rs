@@ -8,6 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
 
+use crate::admin::command::AddedCommand;
 use crate::admin::maintenance::Maintenance;
 use crate::admin::transfer::TransferCommand;
 use crate::admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
@@ -79,6 +80,16 @@ impl AdminConnection {
                 Ok(running.call(&command).await?)
             }
             Self::Offline(handler) => Ok(handler.carry_out(command).await?),
+        }
+    }
+
+    pub async fn execute_added(&self, command: AddedCommand) -> anyhow::Result<AdminResponse> {
+        match self {
+            Self::Online(data_dir) => {
+                let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
+                Ok(running.call_added(&command).await?)
+            }
+            Self::Offline(handler) => Ok(handler.carry_out_added(command).await?),
         }
     }
 

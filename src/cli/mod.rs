@@ -19,6 +19,7 @@ mod import;
 mod import_actions;
 mod output;
 mod plan;
+mod recovery;
 mod repair;
 mod restore;
 mod room_list;
@@ -144,6 +145,9 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
             let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;
             let deleted = erasure::delete_user(&connection, user, yes, cli.json).await;
             return connection.close().await.and(deleted);
+        }
+        Command::User { command: command @ (UserCommand::Password { .. } | UserCommand::Disable { .. }) } => {
+            return Box::pin(recovery::run(command, &loaded, cli.json)).await;
         }
         Command::Room { command: RoomCommand::List } => {
             let connection = connect_quietly(&loaded, DataPolicy::MustExist).await?;

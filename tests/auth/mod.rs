@@ -8,6 +8,7 @@ mod invites;
 mod logins;
 mod names;
 mod observed;
+mod recovery;
 mod resume;
 mod search;
 mod secrets;

@@ -9,14 +9,14 @@ use std::sync::Arc;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::event::Message;
-use schema::record::ScheduledRow;
+use schema::record::StoredScheduled;
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
 use super::scheduled::{SIGNAL, empty};
 use super::{Scheduled, timer};
 use crate::jobs::{Handler, Job};
-use crate::platform::rows;
+use crate::platform::{credentials, rows};
 use crate::webhooks::Verdict;
 use crate::{Error, derive_cmid};
 
@@ -79,7 +79,11 @@ impl Scheduled {
         if refusal.is_some() {
             self.replace(user, message, ScheduledMessage { state: ScheduledState::Failed, failure: refusal, ..message.clone() }).await?;
         } else {
-            rows::edit(&self.host, empty(user), |row| row.messages.retain(|other| other.id != message.id)).await?;
+            let remove = |row: &mut StoredScheduled| {
+                row.record.messages.retain(|other| other.id != message.id);
+                row.extra.set_grant(message.id, None);
+            };
+            rows::edit(&self.host, empty(user), remove).await?;
         }
         self.host.signal_user(user, SIGNAL, "");
         Ok(())
@@ -89,6 +93,10 @@ impl Scheduled {
     async fn post(&self, user: UserId, message: &ScheduledMessage) -> Result<bool, Error> {
         if self.host.is_disabled(user).await? || self.host.is_erased(user).await? {
             return Err(Error::new(ErrorCode::Forbidden, "your account was disabled at the scheduled time"));
+        }
+        let recovery = credentials::recovery(self.host.records(), user).await?;
+        if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.extra.grant(message.id)) {
+            return Err(Error::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
         }
         self.hold_files(user, message).await?;
         let (room, cmid, original) = (message.room, cmid(user, message), command(message));
@@ -108,7 +116,7 @@ impl Scheduled {
     /// Stores `next` if the list still has `message`, claimed or not.
     async fn replace(&self, user: UserId, message: &ScheduledMessage, next: ScheduledMessage) -> Result<bool, Error> {
         let claimed = sending(message);
-        let swap = |row: &mut ScheduledRow| {
+        let swap = |StoredScheduled { record: row, .. }: &mut StoredScheduled| {
             let Some(stored) = row.messages.iter_mut().find(|stored| **stored == *message || **stored == claimed) else { return Ok(false) };
             stored.clone_from(&next);
             Ok(true)

@@ -6,7 +6,7 @@ use quick_cache::sync::Cache;
 use schema::authz::Action;
 use schema::id::ScheduledId;
 use schema::level::FeatureLevel;
-use schema::record::{Record, ScheduledRow};
+use schema::record::{Grant, Issuer, Record, ScheduledRow, StoredScheduled};
 use schema::refusal::Reason;
 use schema::rest::{ScheduleMessage, ScheduledMessage, ScheduledMessages, ScheduledState};
 use schema::{ErrorCode, FileId, UserId};
@@ -17,7 +17,7 @@ use super::{deliver, timer};
 use crate::files::Files;
 use crate::personal::{BoxFuture, PersonalData};
 use crate::platform::host::validate_content;
-use crate::platform::rows;
+use crate::platform::{credentials, rows};
 use crate::webhooks::BeforeSend;
 use crate::{Error, Host, jobs, now_ms};
 
@@ -38,8 +38,8 @@ pub struct Scheduled {
     pub(super) locks: Arc<Cache<UserId, Arc<Mutex<()>>>>,
 }
 
-pub(super) fn empty(user: UserId) -> ScheduledRow {
-    ScheduledRow { user, messages: Vec::new() }
+pub(super) fn empty(user: UserId) -> StoredScheduled {
+    StoredScheduled { record: ScheduledRow { user, messages: Vec::new() }, extra: Default::default() }
 }
 
 impl Scheduled {
@@ -54,15 +54,25 @@ impl Scheduled {
     }
 
     pub async fn list(&self, user: UserId) -> Result<ScheduledMessages, Error> {
-        Ok(ScheduledMessages { messages: rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user)).await?.messages })
+        let row = rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user).record).await?;
+        Ok(ScheduledMessages { messages: row.messages })
     }
 
     pub async fn put(&self, user: UserId, id: ScheduledId, request: ScheduleMessage) -> Result<ScheduledMessage, Error> {
+        self.put_with(self.current_grant(user).await?, user, id, request).await
+    }
+
+    async fn current_grant(&self, user: UserId) -> Result<Grant, Error> {
+        Ok(credentials::code_grant(Some(credentials::basis(self.host.records(), user).await?), Issuer::Server))
+    }
+
+    #[doc(hidden)]
+    pub async fn put_with(&self, grant: Grant, user: UserId, id: ScheduledId, request: ScheduleMessage) -> Result<ScheduledMessage, Error> {
         let ScheduleMessage { room, at, text, reply, attachments, thread, custom } = request;
         let message =
             ScheduledMessage { id, room, at, text, reply, attachments, thread, custom, state: ScheduledState::Waiting, failure: None };
         self.check(user, &message).await?;
-        let change = |row: Option<ScheduledRow>| self.prepare(row.unwrap_or_else(|| empty(user)), &message);
+        let change = |row: Option<StoredScheduled>| self.prepare(row.unwrap_or_else(|| empty(user)), &message, grant);
         let written = rows::transact(self.host.records(), empty(user).key(), change).await;
         let unused = timer::after_write(&self.queue, user, at, written).await?;
         self.host.signal_user(user, SIGNAL, "");
@@ -94,7 +104,14 @@ impl Scheduled {
     }
 
     /// Secures the message's files and job. Returns the row to store, and the files that it no longer needs.
-    async fn prepare(&self, mut row: ScheduledRow, message: &ScheduledMessage) -> Result<(Option<ScheduledRow>, Vec<FileId>), Error> {
+    async fn prepare(
+        &self,
+        stored: StoredScheduled,
+        message: &ScheduledMessage,
+        grant: Grant,
+    ) -> Result<(Option<StoredScheduled>, Vec<FileId>), Error> {
+        let StoredScheduled { record: mut row, mut extra } = stored;
+        extra.set_grant(message.id, Some(grant));
         if self.is_posted(row.user, message).await? {
             return Err(already_sent());
         }
@@ -105,7 +122,7 @@ impl Scheduled {
             timer::before_write(&self.queue, row.user, message.at).await?;
         }
         let unused = replaced.map(|old| unused_files(&row, &old)).unwrap_or_default();
-        Ok((Some(row), unused))
+        Ok((Some(StoredScheduled { record: row, extra }), unused))
     }
 
     pub(super) async fn hold_files(&self, user: UserId, message: &ScheduledMessage) -> Result<(), Error> {
@@ -113,8 +130,9 @@ impl Scheduled {
     }
 
     pub async fn cancel(&self, user: UserId, id: ScheduledId) -> Result<(), Error> {
-        let remove = |row: &mut ScheduledRow| {
+        let remove = |StoredScheduled { record: row, extra }: &mut StoredScheduled| {
             let index = position(row, id)?;
+            extra.set_grant(id, None);
             let old = row.messages.remove(index);
             if old.state == ScheduledState::Sending { Err(already_sent()) } else { Ok((old.room, unused_files(row, &old))) }
         };
@@ -124,11 +142,13 @@ impl Scheduled {
     }
 
     pub async fn send_now(&self, user: UserId, id: ScheduledId) -> Result<(), Error> {
-        position(&rows::load(&self.host, empty(user)).await?, id)?;
+        position(&rows::load(&self.host, empty(user).record).await?, id)?;
+        let grant = self.current_grant(user).await?;
         let now = now_ms();
-        let make_due = |row: &mut ScheduledRow| {
+        let make_due = |StoredScheduled { record: row, extra }: &mut StoredScheduled| {
             if let Some(message) = row.messages.iter_mut().find(|message| message.id == id && message.state != ScheduledState::Sending) {
                 (message.at, message.state, message.failure) = (now, ScheduledState::Waiting, None);
+                extra.set_grant(id, Some(grant));
             }
             row.messages.sort_by_key(|message| message.at);
         };

@@ -31,7 +31,8 @@ impl Notifier {
         let account = self.account(user).await?;
         let is_wanted = account.preferences.email_digest && now_ms() < until + GIVE_UP_MS;
         let Some(email) = account.email.as_ref().filter(|_| is_wanted) else { return Ok(()) };
-        if self.host.is_disabled(user).await? {
+        let recovery = crate::platform::credentials::recovery(self.host.records(), user).await?;
+        if recovery.suspends(recovery.email) || self.host.is_disabled(user).await? {
             return Ok(());
         }
         let missed = self.missed_mentions(&account, until).await?;

@@ -57,6 +57,11 @@ impl Notifier {
         self.send_link(&pending.address, "Verify your e-mail address", text, "Verify address", &format!("/email/verify#{code}")).await
     }
 
+    #[doc(hidden)]
+    pub fn account_of_code(code: &str) -> Result<UserId, Error> {
+        user_of(code)
+    }
+
     pub async fn verify_email(&self, code: &str) -> Result<(), Error> {
         let user = user_of(code)?;
         let pending = self.account(user).await?.pending_email;

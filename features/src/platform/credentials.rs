@@ -1,7 +1,7 @@
 //! Validates sessions, links and codes against what they rest on.
 
 use schema::UserId;
-use schema::record::{ApiKeyRecord, Basis, Ceiling, Credential, DisabledAccount, Grant, Issuer, LastDisabled, User};
+use schema::record::{AccountRecovery, ApiKeyRecord, Basis, Ceiling, Credential, DisabledAccount, Grant, Issuer, LastDisabled, User};
 use store::records::decode;
 use store::{Error, Range, Records, RecordsExt};
 
@@ -25,6 +25,14 @@ pub async fn standing(records: &dyn Records, user: UserId) -> Result<(Basis, boo
 /// What a credential that is issued now rests on.
 pub async fn basis(records: &dyn Records, user: UserId) -> Result<Basis, Error> {
     Ok(standing(records, user).await?.0)
+}
+
+/// What is suspended. After a reset that failed halfway, the account's own epoch is the lower one, and must be able to confirm.
+#[doc(hidden)]
+pub async fn recovery(records: &dyn Records, user: UserId) -> Result<AccountRecovery, Error> {
+    let row = records.fetch::<AccountRecovery>(AccountRecovery::key_of(user)).await?.map(|(row, _)| row).unwrap_or_default();
+    let epoch = if row.epoch > 0 { row.epoch.min(basis(records, user).await?.epoch) } else { 0 };
+    Ok(AccountRecovery { user, epoch, ..row })
 }
 
 /// The grant of a link or code. An epoch is a time, so one that predates grants rests on the time when it was issued.

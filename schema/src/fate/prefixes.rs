@@ -1,6 +1,6 @@
 //! The fate of each kind of record that shares a table.
 
-use super::Fate::{IdsRemain, Unrelated};
+use super::Fate::{IdsRemain, Removed, Unrelated};
 use super::TableFate;
 use super::tables::ids;
 use crate::record::Prefix;
@@ -10,6 +10,7 @@ impl Prefix {
     pub const fn fate(self) -> TableFate {
         match self {
             Self::TenantState => ids([Unrelated, IdsRemain, Unrelated], None, "One per workspace"),
+            Self::AccountRecovery => ids([Removed, Unrelated, Unrelated], Some("sign_in.json"), "One per user, with 20 changes"),
         }
     }
 }

@@ -104,7 +104,11 @@ impl Table {
             PreKeys | KeyLogs | KeyLogSegments => ids(USER, None, "A quota per device and backup"),
 
             Jobs => text(
-                [Keeps("the external id in a webhook event, until it is delivered"), Unrelated, Unrelated],
+                [
+                    Keeps("the external id in a webhook event and the address of a security notice, until their jobs run"),
+                    Unrelated,
+                    Unrelated,
+                ],
                 None,
                 "Deleted when they have run",
             ),

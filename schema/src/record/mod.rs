@@ -45,6 +45,7 @@ mod notify;
 mod prefix;
 mod privacy;
 mod profile;
+mod recovery;
 mod rules;
 mod search;
 mod session;
@@ -89,6 +90,8 @@ pub use profile::{
     DirectoryBackfill, DirectoryEntry, DirectoryVersion, PasswordReset, StatusExpiry, StoredUserSettings, UserIndexState, UserSettings,
     UserTerm,
 };
+#[doc(hidden)]
+pub use recovery::*;
 pub use rules::*;
 pub use search::*;
 pub use session::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};

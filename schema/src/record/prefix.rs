@@ -6,15 +6,17 @@ use super::{Key, Table};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Prefix {
     TenantState,
+    AccountRecovery,
 }
 
 impl Prefix {
-    pub const ALL: &[Self] = &[Self::TenantState];
+    pub const ALL: &[Self] = &[Self::TenantState, Self::AccountRecovery];
 
     /// No other partition key of the table may start with these bytes.
     const fn location(self) -> (Table, &'static [u8]) {
         match self {
             Self::TenantState => (Table::Tenants, b"state"),
+            Self::AccountRecovery => (Table::ManagedAccounts, b"recovery"),
         }
     }
 

@@ -4,7 +4,7 @@ use super::{Access, Parameter, Rate, Route, operation, optional};
 use crate::ErrorCode::{self, *};
 use crate::rest::*;
 
-pub const TAGS: &[(&str, &str)] = &[("security", "Two-factor authentication and linked identities.")];
+pub const TAGS: &[(&str, &str)] = &[("security", "Two-factor authentication, linked identities and account recovery.")];
 
 const PROOF_ERRORS: &[ErrorCode] = &[ReauthenticationRequired, WrongPassword, TotpRequired, WrongCode, Forbidden, ReadOnly];
 const ISSUER: &[Parameter] = &[optional("issuer", "string", "The provider's `issuer`. Default: the first provider.")];
@@ -73,6 +73,25 @@ when the access token expires.");
                 operation("resetTotp", "admin", Rate::Admin, Access::Admin, "Remove a user's second factor")
                 .sensitive().audited().errors(&[Forbidden, NotFound, ReadOnly])
                 .description("Administrators cannot remove their own this way.");
+
+            get "/v1/me/credentials" => identity::recovery::list_own,
+                operation("accountCredentials", "security", Rate::Read, Access::User, "List your credentials and their recent changes")
+                .response::<AccountCredentials>();
+            post "/v1/me/credentials/{credential}/confirm" => identity::recovery::confirm_own,
+                operation("confirmCredential", "security", Rate::Event, Access::User, "Confirm a suspended credential")
+                .audited().request::<Reauthentication>()
+                .errors(&[ReauthenticationRequired, WrongPassword, TotpRequired, WrongCode, Forbidden, NotFound, ReadOnly])
+                .description("Only an identity or an address needs the proof. Confirming a credential that is not suspended has no effect.");
+            delete "/v1/me/credentials/{credential}" => identity::recovery::remove_own,
+                operation("removeCredential", "security", Rate::Event, Access::User, "Remove a suspended credential")
+                .audited().errors(&[Forbidden, NotFound, ReadOnly]);
+            get "/v1/admin/users/{user}/credentials" => identity::recovery::list_for_user,
+                operation("userCredentials", "admin", Rate::Read, Access::Admin, "List a user's credentials and API keys")
+                .response::<AccountCredentials>().errors(&[Forbidden, NotFound]);
+            post "/v1/admin/users/{user}/credentials/{credential}/confirm" => identity::recovery::confirm_for_user,
+                operation("confirmUserCredential", "admin", Rate::Admin, Access::Admin, "Confirm a user's suspended identity")
+                .sensitive().audited().errors(&[Forbidden, NotFound, ReadOnly])
+                .description("For a user who has no other way to sign in. Administrators cannot confirm their own this way.");
         }
     };
 }

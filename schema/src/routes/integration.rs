@@ -28,7 +28,7 @@ macro_rules! with_integration_routes {
     ($callback:ident) => { $callback! {
         get "/v1/admin/api-keys" => integration::api_keys::list,
             operation("apiKeys", "admin", Rate::Read, Access::Admin, "List API keys")
-            .response::<ApiKeys>().errors(&[Forbidden])
+            .response::<AttributedApiKeys>().errors(&[Forbidden])
             .description("Requires an administrator.");
         post "/v1/admin/api-keys" => integration::api_keys::create,
             operation("createApiKey", "admin", Rate::Admin, Access::Admin, "Create an API key")

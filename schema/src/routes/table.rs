@@ -7,6 +7,8 @@ use crate::rest::*;
 use crate::server::StateHash;
 use crate::{Role, RoomSettings};
 
+const REVOKE_API_KEYS: super::Parameter = optional("revoke_api_keys", "boolean", "Also revoke the API keys that the user created.");
+
 /// Sections of the API documents, in order.
 pub const TAGS: &[(&str, &str)] = &[
     ("sign-in", "Accounts, passwords and tokens."),
@@ -107,11 +109,11 @@ macro_rules! with_routes {
             .query(&[SEARCH, CURSOR, LIMIT]).response::<AdminUsers>().errors(&[Forbidden]);
         patch "/v1/admin/users/{user}" => admin::update_user,
             operation("updateUser", "admin", Rate::Admin, Access::Admin, "Disable, enable, promote or demote a user")
-            .sensitive().audited().request::<UpdateUser>().response::<AdminUser>().errors(&[Forbidden, NotFound, ReadOnly])
+            .sensitive().audited().query(&[REVOKE_API_KEYS]).request::<UpdateUser>().response::<AdminUser>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Administrators cannot disable or demote themselves.");
         post "/v1/admin/users/{user}/password-reset" => admin::create_password_reset,
             operation("createPasswordReset", "admin", Rate::Admin, Access::Admin, "Create a password reset code")
-            .sensitive().audited().response::<PasswordResetCode>().errors(&[Forbidden, NotFound, ReadOnly])
+            .sensitive().audited().query(&[REVOKE_API_KEYS]).response::<PasswordResetCode>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("The code is valid for 24 hours and replaces any earlier one. The old password works until the code is used. \
                 Administrators cannot create a code for their own account.");
         get "/v1/admin/cluster" => admin::cluster,

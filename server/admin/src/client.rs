@@ -12,6 +12,7 @@ use hyper_util::rt::TokioIo;
 use tokio::net::UnixStream;
 use tokio::task::JoinHandle;
 
+use super::command::AddedCommand;
 use super::{AdminCommand, AdminResponse, Refused, socket};
 
 pub use crate::deprecated::admin_client::*;
@@ -75,9 +76,18 @@ impl AdminClient {
         Ok(client)
     }
 
-    pub async fn call(mut self, command: &AdminCommand) -> Result<AdminResponse, Error> {
+    pub async fn call(self, command: &AdminCommand) -> Result<AdminResponse, Error> {
+        self.send(serde_json::to_vec(command)).await
+    }
+
+    #[doc(hidden)]
+    pub async fn call_added(self, command: &AddedCommand) -> Result<AdminResponse, Error> {
+        self.send(serde_json::to_vec(command)).await
+    }
+
+    async fn send(mut self, command: serde_json::Result<Vec<u8>>) -> Result<AdminResponse, Error> {
         let broken = |error: &dyn std::fmt::Display| Error::Broken(error.to_string());
-        let body = serde_json::to_vec(command).map_err(|error| broken(&error))?;
+        let body = command.map_err(|error| broken(&error))?;
         let request = Request::post(socket::PATH)
             .header(header::HOST, "localhost")
             .header(header::CONTENT_TYPE, "application/json")

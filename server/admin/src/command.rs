@@ -132,6 +132,15 @@ pub enum AdminCommand {
     },
 }
 
+/// The commands that 0.3.0 lacks. They are tagged like `AdminCommand`, and only read, so the audit log omits them.
+#[doc(hidden)]
+#[derive(Clone, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum AddedCommand {
+    /// Returns the active API keys that the user created.
+    UserApiKeys { name: String },
+}
+
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum TraceSubject {

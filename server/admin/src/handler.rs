@@ -6,8 +6,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use actors::{Command, Node, Reply};
+use features::integrations::Registry;
 use features::privacy::Erasures;
 use features::room_list::{self, ListedRoom};
+use features::server_api::ApiKeys;
 use futures_util::FutureExt;
 use hubbub_auth::{self as auth, Auth, NewUser, Origin};
 use hubbub_telemetry::logs;
@@ -18,7 +20,7 @@ use store::encryption::keyring;
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-use super::command::{RoomEntry, TraceSubject, UserEntry};
+use super::command::{AddedCommand, RoomEntry, TraceSubject, UserEntry};
 use super::{AdminCommand, AdminResponse, Refused, users};
 use crate::cluster::{ClusterHandle, command};
 use crate::import::{Importer, export};
@@ -51,6 +53,11 @@ pub struct AdminHandler {
 /// A target for admin socket commands. `carry_out` executes one.
 pub trait ExecuteCommand: Clone + Send + Sync + 'static {
     fn carry_out(&self, command: AdminCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send;
+
+    #[doc(hidden)]
+    fn carry_out_added(&self, _command: AddedCommand) -> impl Future<Output = Result<AdminResponse, Refused>> + Send {
+        std::future::ready(Err(Refused::new(ErrorCode::BadRequest, "this command requires a node")))
+    }
 }
 
 pub async fn run_backup(backup: &Backup, to: PathBuf) -> Result<AdminResponse, Refused> {
@@ -71,6 +78,12 @@ impl ExecuteCommand for AdminHandler {
             entry.record(self, &response).await;
         }
         Ok(response)
+    }
+
+    async fn carry_out_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
+        let AddedCommand::UserApiKeys { name } = command;
+        let keys = ApiKeys::new(Registry::new(features::Host::new(self.node.clone())));
+        Ok(AdminResponse::ApiKeys { keys: self.auth.api_keys_of(self.find_user(&name).await?, &keys).await? })
     }
 }
 

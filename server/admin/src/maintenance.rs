@@ -11,6 +11,7 @@ use hubbub_telemetry::health::Health;
 use schema::ErrorCode;
 use store::Records;
 
+use super::command::AddedCommand;
 use super::{AdminCommand, AdminResponse, ExecuteCommand, Refused};
 
 #[derive(Clone)]
@@ -58,6 +59,10 @@ impl<H: ExecuteCommand> ExecuteCommand for Maintenance<H> {
             }
             (command, _) => self.handler.carry_out(command).await,
         }
+    }
+
+    async fn carry_out_added(&self, command: AddedCommand) -> Result<AdminResponse, Refused> {
+        self.handler.carry_out_added(command).await
     }
 }
 

@@ -5,6 +5,7 @@ use std::io;
 use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
+use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, State};
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -12,6 +13,7 @@ use axum::routing::post;
 use axum::{Json, Router};
 use tokio::net::UnixListener;
 
+use super::command::AddedCommand;
 use super::{AdminCommand, ExecuteCommand};
 
 const DIRECTORY: &str = "admin";
@@ -44,8 +46,13 @@ pub async fn serve<D: ExecuteCommand>(listener: UnixListener, handler: D) -> io:
     axum::serve(listener, router).await
 }
 
-async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, Json(command): Json<AdminCommand>) -> Response {
-    match handler.carry_out(command).await {
+async fn handle_command<D: ExecuteCommand>(State(handler): State<D>, body: Bytes) -> Response {
+    let result = match (Json::<AdminCommand>::from_bytes(&body), Json::<AddedCommand>::from_bytes(&body)) {
+        (Ok(Json(command)), _) => handler.carry_out(command).await,
+        (_, Ok(Json(command))) => handler.carry_out_added(command).await,
+        (Err(rejection), _) => return rejection.into_response(),
+    };
+    match result {
         Ok(response) => Json(response).into_response(),
         Err(refused) => (StatusCode::BAD_REQUEST, Json(refused)).into_response(),
     }

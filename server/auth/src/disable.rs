@@ -66,7 +66,9 @@ impl Auth {
         if !self.is_disabled(user).await? {
             self.announce(user, AccountChange::Disabled).await?;
         }
-        self.put(&LastDisabled { user, at: self.next_epoch(user).await? }, Expect::Any).await?;
+        let epoch = self.next_epoch(user).await?;
+        Box::pin(self.suspend_items(user, epoch)).await?;
+        self.put(&LastDisabled { user, at: epoch }, Expect::Any).await?;
         let disable = |row: Option<Row>| {
             let ban_only = Some(by_ban && row.is_none_or(|row| row.extra.ban_only == Some(true)));
             Ok(Extended { record: DisabledAccount { user, since: self.now() }, extra: DisabledCause { ban_only } })

@@ -25,6 +25,7 @@ impl Auth {
         self.require_upgrade()?;
         check_password_hash(hash)?;
         self.user(user).await?.ok_or(Error::NotFound)?;
+        self.settle_origin(user).await?;
         let changed_at = self.next_epoch(user).await?;
         let import = |stored: Option<Credential>| match stored {
             Some(stored) if stored.password_hash == hash || !is_bcrypt(&stored.password_hash) => Ok(stored),

@@ -33,6 +33,7 @@ mod password_reset;
 mod policy;
 mod profile;
 mod reauthenticate;
+mod recovery;
 mod refresh;
 mod resume;
 mod resume_token;
@@ -68,11 +69,15 @@ pub use account_data::{DeviceData, ProfileData};
 pub use directory::{UserOrder, UserPage, UserQuery};
 pub use error::Error;
 pub use external::ExternalUser;
+#[doc(hidden)]
+pub use external::{IdentityState, LinkingPolicy};
 pub use grants::{Delegation, SERVER_API_LABEL};
 pub use imported_hash::check_password_hash;
 pub use invite_links::{LinkData, is_link_code};
 pub use name::{check_display, check_username, clean_label, is_deceptive_char};
 pub use policy::SignInPolicy;
+#[doc(hidden)]
+pub use recovery::{NoticeMailer, notice_queue};
 pub use sign_up::NewUser;
 pub use ticket::LIFE_S as TICKET_S;
 pub use token::LIFE_S as ACCESS_S;
@@ -196,6 +201,8 @@ struct Inner {
     on_signed_out: OnceLock<OnSignedOut>,
     on_new_identity: OnceLock<external::OnNewIdentity>,
     notices: OnceLock<features::webhooks::Notices>,
+    notice_queue: OnceLock<features::jobs::Queue>,
+    linking: OnceLock<LinkingPolicy>,
     host: OnceLock<features::Host>,
     moderation: OnceLock<features::moderation::Moderation>,
     directory: directory::Directory,
@@ -239,6 +246,8 @@ impl Auth {
             on_signed_out: OnceLock::new(),
             on_new_identity: OnceLock::new(),
             notices: OnceLock::new(),
+            notice_queue: OnceLock::new(),
+            linking: OnceLock::new(),
             host: OnceLock::new(),
             moderation: OnceLock::new(),
             directory: directory::Directory::default(),

@@ -6,6 +6,7 @@ use std::net::IpAddr;
 
 use schema::UserId;
 use schema::record::{Basis, Credential, Grant, User, Username};
+use schema::rest::CredentialChangeKind;
 use store::{Expect, Put, RecordsExt};
 
 use super::metrics::metrics;
@@ -109,15 +110,21 @@ impl Auth {
         let epoch = self.next_epoch(user).await?;
         self.change_grant(identity, |grant| Grant { account: Some(Basis { user, epoch }), ..grant }).await?;
         self.put_password(user, new, epoch, version.map_or(Expect::Absent, Expect::Version)).await?;
-        self.log_out_all(user, Some(identity.login)).await
+        let signed_out = self.log_out_all(user, Some(identity.login)).await;
+        self.notify_change(user, CredentialChangeKind::PasswordChanged, None).await;
+        signed_out
     }
 
-    /// Sets a password as an administrator and signs out every device. Errors: `NoUser`, `Rule`, `Busy`.
+    /// Sets a password as an operator, signs out every device and suspends what they left behind. Errors: `NoUser`, `Rule`, `Busy`.
     pub async fn set_password(&self, name: &str, new: &str) -> Result<(), Error> {
         let user = self.user_named(name).await?.ok_or_else(|| Error::NoUser(name.to_owned()))?;
         name::check_password(&user.name, new)?;
-        self.put_password(user.id, new, self.next_epoch(user.id).await?, Expect::Any).await?;
-        self.log_out_all(user.id, None).await
+        let epoch = self.next_epoch(user.id).await?;
+        Box::pin(self.suspend_items(user.id, epoch)).await?;
+        self.put_password(user.id, new, epoch, Expect::Any).await?;
+        let signed_out = self.log_out_all(user.id, None).await;
+        self.notify_change(user.id, CredentialChangeKind::PasswordSet, None).await;
+        signed_out
     }
 
     /// Nodes below the upgraded level verify only the form that was typed.

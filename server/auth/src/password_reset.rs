@@ -3,7 +3,7 @@
 use features::platform::credentials::code_grant;
 use schema::UserId;
 use schema::record::{Basis, Credential, Grant, Granted, Issuer, PasswordReset};
-use schema::rest::{PasswordResetCode, PasswordResetDone};
+use schema::rest::{CredentialChangeKind, PasswordResetCode, PasswordResetDone};
 use store::{Expect, Put, RecordsExt};
 
 use super::{Auth, Error, name, secret};
@@ -56,9 +56,16 @@ impl Auth {
         name::check_password(&user.name, password)?;
         // Writing the password spends the code, so a failure after it cannot be retried. The second pass catches racing sign-ins.
         self.log_out_all(id, None).await?;
-        self.put_password(id, password, self.next_epoch(id).await?, unchanged).await?;
-        self.log_out_all(id, None).await?;
-        Ok(PasswordResetDone { name: user.name })
+        let epoch = self.next_epoch(id).await?;
+        let by_operator = reset.created_by != UserId::SYSTEM;
+        if by_operator {
+            Box::pin(self.suspend_items(id, epoch)).await?;
+        }
+        self.put_password(id, password, epoch, unchanged).await?;
+        let signed_out = self.log_out_all(id, None).await;
+        let change = if by_operator { CredentialChangeKind::PasswordSet } else { CredentialChangeKind::PasswordReset };
+        self.notify_change(id, change, None).await;
+        signed_out.map(|()| PasswordResetDone { name: user.name })
     }
 
     /// Whether the code is neither replaced nor cancelled.

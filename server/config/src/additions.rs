@@ -10,12 +10,23 @@ use super::Config;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Additions {
+    pub auth: AuthAdditions,
     pub cluster: ClusterAdditions,
     pub privacy: PrivacyAdditions,
     pub trace: TraceAdditions,
     /// Not a key: the loader found no `auth.signup`, which `Config` cannot tell from `open`.
     #[serde(skip)]
     pub is_signup_unset: bool,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct AuthAdditions {
+    /// Issuers whose users may link other single sign-on identities, and sign in through those.
+    ///
+    /// Such a sign-in does not check the rules of the issuer that created the account. Accounts with a password can always link.
+    pub linking_issuers: Vec<String>,
 }
 
 #[doc(hidden)]

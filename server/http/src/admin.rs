@@ -9,6 +9,7 @@ use schema::level::FeatureLevel;
 use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, SignUpMode, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
+use super::identity::recovery::Revocation;
 use super::request::{Admin, Body, Caller, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
@@ -29,6 +30,7 @@ pub async fn update_user(
     State(http): State<Http>,
     Admin(admin): Admin,
     Params(user): Params<UserId>,
+    QueryParams(revocation): QueryParams<Revocation>,
     Body(update): Body<UpdateUser>,
 ) -> Result<Json<AdminUser>, Problem> {
     for (name, value) in [("admin", update.admin), ("disabled", update.disabled)] {
@@ -36,16 +38,21 @@ pub async fn update_user(
             super::moderation::audit::target(name, value);
         }
     }
-    Ok(Json(http.0.auth.update_account(admin, user, update).await?))
+    let account = http.0.auth.update_account(admin, user, update).await?;
+    revocation.apply(&http, user).await?;
+    Ok(Json(account))
 }
 
 pub async fn create_password_reset(
     State(http): State<Http>,
     Admin(admin): Admin,
     Params(user): Params<UserId>,
+    QueryParams(revocation): QueryParams<Revocation>,
 ) -> Result<Json<PasswordResetCode>, Problem> {
     http.require_upgrade()?;
-    Ok(Json(http.0.auth.create_password_reset(admin, user).await?))
+    let code = http.0.auth.create_password_reset(admin, user).await?;
+    revocation.apply(&http, user).await?;
+    Ok(Json(code))
 }
 
 pub async fn cluster(_: Admin, Service(cluster): Service<ClusterView>) -> Result<Json<ClusterStatus>, Problem> {

@@ -4,17 +4,30 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::later::{Reminders, Scheduled};
-use schema::RoomId;
 use schema::id::ScheduledId;
-use schema::rest::{ReminderList, ScheduleMessage, ScheduledMessage, ScheduledMessages, SetReminder};
+use schema::record::ScheduledExtra;
+use schema::rest::{ReminderList, ScheduleMessage, ScheduledFailure, ScheduledMessage, ScheduledMessages, ScheduledState, SetReminder};
+use schema::{ErrorCode, RoomId};
 
+use super::identity::recovery::suspended_messages;
 use super::messages::require_applications;
 use super::request::{Body, Caller, Params};
 use super::service::Service;
 use super::{Http, Problem};
 
-pub async fn scheduled(Caller(who): Caller, Service(scheduled): Service<Scheduled>) -> Result<Json<ScheduledMessages>, Problem> {
-    Ok(Json(scheduled.list(who.user).await?))
+/// A suspended message is listed as failed, which is what it becomes when it is due.
+pub async fn scheduled(
+    State(http): State<Http>,
+    Caller(who): Caller,
+    Service(scheduled): Service<Scheduled>,
+) -> Result<Json<ScheduledMessages>, Problem> {
+    let mut list = scheduled.list(who.user).await?;
+    let suspended = if list.messages.is_empty() { Vec::new() } else { suspended_messages(&http, who.user).await? };
+    for message in list.messages.iter_mut().filter(|message| message.state == ScheduledState::Waiting && suspended.contains(&message.id)) {
+        message.state = ScheduledState::Failed;
+        message.failure = Some(ScheduledFailure { code: ErrorCode::Forbidden, detail: ScheduledExtra::SUSPENDED.to_owned() });
+    }
+    Ok(Json(list))
 }
 
 pub async fn schedule(
@@ -24,7 +37,8 @@ pub async fn schedule(
     Body(body): Body<ScheduleMessage>,
 ) -> Result<Json<ScheduledMessage>, Problem> {
     require_applications(&http)?;
-    Ok(Json(Box::pin(http.service::<Scheduled>()?.put(who.user, id, body)).await?))
+    let grant = http.0.auth.item_grant(who).await?;
+    Ok(Json(Box::pin(http.service::<Scheduled>()?.put_with(grant, who.user, id, body)).await?))
 }
 
 pub async fn cancel(State(http): State<Http>, Caller(who): Caller, Params(id): Params<ScheduledId>) -> Result<StatusCode, Problem> {

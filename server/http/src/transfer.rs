@@ -16,6 +16,7 @@ use tokio::io::AsyncWriteExt;
 use super::request::{self, Admin, Caller, Params, QueryParams};
 use super::service::Service;
 use super::{Http, Problem};
+use crate::identity::recovery::AddressChange;
 
 const IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -52,11 +53,17 @@ pub async fn invite(
 
 /// Follows each password reset. The password is already set, so a failure must not fail the request.
 pub(super) async fn note_claim(http: &Http, username: &str, code: &str) {
-    if let Some(transfers) = http.enabled::<Transfers>()
-        && let Err(error) = transfers.complete_claim(username, code).await
-    {
+    let Some(transfers) = http.enabled::<Transfers>() else { return };
+    if let Err(error) = Box::pin(complete_claim(http, transfers, username, code)).await {
         tracing::warn!(%error, "cannot store the address of an imported author");
     }
+}
+
+async fn complete_claim(http: &Http, transfers: &Transfers, username: &str, code: &str) -> Result<(), axum::BoxError> {
+    let Some(user) = http.0.auth.user_named(username).await? else { return Ok(()) };
+    let address = AddressChange::begin(http, user.id).await?;
+    transfers.complete_claim(username, code).await?;
+    Ok(address.finish_if_first(http).await?)
 }
 
 pub async fn export(

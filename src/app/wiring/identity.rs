@@ -56,7 +56,8 @@ impl PersonalData for SignInData {
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
         Box::pin(async move {
             let (identities, totp) = (self.auth.identities(user).await?, self.auth.has_totp(user).await?);
-            Ok(json!({ "identities": identities, "totp": totp }))
+            let changes = self.auth.recovery(user).await?.changes;
+            Ok(json!({ "identities": identities, "totp": totp, "changes": changes }))
         })
     }
 
@@ -69,7 +70,8 @@ impl PersonalData for SignInData {
                 self.auth.unlink_identity(user, identity).await?;
             }
             self.auth.mark_managed(user).await?;
-            Ok(self.auth.remove_totp(user).await?)
+            self.auth.remove_totp(user).await?;
+            Ok(self.auth.erase_recovery(user).await?)
         })
     }
 }

@@ -12,6 +12,7 @@ use features::push::{Apns, ApnsConfig, Fcm, Mobile};
 use futures_util::FutureExt;
 
 use super::context::Wiring;
+use crate::auth::{NoticeMailer, notice_queue};
 use crate::config::Push;
 
 /// Some push services refuse a VAPID token without a contact, so an unconfigured server names a reserved domain.
@@ -25,7 +26,10 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc
         contact => contact,
     };
     let mailer = mailer(cx.config, &cx.outbound)?;
+    let notices = notice_queue(cx.host.clone());
+    cx.tasks.spawn(features::jobs::run(notices.clone(), NoticeMailer { auth: cx.auth.clone(), mailer: mailer.clone() }).boxed());
     if let Some(mailer) = mailer.clone() {
+        cx.auth.mail_notices_through(notices);
         cx.tasks.spawn(mailer.clone().watch().boxed());
         cx.health.note_while("mail", move || mailer.check());
     }

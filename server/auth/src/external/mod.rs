@@ -2,15 +2,18 @@
 //!
 //! The identity row fixes the user id first. Any later call completes an account that a crash left unfinished.
 
+mod linking;
 mod names;
 mod placeholders;
 
 use futures_util::future::BoxFuture;
 use schema::UserId;
-use schema::record::{ExternalIdentity, ManagedAccount, User};
+use schema::record::{ExternalIdentity, ManagedAccount, StoredIdentities, User};
 use schema::rest::LinkedIdentity;
 use store::{Expect, Put, RecordsExt};
 use uuid::Uuid;
+
+pub use linking::{IdentityState, LinkingPolicy};
 
 use super::metrics::metrics;
 use super::rows::{CONFLICT_RETRIES, back_off};
@@ -45,12 +48,16 @@ impl Auth {
 
     /// Returns the identity's user, and whether this call created it. Errors: `Rule`.
     pub async fn upsert_external(&self, external: ExternalUser) -> Result<(User, bool), Error> {
-        self.upsert_external_with(&external, &external).await
+        self.upsert_identity(&external, &external, false).await
     }
 
-    /// Like `upsert_external`. A new account takes its names from `initial`.
+    /// Like `upsert_external`, for a sign-in. A new account takes its names from `initial`. Errors: `Rule`, `Forbidden`.
     #[doc(hidden)]
     pub async fn upsert_external_with(&self, external: &ExternalUser, initial: &ExternalUser) -> Result<(User, bool), Error> {
+        self.upsert_identity(external, initial, true).await
+    }
+
+    async fn upsert_identity(&self, external: &ExternalUser, initial: &ExternalUser, is_sign_in: bool) -> Result<(User, bool), Error> {
         let identity = LinkedIdentity { issuer: external.issuer.clone(), subject: external.subject.clone() };
         check_identity(&identity)?;
         let Some(mut user) = self.external_user(&identity.issuer, &identity.subject).await? else {
@@ -63,6 +70,9 @@ impl Auth {
             }
             return Err(Error::Again);
         };
+        if is_sign_in {
+            self.check_can_sign_in(user.id, &identity).await?;
+        }
         if let Some(display) = names::display(external).filter(|display| *display != user.display)
             && self.allows_change(user.id, &display).await?
         {
@@ -85,7 +95,11 @@ impl Auth {
         if let Some(user) = self.user(id).await? {
             return Ok((user, false));
         }
-        self.list_identity(id, identity).await?;
+        let list_origin = |row: &mut StoredIdentities| {
+            list(row, identity);
+            row.extra.origin = Some(identity.clone());
+        };
+        self.change_identities(id, list_origin).await?;
         if let Some(prepare) = self.0.on_new_identity.get()
             && prepare(id, identity.clone()).await.map_err(|error| Error::Refused(error.code, error.detail))?
         {
@@ -131,51 +145,21 @@ impl Auth {
         Ok(self.update(ExternalIdentity::key_of(&digest), keep_owner).await?.user)
     }
 
-    async fn list_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
-        self.change_identities(user, |identities| {
-            if !identities.contains(identity) {
-                identities.push(identity.clone());
-            }
-        })
-        .await
-    }
-
-    async fn change_identities(&self, user: UserId, change: impl Fn(&mut Vec<LinkedIdentity>)) -> Result<(), Error> {
+    async fn change_identities(&self, user: UserId, change: impl Fn(&mut StoredIdentities)) -> Result<(), Error> {
         self.require_upgrade()?;
-        let apply = |stored: Option<ManagedAccount>| {
-            let mut identities = stored.map(|account| account.identities).unwrap_or_default();
-            change(&mut identities);
-            if identities.len() > IDENTITIES_MAX {
+        let apply = |stored: Option<StoredIdentities>| {
+            let mut row = stored.unwrap_or_else(|| no_identities(user));
+            change(&mut row);
+            if row.record.identities.len() > IDENTITIES_MAX {
                 return Err(Error::Rule(format!("an account can have at most {IDENTITIES_MAX} linked identities")));
             }
-            Ok(ManagedAccount { user, identities })
+            Ok(row)
         };
         let updated = self.update(ManagedAccount::key_of(user), apply).await;
         if let Some(host) = self.0.host.get() {
             host.labels_changed(user.0);
         }
         updated.map(drop)
-    }
-
-    /// The caller must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
-    pub async fn link_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
-        check_identity(identity)?;
-        // Listed first, so that an identity that can sign in is always visible to the user and to erasure.
-        self.list_identity(user, identity).await?;
-        if self.claim_identity(identity, user).await? == user {
-            return Ok(());
-        }
-        self.unlink_identity(user, identity).await?;
-        Err(Error::Forbidden("this identity already belongs to another account"))
-    }
-
-    /// Does not affect another user who owns the identity.
-    pub async fn unlink_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
-        let key = ExternalIdentity::key_of(&digest(&identity.issuer, &identity.subject));
-        if self.records().fetch::<ExternalIdentity>(key.clone()).await?.is_some_and(|(row, _)| row.user == user) {
-            self.records().delete(key).await?;
-        }
-        self.change_identities(user, |identities| identities.retain(|listed| listed != identity)).await
     }
 
     pub async fn identities(&self, user: UserId) -> Result<Vec<LinkedIdentity>, Error> {
@@ -205,6 +189,16 @@ impl Auth {
         self.mark_managed(id).await?;
         let display = if display.is_empty() { name.to_owned() } else { display };
         self.add_without_password(id, name.to_owned(), display).await?.ok_or(Error::NameTaken)
+    }
+}
+
+fn no_identities(user: UserId) -> StoredIdentities {
+    StoredIdentities { record: ManagedAccount { user, identities: Vec::new() }, extra: Default::default() }
+}
+
+fn list(row: &mut StoredIdentities, identity: &LinkedIdentity) {
+    if !row.record.identities.contains(identity) {
+        row.record.identities.push(identity.clone());
     }
 }
 

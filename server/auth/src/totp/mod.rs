@@ -5,7 +5,7 @@ mod required;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use schema::record::TotpFactor;
-use schema::rest::{Reauthentication, RecoveryCodes, TotpEnrollment};
+use schema::rest::{CredentialChangeKind, Reauthentication, RecoveryCodes, TotpEnrollment};
 use schema::{ErrorCode, LoginId, UserId};
 use store::ephemeral::Budget;
 use store::{Expect, Put, RecordsExt};
@@ -60,29 +60,41 @@ impl Auth {
         let last_step = step.saturating_sub(u64::from(session.is_none()));
         // First, because a failure after the write would lose the recovery codes.
         self.log_out_all(user, session).await?;
-        self.store_with_recovery_codes(TotpFactor { enabled: true, last_step, ..factor }, version).await
+        self.store_with_recovery_codes(TotpFactor { enabled: true, last_step, ..factor }, version, CredentialChangeKind::TotpEnabled).await
     }
 
     /// Invalidates the previous recovery codes.
     pub async fn renew_recovery_codes(&self, who: Identity, proof: &Reauthentication) -> Result<RecoveryCodes, Error> {
         self.reauthenticate(who, proof).await?;
         let (factor, version) = self.enabled_totp(who.user).await?.ok_or(Error::Forbidden("two-factor authentication is not enabled"))?;
-        self.store_with_recovery_codes(factor, version).await
+        self.store_with_recovery_codes(factor, version, CredentialChangeKind::RecoveryCodesRenewed).await
     }
 
-    async fn store_with_recovery_codes(&self, factor: TotpFactor, version: u64) -> Result<RecoveryCodes, Error> {
+    async fn store_with_recovery_codes(
+        &self,
+        factor: TotpFactor,
+        version: u64,
+        change: CredentialChangeKind,
+    ) -> Result<RecoveryCodes, Error> {
         let codes = (0..RECOVERY_CODES).map(|_| code::new_recovery_code()).collect::<Result<Vec<_>, _>>()?;
         let recovery_hashes = codes.iter().map(|code| code::recovery_hash(code)).collect();
-        match self.put(&TotpFactor { recovery_hashes, ..factor }, Expect::Version(version)).await? {
-            Put::Done { .. } => Ok(RecoveryCodes { codes }),
-            Put::Conflict { .. } => Err(Error::Again),
+        let factor = TotpFactor { recovery_hashes, ..factor };
+        if let Put::Conflict { .. } = self.put(&factor, Expect::Version(version)).await? {
+            return Err(Error::Again);
         }
+        self.notify_change(factor.user, change, None).await;
+        Ok(RecoveryCodes { codes })
     }
 
     /// The caller must have authorised this.
     pub async fn remove_totp(&self, user: UserId) -> Result<(), Error> {
         self.require_upgrade()?;
-        Ok(self.records().delete(TotpFactor::key_of(user)).await?)
+        let was_enabled = self.has_totp(user).await?;
+        self.records().delete(TotpFactor::key_of(user)).await?;
+        if was_enabled {
+            self.notify_change(user, CredentialChangeKind::TotpDisabled, None).await;
+        }
+        Ok(())
     }
 
     pub async fn has_totp(&self, user: UserId) -> Result<bool, Error> {

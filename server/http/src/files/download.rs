@@ -3,17 +3,18 @@
 use std::ops::Range;
 
 use axum::body::Body;
+use axum::extract::State;
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
-use features::files::{Content, Files, Variant};
+use features::files::{Content, Files, Variant, is_archive};
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use schema::FileId;
 use serde::Deserialize;
 
 use super::transfer::text;
-use crate::Problem;
 use crate::request::{Params, QueryParams};
 use crate::service::Service;
+use crate::{Http, Problem};
 
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'.').remove(b'-').remove(b'_');
 /// Without `sandbox`, which disables the browsers' own PDF and media viewers.
@@ -29,6 +30,7 @@ pub struct Link {
 }
 
 pub async fn serve(
+    State(http): State<Http>,
     Service(files): Service<Files>,
     Params((file, variant)): Params<(FileId, Variant)>,
     QueryParams(link): QueryParams<Link>,
@@ -36,12 +38,18 @@ pub async fn serve(
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let content = files.resolve(file, variant, link.expires, &link.signature).await?;
+    let is_export = is_archive(file.0);
+    if is_export {
+        Box::pin(http.0.auth.check_export_link(file)).await?;
+    }
     let (size, etag, inline) = (content.size, format!("\"{:x}\"", content.version), content.inline && !link.download);
     let max_age = link.expires.saturating_sub(features::now_ms() / 1000);
+    // A cached export would outlast its suspension.
+    let caching = if is_export { "no-store".to_owned() } else { format!("public, max-age={max_age}, immutable") };
     // A cache replaces its stored headers with those of a 304, so the policy belongs here.
     let common = [
         ("etag", etag.clone()),
-        ("cache-control", format!("public, max-age={max_age}, immutable, no-transform")),
+        ("cache-control", format!("{caching}, no-transform")),
         ("content-security-policy", (if inline { INLINE_POLICY } else { DOWNLOAD_POLICY }).to_owned()),
     ];
     if text(&headers, "if-none-match").is_some_and(|tags| tags == "*" || tags.contains(&etag)) {

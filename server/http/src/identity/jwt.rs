@@ -7,6 +7,7 @@ use axum::extract::State;
 use axum::http::header;
 use axum::response::{IntoResponse, Response};
 use features::tenants::{Tenants, issuer_in};
+use hubbub_auth::Identity;
 use hubbub_auth::issuer::JwtIssuers;
 use schema::authz::Denial;
 use schema::refusal::RequestError;
@@ -30,7 +31,13 @@ pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): 
         return Err(RequestError::from(Denial::Sanctioned(SanctionKind::Ban)).into());
     }
     let origin = client.origin(body.device.unwrap_or_default(), body.label);
-    Ok(Json(http.0.auth.issue_access_for_jwt(user.id, origin, vouched.expires_at_s()).await?))
+    let device = origin.device;
+    let tokens = http.0.auth.issue_access_for_jwt(user.id, origin, vouched.expires_at_s()).await?;
+    // Only single sign-on can link an identity.
+    if http.0.auth.sso().is_some() {
+        super::recheck(&http, Identity { user: user.id, login: tokens.login, device }, &vouched).await?;
+    }
+    Ok(Json(tokens))
 }
 
 /// A new key signs at once, so intermediaries must not cache the set.

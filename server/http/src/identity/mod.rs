@@ -2,6 +2,7 @@
 
 pub mod jwt;
 pub mod oidc;
+pub mod recovery;
 pub mod totp;
 
 use std::sync::Arc;
@@ -9,10 +10,11 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use features::notify::Notifier;
+use hubbub_auth::Identity;
 use hubbub_auth::issuer::Vouched;
 use schema::UserId;
 use schema::record::User;
-use schema::rest::AccountSecurity;
+use schema::rest::{AccountSecurity, LinkedIdentity};
 
 use super::request::Caller;
 use super::{Http, Problem};
@@ -27,6 +29,19 @@ async fn upsert(http: &Http, vouched: &Vouched) -> Result<User, Problem> {
         keep_email(http, user.id, vouched).await;
     }
     Ok(user)
+}
+
+fn identity_of(vouched: &Vouched) -> LinkedIdentity {
+    LinkedIdentity { issuer: vouched.user.issuer.clone(), subject: vouched.user.subject.clone() }
+}
+
+/// Repeats the check after the session was opened, because a concurrent reset may have missed that session.
+async fn recheck(http: &Http, session: Identity, vouched: &Vouched) -> Result<(), Problem> {
+    let checked = http.0.auth.check_can_sign_in(session.user, &identity_of(vouched)).await;
+    if checked.is_err() {
+        http.0.auth.log_out(session).await?;
+    }
+    Ok(checked?)
 }
 
 /// A failure does not stop the sign-in, because the user can still add the address.

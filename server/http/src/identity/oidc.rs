@@ -12,6 +12,7 @@ use schema::record::Ceiling;
 use schema::rest::{FinishOidc, LinkedIdentity, OidcFlow, OidcGrant, Reauthentication, SignInProviders, StartOidc, StartOidcLink};
 use serde::Deserialize;
 
+use super::recovery::AddressChange;
 use crate::auth::{ClientInfo, tokens};
 use crate::request::{Body, Caller, QueryParams};
 use crate::{Http, Problem};
@@ -46,11 +47,15 @@ pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Bo
     let vouched = auth.limit_failures(origin.address, Box::pin(provider.identify(&body.grant, None))).await?;
     let known = auth.external_user(&vouched.user.issuer, &vouched.user.subject).await?;
     let user = match known {
-        Some(user) => user,
+        Some(user) => {
+            auth.check_can_sign_in(user.id, &super::identity_of(&vouched)).await?;
+            user
+        }
         None if provider.creates_users() => super::upsert(&http, &vouched).await?,
         None => return Err(Problem::new(ErrorCode::Forbidden, "no account is linked to this identity; contact an administrator")),
     };
     let signed_in = auth.start_login(user.id, origin).await?;
+    super::recheck(&http, signed_in.identity, &vouched).await?;
     Ok(tokens(&http, &client, signed_in, !client.is_native))
 }
 
@@ -62,15 +67,18 @@ pub async fn start_link(
 ) -> Result<Json<OidcFlow>, Problem> {
     let flow = providers(&http)?.named(choice.issuer.as_deref())?.start(&body.redirect_uri, true, Some(who.login)).await?;
     http.0.auth.require_ceiling(who, Ceiling::Full).await?;
+    http.0.auth.check_can_link(who.user).await?;
     http.0.auth.reauthenticate(who, &body.proof).await?;
     Ok(Json(flow))
 }
 
 pub async fn finish_link(State(http): State<Http>, Caller(who): Caller, Body(grant): Body<OidcGrant>) -> Result<StatusCode, Problem> {
     let vouched = Box::pin(providers(&http)?.of(&grant)?.identify(&grant, Some(who.login))).await?;
-    let identity = LinkedIdentity { issuer: vouched.user.issuer.clone(), subject: vouched.user.subject.clone() };
-    http.0.auth.link_identity(who.user, &identity).await?;
+    let address = AddressChange::begin(&http, who.user).await?;
+    let session = http.0.auth.item_grant(who).await?;
+    Box::pin(http.0.auth.link_identity_with(session, who.user, &super::identity_of(&vouched))).await?;
     super::keep_email(&http, who.user, &vouched).await;
+    address.finish_if_first(&http).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -84,7 +92,8 @@ pub async fn unlink(
     let provider = providers.named(choice.issuer.as_deref())?;
     let mut security = http.0.auth.account_security(who).await?;
     let is_other = |identity: &LinkedIdentity| !provider.is_issuer(&identity.issuer) && providers.named(Some(&identity.issuer)).is_ok();
-    if !security.password && !security.identities.iter().any(is_other) {
+    let states = http.0.auth.identity_states(who.user).await?;
+    if !security.password && !states.iter().any(|state| state.can_sign_in && is_other(&state.identity)) {
         return Err(Problem::new(ErrorCode::Forbidden, "this account has no other way to sign in"));
     }
     if !security.password {

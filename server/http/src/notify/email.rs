@@ -16,6 +16,7 @@ use schema::rest::{EmailCode, EmailInvitation, EmailStatus, RequestPasswordReset
 use store::ephemeral::Budget;
 
 use super::Notifications;
+use crate::identity::recovery::{AddressChange, remove_email};
 use crate::invite_links::retain_if_authorized;
 use crate::request::{Body, Caller, QueryParams};
 use crate::service::Service;
@@ -59,12 +60,19 @@ pub async fn remove(State(http): State<Http>, Caller(who): Caller, Service(notif
     if http.0.auth.account_security(who).await?.password {
         http.0.auth.require_ceiling(who, Ceiling::Full).await?;
     }
-    notifier.remove_email(who.user).await?;
+    remove_email(&http, &notifier, who.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn verify(Service(notifier): Notifications, Body(request): Body<EmailCode>) -> Result<StatusCode, Problem> {
-    notifier.verify_email(request.code.trim()).await?;
+pub async fn verify(
+    State(http): State<Http>,
+    Service(notifier): Notifications,
+    Body(request): Body<EmailCode>,
+) -> Result<StatusCode, Problem> {
+    let code = request.code.trim();
+    let change = AddressChange::begin(&http, Notifier::account_of_code(code)?).await?;
+    notifier.verify_email(code).await?;
+    change.finish(&http).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -101,8 +109,15 @@ async fn send_reset(http: &Http, notifier: &Notifier, account: &str) -> Result<(
     };
     let user = user.ok_or(ErrorCode::NotFound)?;
     let address = notifier.recovery_address(user.id).await?.ok_or(ErrorCode::NotFound)?;
+    if auth.is_email_suspended(user.id).await? {
+        return Ok(());
+    }
     auth.spend(RESETS_PER_ACCOUNT, user.id.as_bytes()).await?;
     let reset = auth.create_mailed_reset(user.id).await?;
+    // An operator's reset in between would not have cancelled this code.
+    if auth.is_email_suspended(user.id).await? {
+        return Ok(());
+    }
     // The retries are in memory, because a durable job would store the code.
     let mut delays = RESET_RETRY_DELAYS_S.into_iter().map(Duration::from_secs);
     while let Err(error) = notifier.send_password_reset(&user, &address, &reset.code).await {

@@ -1,0 +1,82 @@
+//! Bodies for account recovery: what an account's sessions have left behind, and changes to its credentials.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use super::{ApiKey, ApiKeys};
+use crate::UserId;
+
+/// A kind of item that an operator's password reset, or disabling the account, suspends.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+#[doc(hidden)]
+pub enum CredentialKind {
+    Identity,
+    Email,
+    ScheduledMessage,
+    Export,
+}
+
+/// A change of which the account's owner is notified. `password_set` is a reset by an operator, and `password_reset` one by e-mail.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
+#[serde(rename_all = "snake_case")]
+#[doc(hidden)]
+pub enum CredentialChangeKind {
+    PasswordChanged,
+    PasswordReset,
+    PasswordSet,
+    EmailChanged,
+    EmailRemoved,
+    IdentityLinked,
+    IdentityUnlinked,
+    TotpEnabled,
+    TotpDisabled,
+    RecoveryCodesRenewed,
+    ApiKeyCreated,
+    CredentialConfirmed,
+}
+
+response_bodies! {
+    /// A linked identity, the verified address, a waiting scheduled message or a finished export.
+    #[doc(hidden)]
+    AccountCredential {
+        id: String,
+        kind: CredentialKind,
+        /// The identity's subject, the address or the start of the message. Empty for an export, and for another user's message.
+        label: String,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        issuer: Option<String>,
+        /// When the message is due or the export expires, in Unix milliseconds.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        at: Option<u64>,
+        /// Whether it has no effect until it is confirmed.
+        suspended: bool,
+    }
+    /// `at` is Unix time in milliseconds.
+    #[doc(hidden)]
+    CredentialChange { kind: CredentialChangeKind, at: u64 }
+    /// `GET /v1/me/credentials`
+    #[doc(hidden)]
+    AccountCredentials {
+        credentials: Vec<AccountCredential>,
+        /// The active API keys that the user created. They are never suspended.
+        api_keys: Vec<ApiKey>,
+        /// The last 20 changes, newest first.
+        changes: Vec<CredentialChange>,
+        /// False if the account's own issuer does not permit other identities; see `auth.linking_issuers`.
+        can_link: bool,
+    }
+    /// `GET /v1/admin/api-keys`
+    #[cfg_attr(feature = "generate", schemars(rename = "ApiKeys"))]
+    #[doc(hidden)]
+    AttributedApiKeys {
+        #[serde(flatten)]
+        list: ApiKeys,
+        /// The creator of each active key, by its id. Absent for a key from the command line or from release 0.3.0 or earlier.
+        #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+        creators: BTreeMap<String, UserId>,
+    }
+}

@@ -1,0 +1,191 @@
+//! Identities that were added to an existing account, and which of an account's identities may sign in.
+//!
+//! The identity that created the account, its origin, always may. Another one may unless it is suspended, or would let the user avoid
+//! the rules of the origin's issuer.
+
+use features::platform::credentials::code_grant;
+use features::tenants::split_issuer;
+use schema::UserId;
+use schema::record::{Credential, ExternalIdentity, Grant, Issuer, ManagedAccount, StoredIdentities};
+use schema::rest::{CredentialChangeKind, LinkedIdentity};
+use store::RecordsExt;
+
+use super::{check_identity, digest};
+use crate::{Auth, Error};
+
+const NOT_PERMITTED: Error = Error::Forbidden(
+    "this account can sign in only through the system that created it; an operator can add its issuer to `auth.linking_issuers`",
+);
+const SUSPENDED: Error =
+    Error::Forbidden("this identity is suspended; sign in another way and confirm it in your security settings, or ask an administrator");
+
+#[doc(hidden)]
+#[derive(Clone, Debug, Default)]
+pub struct LinkingPolicy {
+    /// The issuers of the single sign-on providers, whose identities are the only ones that users can link.
+    pub providers: Vec<String>,
+    /// `auth.linking_issuers`.
+    pub permitted: Vec<String>,
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct IdentityState {
+    pub identity: LinkedIdentity,
+    pub is_suspended: bool,
+    pub can_sign_in: bool,
+}
+
+impl Auth {
+    /// Must be called at most once, before the node serves requests.
+    #[doc(hidden)]
+    pub fn set_linking_policy(&self, policy: LinkingPolicy) {
+        let _ = self.0.linking.set(policy);
+    }
+
+    /// The caller must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
+    pub async fn link_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        self.link_identity_with(code_grant(Some(self.basis(user).await?), Issuer::Server), user, identity).await
+    }
+
+    /// Like `link_identity`, on behalf of a session.
+    #[doc(hidden)]
+    pub async fn link_identity_with(&self, grant: Grant, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        check_identity(identity)?;
+        self.check_can_link(user).await?;
+        self.settle_origin(user).await?;
+        // Listed first, so that an identity that can sign in is always visible to the user and to erasure.
+        let list = |row: &mut StoredIdentities| {
+            super::list(row, identity);
+            set_grant(row, identity, grant);
+        };
+        self.change_identities(user, list).await?;
+        if self.claim_identity(identity, user).await? != user {
+            self.unlist_identity(user, identity).await?;
+            return Err(Error::Forbidden("this identity already belongs to another account"));
+        }
+        self.notify_change(user, CredentialChangeKind::IdentityLinked, None).await;
+        Ok(())
+    }
+
+    /// Does not affect another user who owns the identity.
+    pub async fn unlink_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        self.settle_origin(user).await?;
+        let key = ExternalIdentity::key_of(&digest(&identity.issuer, &identity.subject));
+        let is_owner = self.records().fetch::<ExternalIdentity>(key.clone()).await?.is_some_and(|(row, _)| row.user == user);
+        if is_owner {
+            self.records().delete(key).await?;
+        }
+        self.unlist_identity(user, identity).await?;
+        if is_owner {
+            self.notify_change(user, CredentialChangeKind::IdentityUnlinked, None).await;
+        }
+        Ok(())
+    }
+
+    async fn unlist_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        let unlist = |row: &mut StoredIdentities| {
+            row.record.identities.retain(|listed| listed != identity);
+            row.extra.grants.retain(|(listed, _)| listed != identity);
+            if row.record.identities.is_empty() {
+                row.extra.origin = None;
+            }
+        };
+        self.change_identities(user, unlist).await
+    }
+
+    /// Ends the identity's suspension, if it is still linked.
+    #[doc(hidden)]
+    pub async fn grant_identity(&self, user: UserId, identity: &LinkedIdentity, grant: Grant) -> Result<(), Error> {
+        self.change_identities(user, |row| set_grant(row, identity, grant)).await
+    }
+
+    /// Errors: `Forbidden`.
+    #[doc(hidden)]
+    pub async fn check_can_link(&self, user: UserId) -> Result<(), Error> {
+        if self.can_link(user).await? { Ok(()) } else { Err(NOT_PERMITTED) }
+    }
+
+    #[doc(hidden)]
+    pub async fn can_link(&self, user: UserId) -> Result<bool, Error> {
+        let origin = self.origin(&self.stored_identities(user).await?).await?;
+        self.permits_others(user, origin.as_ref()).await
+    }
+
+    /// `user` must own the identity. Errors: `Forbidden`.
+    #[doc(hidden)]
+    pub async fn check_can_sign_in(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
+        let row = self.stored_identities(user).await?;
+        let origin = self.origin(&row).await?;
+        if origin.as_ref() == Some(identity) {
+            return Ok(());
+        }
+        if !self.permits_others(user, origin.as_ref()).await? {
+            return Err(NOT_PERMITTED);
+        }
+        if self.recovery(user).await?.suspends(row.extra.grant(identity)) { Err(SUSPENDED) } else { Ok(()) }
+    }
+
+    #[doc(hidden)]
+    pub async fn identity_states(&self, user: UserId) -> Result<Vec<IdentityState>, Error> {
+        let row = self.stored_identities(user).await?;
+        let origin = self.origin(&row).await?;
+        let permits_others = self.permits_others(user, origin.as_ref()).await?;
+        let recovery = self.recovery(user).await?;
+        let state = |identity: &LinkedIdentity| {
+            let is_origin = origin.as_ref() == Some(identity);
+            let is_suspended = !is_origin && recovery.suspends(row.extra.grant(identity));
+            IdentityState { identity: identity.clone(), is_suspended, can_sign_in: is_origin || permits_others && !is_suspended }
+        };
+        Ok(row.record.identities.iter().map(state).collect())
+    }
+
+    /// A password already signs in without the issuer, so a linked identity escapes no further rule.
+    async fn permits_others(&self, user: UserId, origin: Option<&LinkedIdentity>) -> Result<bool, Error> {
+        let Some(origin) = origin else { return Ok(true) };
+        let is_permitted = self.0.linking.get().is_some_and(|policy| has_issuer(&policy.permitted, split_issuer(&origin.issuer).1));
+        Ok(is_permitted || self.usable_password(user).await?.is_some())
+    }
+
+    /// A row from release 0.3.0 or earlier names no origin. Its first identity counts, unless that may have been linked with a password.
+    async fn origin(&self, row: &StoredIdentities) -> Result<Option<LinkedIdentity>, Error> {
+        let first = row.record.identities.first().filter(|first| row.extra.grant(first).is_none());
+        let (None, Some(first)) = (&row.extra.origin, first) else { return Ok(row.extra.origin.clone()) };
+        let is_linkable = self.0.linking.get().is_none_or(|policy| has_issuer(&policy.providers, &first.issuer));
+        let is_linked = is_linkable && self.records().get(Credential::key_of(row.record.user)).await?.is_some();
+        Ok((!is_linked).then(|| first.clone()))
+    }
+
+    /// Stores an inferred origin. Must precede a first password and any change of the list, which would change the inference.
+    pub(crate) async fn settle_origin(&self, user: UserId) -> Result<(), Error> {
+        let row = self.stored_identities(user).await?;
+        let (None, Some(origin)) = (&row.extra.origin, self.origin(&row).await?) else { return Ok(()) };
+        // With a password, the inference rests on the configured providers, which may change.
+        if self.records().get(Credential::key_of(user)).await?.is_some() {
+            return Ok(());
+        }
+        let settle = |row: &mut StoredIdentities| {
+            if row.extra.origin.is_none() && row.record.identities.contains(&origin) {
+                row.extra.origin = Some(origin.clone());
+            }
+        };
+        self.change_identities(user, settle).await
+    }
+
+    async fn stored_identities(&self, user: UserId) -> Result<StoredIdentities, Error> {
+        self.require_upgrade()?;
+        let stored = self.records().fetch::<StoredIdentities>(ManagedAccount::key_of(user)).await?;
+        Ok(stored.map_or_else(|| super::no_identities(user), |(row, _)| row))
+    }
+}
+
+fn set_grant(row: &mut StoredIdentities, identity: &LinkedIdentity, grant: Grant) {
+    row.extra.grants.retain(|(listed, _)| listed != identity);
+    if row.record.identities.contains(identity) {
+        row.extra.grants.push((identity.clone(), grant));
+    }
+}
+
+fn has_issuer(issuers: &[String], issuer: &str) -> bool {
+    issuers.iter().any(|listed| listed.trim_end_matches('/') == issuer.trim_end_matches('/'))
+}

@@ -1,0 +1,101 @@
+//! Account recovery. An operator's password reset, or disabling the account, suspends what earlier sessions left behind.
+//!
+//! Invariant: each such item stores the grant that created it, and is suspended while that grant is older than the account's recovery
+//! epoch. A suspension therefore needs no list of items, and also covers one that is written concurrently.
+
+mod api_keys;
+mod notices;
+
+use features::platform::credentials;
+use schema::record::{AccountRecovery, ExportRow, FileRecord, Grant};
+use schema::rest::ExportState;
+use schema::{FileId, UserId};
+use store::RecordsExt;
+
+pub use notices::{NoticeMailer, notice_queue};
+
+use super::{Auth, Error, Identity};
+
+impl Auth {
+    #[doc(hidden)]
+    pub async fn recovery(&self, user: UserId) -> Result<AccountRecovery, Error> {
+        if !self.is_upgraded() {
+            return Ok(AccountRecovery { user, ..AccountRecovery::default() });
+        }
+        Ok(credentials::recovery(self.records(), user).await?)
+    }
+
+    /// The grant to store with an item that the caller creates or confirms. Errors: `LoginRevoked`.
+    #[doc(hidden)]
+    pub async fn item_grant(&self, who: Identity) -> Result<Grant, Error> {
+        let session = self.session(who).await?;
+        // A session that predates grants has no epoch.
+        if session.account.is_some_and(|basis| basis.epoch < u64::MAX) {
+            return Ok(session);
+        }
+        Ok(Grant { account: Some(self.basis(who.user).await?), ..session })
+    }
+
+    /// Must precede the write that raises the account's security epoch to `epoch`, so that no crash leaves a reset incomplete.
+    pub(super) async fn suspend_items(&self, user: UserId, epoch: u64) -> Result<(), Error> {
+        if !self.is_upgraded() || self.is_erased(user).await? {
+            return Ok(());
+        }
+        self.settle_origin(user).await?;
+        self.change_recovery(user, |row| row.epoch = row.epoch.max(epoch)).await
+    }
+
+    #[doc(hidden)]
+    pub async fn grant_email(&self, user: UserId, grant: Grant) -> Result<(), Error> {
+        self.change_recovery(user, |row| row.email = Some(grant)).await
+    }
+
+    #[doc(hidden)]
+    pub async fn grant_export(&self, user: UserId, grant: Grant) -> Result<(), Error> {
+        self.change_recovery(user, |row| row.export = Some(grant)).await
+    }
+
+    #[doc(hidden)]
+    pub async fn is_email_suspended(&self, user: UserId) -> Result<bool, Error> {
+        let recovery = self.recovery(user).await?;
+        Ok(recovery.suspends(recovery.email))
+    }
+
+    #[doc(hidden)]
+    pub async fn is_export_suspended(&self, user: UserId) -> Result<bool, Error> {
+        let recovery = self.recovery(user).await?;
+        Ok(recovery.suspends(recovery.export))
+    }
+
+    /// The archive of the user's latest export, if that has finished.
+    #[doc(hidden)]
+    pub async fn export_archive(&self, user: UserId) -> Result<Option<FileId>, Error> {
+        let row = self.records().fetch::<ExportRow>(ExportRow::key_of(user)).await?;
+        Ok(row.and_then(|(row, _)| row.file.filter(|_| row.state == ExportState::Ready)))
+    }
+
+    /// A new export's grant must not revive the links of the archive that it replaces. Errors: `NotFound`, `Forbidden`.
+    #[doc(hidden)]
+    pub async fn check_export_link(&self, archive: FileId) -> Result<(), Error> {
+        let (file, _) = self.records().fetch::<FileRecord>(FileRecord::key_of(archive)).await?.ok_or(Error::NotFound)?;
+        if self.is_export_suspended(file.owner).await? {
+            return Err(Error::Forbidden("this export is suspended; sign in to confirm it, or start a new one"));
+        }
+        self.export_archive(file.owner).await?.filter(|latest| *latest == archive).map(drop).ok_or(Error::NotFound)
+    }
+
+    #[doc(hidden)]
+    pub async fn erase_recovery(&self, user: UserId) -> Result<(), Error> {
+        Ok(self.records().delete(AccountRecovery::key_of(user)).await?)
+    }
+
+    async fn change_recovery(&self, user: UserId, change: impl Fn(&mut AccountRecovery)) -> Result<(), Error> {
+        self.require_upgrade()?;
+        let apply = |stored: Option<AccountRecovery>| {
+            let mut row = stored.unwrap_or_else(|| AccountRecovery { user, ..AccountRecovery::default() });
+            change(&mut row);
+            Ok(row)
+        };
+        self.update(AccountRecovery::key_of(user), apply).await.map(drop)
+    }
+}
