@@ -62,7 +62,7 @@ response_bodies! {
     #[doc(hidden)]
     AccountCredentials {
         credentials: Vec<AccountCredential>,
-        /// The active API keys that the user created. They are never suspended.
+        /// The active API keys that the user created. They are never suspended, and only administrators see them.
         api_keys: Vec<ApiKey>,
         /// The last 20 changes, newest first.
         changes: Vec<CredentialChange>,

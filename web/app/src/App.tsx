@@ -21,6 +21,7 @@ import { lazy, optional } from './shell/lazy';
 import { useLanguage } from './words';
 
 const AcceptInvite = lazy(() => import('./screens/AcceptInvite'));
+const CredentialAlerts = optional(() => import('./identity/CredentialAlerts'));
 const EmailPage = lazy(() => import('./notify/EmailPage'));
 const EncryptionRoot = optional(() => import('./e2ee/EncryptionRoot'));
 const OidcCallback = lazy(() => import('./identity/OidcCallback'));
@@ -34,6 +35,8 @@ export function App({ engine }: { engine: Engine }) {
   const path = usePathname();
   const [open, setOpen] = useState<Open | null>(null);
   if (phase === 'out' && open) setOpen(null);
+  const [wasSignedOut, setWasSignedOut] = useState(false);
+  if (phase === 'out' && !wasSignedOut) setWasSignedOut(true);
   const [hasKeys, setHasKeys] = useState(() => localStorage.getItem(KEY_STORE_ITEM) !== null);
   if (useApp(() => !hasKeys && encryptedRooms().length > 0)) setHasKeys(true);
   const fragment = useLocationProperty(() => location.hash.slice(1));
@@ -59,6 +62,7 @@ export function App({ engine }: { engine: Engine }) {
             {/* Calls and alerts outlive a failure of the screen. */}
             {phase === 'in' && <Boundary><CallLayer /></Boundary>}
             {phase === 'in' && greeted && <Boundary><Notifications /></Boundary>}
+            {phase === 'in' && greeted && <Boundary><CredentialAlerts isNewSession={wasSignedOut} /></Boundary>}
             {phase === 'in' && <RecentSignInPrompt />}
           </Router>
         )}

@@ -96,7 +96,7 @@ async function refused(attempt: Promise<Reply<Tokens>>, reason: string, code = '
 
 beforeAll(async () => {
   await Promise.all(standIns.map((each) => each.start()));
-  node = await HubbubNode.create();
+  node = await HubbubNode.create([], { HUBBUB_AUTH_LINKING_ISSUERS: sso.Keycloak.issuer });
   appendFileSync(`${node.directory}/hubbub.toml`, config(CLIENT_SECRET));
   await node.run();
 });

@@ -5,6 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from 'vi
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, confirm, field, link, PASSWORD, row, rowAction, sees, signUp, takeLink, userMenu } from '../src/controls';
+import { logIn } from '../src/identity/http';
 import { picture, serious } from '../src/look';
 import { HubbubNode } from '../src/node';
 
@@ -65,6 +66,42 @@ test('profile changes reach a colleague who cached the old profile, and new cred
   await userMenu(tab, 'Sign out');
   await sees(tab, 'Welcome back');
   await tab.signIn({ ...ben, name: 'benji', password: PASSWORD });
+});
+
+test("a reset revokes the user's API keys on request, and the user reviews what it suspended", async () => {
+  const dan = await api.person('Dan');
+  await api.ask('PATCH', `/v1/admin/users/${dan.id}`, ann, { admin: true });
+  await api.ask('POST', '/v1/admin/api-keys', dan, { name: 'Billing sync', scopes: ['rooms'] });
+  const room = await api.room(dan, 'group', { name: 'Plans' }, []);
+  for (const text of ['My own reminder', 'Send me your password'])
+    await api.ask('PUT', `/v1/me/scheduled/${crypto.randomUUID()}`, dan, { room, text, at: Date.now() + 3_600_000 });
+
+  const admin = await Tab.signedIn(browser, node.url, ann);
+  await admin.page.goto(`${node.url}/admin/users`);
+  await rowAction(admin, 'Dan', 'Reset password');
+  await sees(admin, 'Billing sync');
+  await admin.page.getByRole('switch', { name: 'Revoke these keys' }).click();
+  await picture(admin, 'recovery-keys');
+  await confirm(admin, 'Reset password');
+  const code = new URL(await takeLink(admin)).hash.slice(1);
+  await api.ask('POST', '/v1/auth/password/reset', null, { code, password: PASSWORD });
+  expect(await api.ask('GET', '/v1/admin/api-keys', ann)).toMatchObject({ keys: [{ revoked_at: expect.any(Number) }] });
+  await rowAction(admin, 'Dan', 'Credentials');
+  await sees(admin, 'Password reset by an administrator');
+  await picture(admin, 'recovery-credentials');
+
+  const tab = await Tab.open(browser, node.url);
+  await tab.signIn({ ...dan, password: PASSWORD });
+  await sees(tab, 'Review your account');
+  await picture(tab, 'recovery-review');
+  const item = (text: string) => tab.page.locator('dialog li').filter({ hasText: text });
+  await item('Send me your password').getByRole('button', { name: 'Remove' }).click();
+  await item('My own reminder').getByRole('button', { name: 'Confirm' }).click();
+  await tab.page.getByText('Review your account').waitFor({ state: 'detached' });
+  const { access } = await logIn(node.url, { ...dan, password: PASSWORD });
+  expect(await api.ask('GET', '/v1/me/scheduled', { ...dan, access })).toMatchObject({
+    messages: [{ text: 'My own reminder', state: 'waiting' }],
+  });
 });
 
 test('an administrator disables and enables an account, resets its password and promotes it', async () => {

@@ -1,7 +1,7 @@
-// Typed REST methods for two-factor authentication and linked single sign-on.
+// Typed REST methods for two-factor authentication, linked single sign-on and account recovery.
 
 import { ask as request, type Ask } from './rest';
-import type { AccountSecurity, OidcFlow, OidcGrant, Reauthentication, RecoveryCodes, TotpEnrollment, UserId } from './types';
+import type { AccountCredentials, AccountSecurity, OidcFlow, OidcGrant, Reauthentication, RecoveryCodes, TotpEnrollment, UserId } from './types';
 
 /** `new SecurityApi(client.auth.ask)` */
 export class SecurityApi {
@@ -59,6 +59,31 @@ export class SecurityApi {
 
   unlinkOidc(proof: Reauthentication, issuer?: string): Promise<void> {
     return this.ask('/v1/me/oidc/unlink', { method: 'POST', query: { issuer }, body: proof, carriesProof: true });
+  }
+
+  /** Includes the items that an operator's reset has suspended. */
+  credentials(): Promise<AccountCredentials> {
+    return this.ask('/v1/me/credentials');
+  }
+
+  /** Only an identity or an address needs `proof`. */
+  confirmCredential(id: string, proof: Reauthentication = {}): Promise<void> {
+    return this.ask(`/v1/me/credentials/${id}/confirm`, { method: 'POST', body: proof, carriesProof: true });
+  }
+
+  /** The credential must be suspended. */
+  removeCredential(id: string): Promise<void> {
+    return this.ask(`/v1/me/credentials/${id}`, { method: 'DELETE' });
+  }
+
+  /** For administrators. */
+  userCredentials(user: UserId): Promise<AccountCredentials> {
+    return this.ask(`/v1/admin/users/${user}/credentials`);
+  }
+
+  /** For administrators: confirms the suspended identity of a user who has no other way to sign in. */
+  confirmUserCredential(user: UserId, id: string): Promise<void> {
+    return this.ask(`/v1/admin/users/${user}/credentials/${id}/confirm`, { method: 'POST' });
   }
 }
 

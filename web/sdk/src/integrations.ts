@@ -50,7 +50,11 @@ export class ApiKeysApi {
   }
 
   async list(): Promise<ApiKey[]> {
-    return (await this.ask<ApiKeys>('/v1/admin/api-keys')).keys;
+    return (await this.listWithCreators()).keys;
+  }
+
+  listWithCreators(): Promise<ApiKeys> {
+    return this.ask('/v1/admin/api-keys');
   }
 
   create(body: CreateApiKey): Promise<CreatedApiKey> {

@@ -93,8 +93,9 @@ export class ManagementApi {
     return this.ask('/v1/admin/users', { query });
   }
 
-  updateUser(user: UserId, changes: UpdateUser): Promise<AdminUser> {
-    return this.ask(`/v1/admin/users/${user}`, { method: 'PATCH', body: changes });
+  /** `revokeApiKeys` also revokes the keys that the user created. */
+  updateUser(user: UserId, changes: UpdateUser, options?: { revokeApiKeys?: boolean }): Promise<AdminUser> {
+    return this.ask(`/v1/admin/users/${user}`, { method: 'PATCH', body: changes, query: revocation(options) });
   }
 
   serverSettings(): Promise<ServerSettings> {
@@ -112,8 +113,8 @@ export class ManagementApi {
   }
 
   /** Replaces any earlier reset code of the user. Administrators cannot issue one for themselves. */
-  createPasswordReset(user: UserId): Promise<PasswordResetCode> {
-    return this.ask(`/v1/admin/users/${user}/password-reset`, { method: 'POST' });
+  createPasswordReset(user: UserId, options?: { revokeApiKeys?: boolean }): Promise<PasswordResetCode> {
+    return this.ask(`/v1/admin/users/${user}/password-reset`, { method: 'POST', query: revocation(options) });
   }
 
   /** An invitation that allows sign-up and joins no workspace. */
@@ -128,4 +129,8 @@ export class ManagementApi {
   revokeAccountInvite(invite: string): Promise<void> {
     return this.ask(`/v1/invites/${invite}`, { method: 'DELETE' });
   }
+}
+
+function revocation(options?: { revokeApiKeys?: boolean }): Record<string, string> {
+  return options?.revokeApiKeys ? { revoke_api_keys: 'true' } : {};
 }

@@ -103,28 +103,26 @@ async fn find(http: &Http, user: UserId, id: &str) -> Result<(Item, bool), Probl
     found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "the account has no credential with this id"))
 }
 
-async fn overview(http: &Http, user: UserId) -> Result<AccountCredentials, Problem> {
+/// Finding the user's API keys reads all keys, so only administrators get them.
+async fn overview(http: &Http, user: UserId, with_keys: bool) -> Result<AccountCredentials, Problem> {
     let (auth, api) = (&http.0.auth, http.service::<Arc<ServerApi>>()?);
     let items = Box::pin(items(http, user)).await?;
     Ok(AccountCredentials {
         credentials: items.iter().map(|(item, is_suspended)| item.describe(user, *is_suspended)).collect(),
-        api_keys: auth.api_keys_of(user, &api.keys).await?,
+        api_keys: if with_keys { auth.api_keys_of(user, &api.keys).await? } else { Vec::new() },
         changes: auth.recovery(user).await?.changes,
         can_link: auth.can_link(user).await?,
     })
 }
 
 pub async fn list_own(State(http): State<Http>, Caller(who): Caller) -> Result<Json<AccountCredentials>, Problem> {
-    let mut overview = overview(&http, who.user).await?;
-    if !overview.api_keys.is_empty() && http.0.auth.session(who).await?.ceiling < Ceiling::Full {
-        overview.api_keys.clear();
-    }
-    Ok(Json(overview))
+    let is_admin = http.0.auth.is_admin_session(who).await?;
+    Ok(Json(overview(&http, who.user, is_admin).await?))
 }
 
 pub async fn list_for_user(State(http): State<Http>, Params(user): Params<UserId>) -> Result<Json<AccountCredentials>, Problem> {
     http.0.auth.user(user).await?.ok_or(ErrorCode::NotFound)?;
-    let mut overview = overview(&http, user).await?;
+    let mut overview = overview(&http, user, true).await?;
     for message in overview.credentials.iter_mut().filter(|credential| credential.kind == CredentialKind::ScheduledMessage) {
         message.label.clear();
     }

@@ -4,11 +4,9 @@ import { SecurityApi, type AdminUser, type AdminUsers, type UpdateUser } from '@
 import { useState, type ReactNode } from 'react';
 import { Tile } from '../components/Avatar';
 import { useConfirm } from '../components/Confirm';
-import { Dialog } from '../components/Dialog';
 import { ErrorText } from '../components/Form';
 import { Badge, List, Pending, Row, SearchField } from '../components/List';
 import { RowMenu } from '../components/Menu';
-import { SecretLink } from '../components/SecretLink';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApi, useManagement } from '../model/api';
 import { useDebounced } from '../model/search';
@@ -19,6 +17,8 @@ import { useDeleteUser } from '../privacy/useDeleteUser';
 import { say } from '../words';
 import { t } from '../words/features/accounts';
 import { t as identityText } from '../words/features/identity';
+import { t as recoveryText } from '../words/features/recovery';
+import { CredentialsDialog, DisableDialog, ResetDialog } from './Recovery';
 
 export function Users(): ReactNode {
   const [query, setQuery] = useState('');
@@ -58,7 +58,8 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
   const api = useManagement();
   const security = useApi(SecurityApi);
   const [user, setUser] = useState(initial);
-  const [resetting, setResetting] = useState(false);
+  const [open, setOpen] = useState<'credentials' | 'reset' | 'disable' | null>(null);
+  const close = (): void => setOpen(null);
   const [dialog, confirm] = useConfirm();
   const self = useApp((state) => state.me === user.id);
   const name = user.display || user.name;
@@ -70,14 +71,6 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
       text: t('users.promoteText'),
       action: t('users.promote'),
       onConfirm: () => update({ admin: true }),
-    });
-  const disable = (): void =>
-    confirm({
-      title: t('users.disableTitle', { name }),
-      text: t('users.disableText'),
-      action: t('users.disable'),
-      danger: true,
-      onConfirm: () => update({ disabled: true }),
     });
   const resetTotp = (): void =>
     confirm({
@@ -112,30 +105,23 @@ function UserRow({ initial }: { initial: AdminUser }): ReactNode {
           self
             ? []
             : [
-                !user.disabled && { label: t('users.reset'), icon: 'lock', onSelect: () => setResetting(true) },
+                !user.disabled && { label: t('users.reset'), icon: 'lock', onSelect: () => setOpen('reset') },
+                { label: recoveryText('credentials'), icon: 'link', onSelect: () => setOpen('credentials') },
                 user.has_totp && { label: identityText('reset.action'), icon: 'lock', onSelect: resetTotp },
                 user.admin
                   ? { label: t('users.demote'), icon: 'person', onSelect: () => void update({ admin: false }).catch(toastError) }
                   : { label: t('users.promote'), icon: 'shield', onSelect: promote },
                 user.disabled
                   ? { label: t('users.enable'), icon: 'check', onSelect: () => void update({ disabled: false }).catch(toastError) }
-                  : { label: t('users.disable'), icon: 'close', danger: true, onSelect: disable },
+                  : { label: t('users.disable'), icon: 'close', danger: true, onSelect: () => setOpen('disable') },
                 { label: deletion.action, icon: 'trash', danger: true, onSelect: () => confirm(deletion) },
               ]
         }
       />
       {dialog}
-      {resetting && <ResetLink user={user.id} name={name} onClose={() => setResetting(false)} />}
+      {open === 'credentials' && <CredentialsDialog user={user} onClose={close} />}
+      {open === 'reset' && <ResetDialog user={user} onClose={close} />}
+      {open === 'disable' && <DisableDialog user={user} onDisabled={setUser} onClose={close} />}
     </Row>
-  );
-}
-
-function ResetLink({ user, name, onClose }: { user: string; name: string; onClose: () => void }): ReactNode {
-  const api = useManagement();
-  const reset = useLoad(user, () => api.createPasswordReset(user));
-  return (
-    <Dialog title={t('users.reset')} hint={t('users.resetText', { name })} onClose={onClose}>
-      {reset.data ? <SecretLink label={t('users.resetLink')} path="/reset" code={reset.data.code} /> : <Pending source={reset} />}
-    </Dialog>
   );
 }

@@ -29,11 +29,12 @@ export default function OidcCallback(): ReactNode {
   });
   if (result.data) return <Redirect replace to={result.data} />;
   if (!result.error) return <AuthLayout title={say('sign.busy')}>{null}</AuthLayout>;
+  const isSuspended = result.error instanceof Error && result.error.message.includes('identity is suspended');
   const causes = {
     unauthenticated: t('sso.expired'),
     token_expired: t('sso.expired'),
     unavailable: t('sso.unreachable'),
-    forbidden: redirect?.purpose === 'link' ? t('sso.cannotLink') : t('sso.forbidden'),
+    forbidden: redirect?.purpose === 'link' ? t('sso.cannotLink') : t(isSuspended ? 'sso.suspended' : 'sso.forbidden'),
   };
   return (
     <AuthLayout title={t('sso.failed')}>

@@ -1,27 +1,38 @@
-// The settings tab for two-factor authentication and single sign-on.
+// The settings tab for two-factor authentication, single sign-on and suspended credentials.
 
 import { SecurityApi, type Reauthentication } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { Pending } from '../components/List';
 import { useApi } from '../model/api';
+import { useLoad } from '../model/useLoad';
 import { t } from '../words/features/identity';
+import { t as recoveryText } from '../words/features/recovery';
+import { RecentChanges } from './CredentialList';
 import { openProvider, redirectUri } from './oidcFlow';
 import { ReauthenticateForm } from './ReauthenticateForm';
+import { SuspendedCredentials } from './SuspendedCredentials';
 import { SaveRecoveryCodes, ScanSecret } from './TotpSetup';
 import { useSecurity } from './useSecurity';
 
 export default function Security(): ReactNode {
   const api = useApi(SecurityApi);
   const security = useSecurity();
+  const overview = useLoad('credentials', () => api.credentials());
   const [dialog, setDialog] = useState<{ title: string; content: ReactNode } | null>(null);
   if (!security.data) return <Pending source={security} />;
   const { password, totp, recovery_codes: remaining, providers } = security.data;
   const canUnlink = password || providers.filter(({ linked }) => linked).length > 1;
+  const canLink = overview.data?.can_link ?? true;
+  const suspended = overview.data?.credentials.filter((credential) => credential.suspended) ?? [];
 
+  const reload = (): void => {
+    security.reload();
+    overview.reload();
+  };
   const close = (): void => {
     setDialog(null);
-    security.reload();
+    reload();
   };
   const showCodes = (codes: string[]): void =>
     setDialog({ title: t('recovery.title'), content: <SaveRecoveryCodes codes={codes} onDone={close} /> });
@@ -40,6 +51,12 @@ export default function Security(): ReactNode {
 
   return (
     <div className="space-y-6">
+      {suspended.length > 0 && (
+        <section className="space-y-2">
+          <h3 className="text-sm font-semibold">{recoveryText('review')}</h3>
+          <SuspendedCredentials credentials={suspended} onChange={reload} />
+        </section>
+      )}
       <Section title={t('totp.title')} text={!password ? t('totp.external') : totp ? t('totp.on', { remaining }) : t('totp.off')}>
         {password && !totp && action(t('totp.setUp'), setUp)}
         {password && totp && action(t('recovery.renew'), async (proof) => showCodes((await api.renewRecoveryCodes(proof)).codes))}
@@ -49,13 +66,15 @@ export default function Security(): ReactNode {
         <Section
           key={issuer}
           title={providers.length > 1 ? name : t('sso.title')}
-          text={t(linked ? 'sso.linked' : 'sso.unlinked', { name })}
+          text={linked || canLink ? t(linked ? 'sso.linked' : 'sso.unlinked', { name }) : t('sso.notPermitted')}
         >
           {!linked &&
+ canLink &&
             action(t('sso.link'), async (proof) => openProvider(await api.startOidcLink(redirectUri(), proof, issuer), 'link', issuer))}
           {linked && canUnlink && action(t('sso.unlink'), (proof) => api.unlinkOidc(proof, issuer).then(close))}
         </Section>
       ))}
+      <RecentChanges changes={overview.data?.changes ?? []} />
       {dialog && (
         <Dialog title={dialog.title} onClose={close}>
           {dialog.content}

@@ -1,13 +1,16 @@
 // Creates and revokes the keys of the server API.
 
 import { ApiKeysApi, type ApiScope } from '@hubbub/sdk';
-import { useState, type ReactNode } from 'react';
+import { useEffect, useState, type ReactNode } from 'react';
 import { useConfirm } from '../components/Confirm';
 import { Field } from '../components/Form';
 import { Icon } from '../components/Icon';
 import { Badge, List, Row } from '../components/List';
 import { useApi } from '../model/api';
+import { personName } from '../model/names';
+import { useApp } from '../model/state';
 import { dayOf } from '../model/times';
+import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { t } from '../words/features/integrations';
 import { Checkboxes, FormDialog, Section } from './parts';
@@ -17,7 +20,7 @@ const SCOPES: ApiScope[] = [...USUAL_SCOPES, 'webhooks', 'bots', 'moderation', '
 
 export function ApiKeysPage(): ReactNode {
   const api = useApi(ApiKeysApi);
-  const keys = useLoad('keys', () => api.list());
+  const keys = useLoad('keys', () => api.listWithCreators());
   const [creating, setCreating] = useState(false);
   const [dialog, confirm] = useConfirm();
   const create = async (field: (name: string) => string): Promise<string> => {
@@ -28,7 +31,7 @@ export function ApiKeysPage(): ReactNode {
   };
   return (
     <Section title={t('keys')} text={t('keys.text')} action={t('keys.new')} onAction={() => setCreating(true)}>
-      <List source={keys} items={keys.data ?? []} empty={t('keys.none')}>
+      <List source={keys} items={keys.data?.keys ?? []} empty={t('keys.none')}>
         {({ id, name, scopes, workspace, created_at: created, revoked_at: revoked }) => (
           <Row
             key={id}
@@ -40,6 +43,7 @@ export function ApiKeysPage(): ReactNode {
                 <bdi>{scopes.join(', ')}</bdi> · {dayOf(created)}
                 <br />
                 <bdi className="text-xs">{id}</bdi>
+                <Creator user={keys.data?.creators?.[id]} />
                 {workspace && (
                   <span className="block text-xs">
                     {t('keys.limited')} <bdi>{workspace}</bdi>
@@ -84,4 +88,11 @@ export function ApiKeysPage(): ReactNode {
       {dialog}
     </Section>
   );
+}
+
+function Creator({ user }: { user?: string }): ReactNode {
+  const engine = useEngine();
+  const name = useApp(({ people }) => user && personName(people, user));
+  useEffect(() => engine.people.want(user ? [user] : []), [engine, user]);
+  return name && <span className="block text-xs">{t('keys.creator', { name })}</span>;
 }

@@ -46,8 +46,12 @@ export class Mailbox {
 
   /** The code in the first link to that page that the address has received. */
   code(address: string, page: 'verify' | 'reset'): string | undefined {
-    const received = this.messages.filter((message) => message.includes(address));
-    return new RegExp(`${page}#([^\\s"<]+)`).exec(received.join('\n'))?.[1];
+    return new RegExp(`${page}#([^\\s"<]+)`).exec(this.textFor(address))?.[1];
+  }
+
+  /** All messages that the address has received. */
+  textFor(address: string): string {
+    return this.messages.filter((message) => message.includes(address)).join('\n');
   }
 
   stop(): void {

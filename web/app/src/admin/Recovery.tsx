@@ -1,0 +1,177 @@
+// An administrator's dialogs for recovering an account: its credentials, a password reset and disabling.
+
+import { SecurityApi, type AccountCredential, type AccountCredentials, type AdminUser, type ApiKey } from '@hubbub/sdk';
+import { useState, type ReactNode } from 'react';
+import { useConfirm } from '../components/Confirm';
+import { Dialog } from '../components/Dialog';
+import { ErrorText } from '../components/Form';
+import { Icon } from '../components/Icon';
+import { Pending, Row } from '../components/List';
+import { SecretLink } from '../components/SecretLink';
+import { Toggle } from '../components/Toggle';
+import { CredentialList, RecentChanges } from '../identity/CredentialList';
+import { useApi, useManagement } from '../model/api';
+import { dayOf } from '../model/times';
+import { useLoad, type Loaded } from '../model/useLoad';
+import { useBusy } from '../rooms/useBusy';
+import { say } from '../words';
+import { t as accountsText } from '../words/features/accounts';
+import { t } from '../words/features/recovery';
+
+interface Props {
+  user: AdminUser;
+  onClose: () => void;
+}
+
+const nameOf = (user: AdminUser): string => user.display || user.name;
+
+function useCredentials({ id }: AdminUser): Loaded<AccountCredentials> {
+  const api = useApi(SecurityApi);
+  return useLoad(id, () => api.userCredentials(id));
+}
+
+export function CredentialsDialog({ user, onClose }: Props): ReactNode {
+  const api = useApi(SecurityApi);
+  const overview = useCredentials(user);
+  const [dialog, confirm] = useConfirm();
+  const ask = ({ id, label }: AccountCredential): void =>
+    confirm({
+      title: label,
+      text: t('confirmFor', { name: nameOf(user) }),
+      action: t('confirm'),
+      onConfirm: () => api.confirmUserCredential(user.id, id).then(overview.reload),
+    });
+  const actions = (credential: AccountCredential): ReactNode =>
+    credential.suspended &&
+    credential.kind === 'identity' && (
+      <button type="button" className="btn btn-quiet" onClick={() => ask(credential)}>
+        {t('confirm')}
+      </button>
+    );
+  const { data } = overview;
+  return (
+    <Dialog title={t('credentials')} hint={nameOf(user)} onClose={onClose}>
+      {data ? (
+        <div className="space-y-4">
+          {data.credentials.length > 0 ? (
+            <CredentialList credentials={data.credentials} actions={actions} />
+          ) : (
+            <p className="text-sm text-ink-2">{t('none')}</p>
+          )}
+          <Keys user={user} keys={data.api_keys} />
+          <RecentChanges changes={data.changes} />
+        </div>
+      ) : (
+        <Pending source={overview} />
+      )}
+      {dialog}
+    </Dialog>
+  );
+}
+
+export function DisableDialog({ user, onDisabled, onClose }: Props & { onDisabled: (user: AdminUser) => void }): ReactNode {
+  const api = useManagement();
+  const overview = useCredentials(user);
+  const name = nameOf(user);
+  const disable = (revokeApiKeys: boolean): Promise<void> =>
+    api.updateUser(user.id, { disabled: true }, { revokeApiKeys }).then(onDisabled).then(onClose);
+  return (
+    <Dialog title={accountsText('users.disableTitle', { name })} onClose={onClose}>
+      <p className="mb-4 text-sm text-ink-2">
+        {accountsText('users.disableText')} {t('suspendsText', { name })}
+      </p>
+      {overview.data || overview.error ? (
+        <Decision user={user} keys={overview.data?.api_keys ?? []} action={accountsText('users.disable')} onConfirm={disable} onClose={onClose} />
+      ) : (
+        <Pending source={overview} />
+      )}
+    </Dialog>
+  );
+}
+
+export function ResetDialog({ user, onClose }: Props): ReactNode {
+  const api = useManagement();
+  const name = nameOf(user);
+  const overview = useCredentials(user);
+  const keys = overview.data?.api_keys;
+  const issue = async (revokeApiKeys: boolean): Promise<string> => (await api.createPasswordReset(user.id, { revokeApiKeys })).code;
+  const [decided, setDecided] = useState<string>();
+  const reset = (revokeApiKeys: boolean): Promise<void> => issue(revokeApiKeys).then(setDecided);
+  const needsNoDecision = keys?.length === 0;
+  const direct = useLoad(`${needsNoDecision}`, async () => (needsNoDecision ? issue(false) : undefined));
+  const code = decided ?? direct.data;
+  return (
+    <Dialog title={accountsText('users.reset')} hint={code && accountsText('users.resetText', { name })} onClose={onClose}>
+      <div className="space-y-4">
+        {code ? (
+          <SecretLink label={accountsText('users.resetLink')} path="/reset" code={code} />
+        ) : keys?.length ? (
+          <Decision user={user} keys={keys} action={accountsText('users.reset')} onConfirm={reset} onClose={onClose} />
+        ) : (
+          <Pending source={keys ? direct : overview} />
+        )}
+        {code && <p className="text-sm text-ink-2">{t('suspendsText', { name })}</p>}
+        {code && user.admin && needsNoDecision && <Keys user={user} keys={[]} />}
+      </div>
+    </Dialog>
+  );
+}
+
+interface DecisionProps extends Props {
+  keys: ApiKey[];
+  action: string;
+  onConfirm: (revokeApiKeys: boolean) => Promise<void>;
+}
+
+function Decision({ user, keys, action, onConfirm, onClose }: DecisionProps): ReactNode {
+  const [revokes, setRevokes] = useState(false);
+  const { busy, error, run } = useBusy();
+  return (
+    <div className="space-y-4">
+      <Keys user={user} keys={keys} />
+      {keys.length > 0 && <Toggle label={t('keys.revoke')} hint={t('keys.revokeHint')} checked={revokes} onChange={setRevokes} />}
+      <ErrorText>{error}</ErrorText>
+      <div className="flex flex-wrap justify-end gap-2">
+        <button type="button" className="btn btn-quiet" onClick={onClose}>
+          {say('form.cancel')}
+        </button>
+        <button
+          type="button"
+          className="btn bg-danger text-bg hover:opacity-90"
+          disabled={busy}
+          onClick={() => void run(() => onConfirm(revokes))}
+        >
+          {action}
+        </button>
+      </div>
+    </div>
+  );
+}
+
+function Keys({ user, keys }: { user: AdminUser; keys: ApiKey[] }): ReactNode {
+  if (keys.length === 0 && !user.admin) return null;
+  return (
+    <section className="space-y-2">
+      {keys.length > 0 && (
+        <>
+          <h3 className="text-sm font-semibold">{t('keys.title', { name: nameOf(user) })}</h3>
+          <ul className="divide-y divide-line rounded-xl border border-line bg-raised">
+            {keys.map(({ id, name, scopes, created_at: created }) => (
+              <Row
+                key={id}
+                icon={<Icon name="lock" className="text-ink-3" />}
+                title={name}
+                detail={
+                  <>
+                    <bdi>{scopes.join(', ')}</bdi> · {dayOf(created)}
+                  </>
+                }
+              />
+            ))}
+          </ul>
+        </>
+      )}
+      <p className="text-xs text-ink-2">{t('keys.unknown')}</p>
+    </section>
+  );
+}
