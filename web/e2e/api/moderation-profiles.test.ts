@@ -140,7 +140,8 @@ test('a tenant moderates the profiles of its own users only, including the names
   await mod(ann).reportProfile(ben.id, { category: 'spam', escalate: true });
   expect(await reportsAbout(ben)).toHaveLength(1);
   expect(await tried(other, `POST /users/${ben.id}/report`, { category: 'spam' })).toBe('not_found');
-  for (const { workspace } of [a, b]) expect(await tried(b.key, `POST /moderation/${workspace}/profiles/${ben.id}/clear`, {})).toBe('not_found');
+  for (const { workspace } of [a, b])
+    expect(await tried(b.key, `POST /moderation/${workspace}/profiles/${ben.id}/clear`, {})).toBe('not_found');
 
   await a.key.sanction(a.workspace, ben, 'timeout');
   expect(await tried(ben, 'PATCH /me', { status_text: 'new' })).toBe('timed_out');
@@ -157,7 +158,10 @@ test('a reported request goes to the server, and clearing it removes the request
   const [workspace, direct] = [await bob.create('workspace', [ann], { name: 'insult' }), await bob.direct(ann)];
   await bob.post(direct, 'buy now');
   expect(await tried(bob, `POST /me/requests/${workspace}/report`, { category: 'spam' })).toBe('not_found');
-  const [first, second] = [await mod(ann).reportRequest(workspace, { category: 'spam' }), await mod(ann).reportRequest(direct, { category: 'spam' })];
+  const [first, second] = [
+    await mod(ann).reportRequest(workspace, { category: 'spam' }),
+    await mod(ann).reportRequest(direct, { category: 'spam' }),
+  ];
   expect(await reportsAbout(bob)).toHaveLength(2);
   expect((await contextOf(first.id)).reported).toEqual([`Bob (@${bob.name})\ninsult`]);
   expect((await contextOf(second.id)).messages).toMatchObject([{ text: 'buy now' }]);

@@ -165,5 +165,7 @@ test('a request and its sender’s profile are reported, and an administrator cl
   await confirm(admin, 'Clear profile');
   await card('Profile ·').waitFor({ state: 'detached' });
   expect(JSON.stringify(await api.ask('GET', '/v1/me', gus))).not.toContain('An insult');
-  expect(await api.ask('GET', '/v1/me/requests', ben)).not.toMatchObject({ requests: expect.arrayContaining([expect.objectContaining({ room })]) });
+  expect(await api.ask('GET', '/v1/me/requests', ben)).not.toMatchObject({
+    requests: expect.arrayContaining([expect.objectContaining({ room })]),
+  });
 });

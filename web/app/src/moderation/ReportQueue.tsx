@@ -148,7 +148,10 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
       <ErrorText>{error}</ErrorText>
       {resolution && (
         <p className="text-sm text-ink-2">
-          <Badge>{t(resolution.outcome === 'deleted' && subject !== 'message' ? 'outcome.cleared' : `outcome.${resolution.outcome}`)}</Badge> <ProfileTrigger user={resolution.by} /> · {agoOf(resolution.at)}
+          <Badge>
+            {t(resolution.outcome === 'deleted' && subject !== 'message' ? 'outcome.cleared' : `outcome.${resolution.outcome}`)}
+          </Badge>{' '}
+          <ProfileTrigger user={resolution.by} /> · {agoOf(resolution.at)}
         </p>
       )}
       <div className="flex flex-wrap gap-2">

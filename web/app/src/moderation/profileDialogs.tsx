@@ -18,7 +18,13 @@ export function ReportUserDialog({ subject, id, onClose }: { subject: 'profile' 
     toast(t('report.sent'));
   };
   return (
-    <FormDialog title={t(`report.${subject}`)} hint={t(`report.${subject}.text`)} action={t('report.send')} onSubmit={send} onClose={onClose}>
+    <FormDialog
+      title={t(`report.${subject}`)}
+      hint={t(`report.${subject}.text`)}
+      action={t('report.send')}
+      onSubmit={send}
+      onClose={onClose}
+    >
       <CategoryField />
     </FormDialog>
   );

@@ -19,14 +19,15 @@ import { agoOf } from '../model/times';
 import { useEngine, useFreshProfile, useHere, usePerson } from '../model/use';
 import type { Open } from '../rooms/dialogs';
 import { useBusy } from '../rooms/useBusy';
-import { lazy } from '../shell/lazy';
+import { chunk } from '../shell/lazy';
 import { listOf, say } from '../words';
 import { t } from '../words/features/people';
 import { untilText } from './StatusExpiry';
 import { useAffiliation } from './useAffiliation';
 
-const ReportUserDialog = lazy(() => import('../moderation/profileDialogs').then((module) => ({ default: module.ReportUserDialog })));
-const ClearProfileDialog = lazy(() => import('../moderation/profileDialogs').then((module) => ({ default: module.ClearProfileDialog })));
+const dialogs = chunk(() => import('../moderation/profileDialogs'));
+const ReportUserDialog = dialogs.lazy((module) => module.ReportUserDialog);
+const ClearProfileDialog = dialogs.lazy((module) => module.ClearProfileDialog);
 
 type OnOpen = (open: Open | null) => void;
 

@@ -85,7 +85,8 @@ export const t = defineWords(
       'report.profile': 'Profil melden',
       'report.profile.text': 'Die Moderation sieht deinen Namen sowie Namen, Status und Bild dieser Person.',
       'report.request': 'Anfrage melden',
-      'report.request.text': 'Die Moderation sieht deinen Namen, das Profil der anfragenden Person sowie den Namen und die ersten drei Nachrichten der Unterhaltung.',
+      'report.request.text':
+        'Die Moderation sieht deinen Namen, das Profil der anfragenden Person sowie den Namen und die ersten drei Nachrichten der Unterhaltung.',
       clear: 'Profil leeren',
       'clear.text': 'Entfernt Anzeigename, Status und Bild von {name}. Eine Auszeit verhindert neue.',
       'clear.username': 'Auch den Benutzernamen ersetzen',
