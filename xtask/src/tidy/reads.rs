@@ -32,6 +32,7 @@ const ALLOWED: &[&str] = &[
     "features/src/privacy/",
     "features/src/streams/finish.rs",
     "server/http/src/before_send.rs",
+    "server/http/src/messages.rs",
 ];
 
 pub fn check(source: &Source) -> Vec<Finding> {
