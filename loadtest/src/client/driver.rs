@@ -140,7 +140,7 @@ impl Driver {
 
     async fn refresh_tokens(&mut self) -> Result<(), Error> {
         let refresh = self.refresh.take().ok_or(Error::Closed(CloseCode::Unauthenticated.number()))?;
-        match Api::anonymous(self.settings.target).refresh(&refresh).await {
+        match Api::anonymous(self.settings.target).refresh_as(&refresh, Some(self.settings.device)).await {
             Ok(tokens) => (self.access, self.refresh) = (tokens.access, tokens.refresh),
             Err(error) if super::is_temporary(&error) => self.refresh = Some(refresh),
             Err(error) => return Err(error),

@@ -84,7 +84,12 @@ impl Api {
     }
 
     pub async fn refresh(&self, refresh: &str) -> Result<Tokens, Error> {
-        let body = Refresh { refresh: Some(refresh.to_owned()), device: None };
+        self.refresh_as(refresh, None).await
+    }
+
+    /// Only a request that names the login's device may be repeated. Any other repeat signs the device out.
+    pub(crate) async fn refresh_as(&self, refresh: &str, device: Option<DeviceId>) -> Result<Tokens, Error> {
+        let body = Refresh { refresh: Some(refresh.to_owned()), device };
         self.call(Method::POST, "/v1/auth/refresh", Some(to_json(&body))).await
     }
 

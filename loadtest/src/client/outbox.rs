@@ -100,8 +100,11 @@ impl Outbox {
         self.next_id = next_id;
     }
 
-    /// Returns the time at which `send_due` next has something to send.
+    /// Returns the time at which `send_due` next has something to send, or `None` if that takes a response.
     pub fn due_us(&self) -> Option<u64> {
+        if self.in_flight.len() >= self.in_flight_max {
+            return None;
+        }
         let waiting = |queue: &&Queue| queue.items.iter().any(|item| !item.in_flight);
         self.rooms.values().filter(waiting).map(|queue| queue.not_before).min()
     }
@@ -262,6 +265,7 @@ mod tests {
         outbox.set_in_flight_max(2);
         assert_eq!(sent(&mut outbox, 0, 0).len(), 2);
         assert_eq!(sent(&mut outbox, 0, 0).len(), 0);
+        assert_eq!(outbox.due_us(), None, "a timer that is already due would spin");
         assert!(outbox.on_committed(room(), cmid(1)) && !outbox.on_committed(room(), cmid(1)));
         assert_eq!(sent(&mut outbox, 0, 1), [(3, 3, 1, Some(2))]);
         assert_eq!(outbox.count(), 4);

@@ -132,7 +132,7 @@ impl LocalCluster {
         let copied = Command::new("cp").arg("-a").arg(data).arg(folder).status().await?;
         drop(paused);
         ensure!(copied.success(), "cannot copy the data directory");
-        let error = match self.start_node(host, None).await {
+        let error = match self.start_node(host, None, None).await {
             Ok(clone) => bail!("the clone became ready:\n{}", clone.handle.log_tail().await),
             Err(error) => error,
         };

@@ -139,11 +139,16 @@ impl LocalCluster {
 
     /// Starts another node and waits until it serves.
     pub async fn add_node(&self) -> Result<()> {
+        self.add_node_at(None).await
+    }
+
+    /// Like [`Self::add_node`]. `http` replaces the address on which the node would accept clients.
+    pub(crate) async fn add_node_at(&self, http: Option<SocketAddr>) -> Result<()> {
         let token = match self.members().first() {
             Some(first) => Some(self.join_token(first).await?),
             None => None,
         };
-        let member = self.start_node(self.next_host(), token).await?;
+        let member = self.start_node(self.next_host(), token, http).await?;
         self.members.lock().unwrap_or_else(PoisonError::into_inner).push(member);
         Ok(())
     }
@@ -152,8 +157,9 @@ impl LocalCluster {
         self.members().iter().map(|member| member.host).max().unwrap_or(STORE_HOST) + 1
     }
 
-    async fn start_node(&self, host: usize, token: Option<String>) -> Result<Member> {
-        let (launch, address) = self.launch_options(host)?;
+    async fn start_node(&self, host: usize, token: Option<String>, http: Option<SocketAddr>) -> Result<Member> {
+        let (mut launch, address) = self.launch_options(host)?;
+        launch.http = http.unwrap_or(launch.http);
         let mut keys: Vec<Key<'_>> = self.spec.keys.iter().map(|(section, key, value)| (&**section, &**key, value.clone())).collect();
         keys.extend(self.store.lock().await.keys());
         keys.push(("cluster", "listen", format!("\"{address}\"")));
@@ -193,7 +199,8 @@ impl LocalCluster {
     }
 
     async fn join_token(&self, member: &Member) -> Result<String> {
-        let output = member.handle.process().await?.command(&["cluster", "token"]).output()?;
+        let command = member.handle.process().await?.command(&["cluster", "token"]);
+        let output = tokio::process::Command::from(command).kill_on_drop(true).output().await?;
         ensure!(output.status.success(), "cannot create a join token: {}", String::from_utf8_lossy(&output.stderr).trim());
         Ok(String::from_utf8(output.stdout)?.trim().to_owned())
     }

@@ -15,6 +15,8 @@ pub struct Accounting {
     pub ledger: Ledger,
     pub tally: Tally,
     pub counts: Counts,
+    /// Ordered WebSocket requests that have no final response yet.
+    pub in_flight: u64,
     pub splitter: BatchSplitter,
     /// Whether posts contain varied words instead of a fixed filler.
     pub prose: bool,
@@ -49,6 +51,7 @@ impl Accounting {
             ledger: Ledger::new(rooms, entries_max),
             tally: Tally::default(),
             counts: Counts::default(),
+            in_flight: 0,
             splitter: BatchSplitter::default(),
             prose: false,
         }

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use schema::rest::Page;
 use schema::{ErrorCode, Event};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout};
 
 use super::job::Job;
 use super::user::Shared;
@@ -16,17 +16,21 @@ use crate::client::{Error, Target, is_temporary};
 use crate::history::Entry;
 use crate::plan::{Population, Room};
 use crate::report::Offending;
-use crate::users::TestUser;
 
 const PAGE_SIZE: usize = 200;
 const CONCURRENT_ROOMS: usize = 8;
 /// A page request that still fails after this time fails the run.
 const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
+/// A checkpoint reads a sample, and slowly, because all users are still connected and further phases follow.
+const SAMPLE_ROOMS_MAX: usize = 1_000;
+const SAMPLE_CONCURRENT_ROOMS: usize = 2;
+/// No further room of a sample is started after this time.
+const SAMPLE_TIME: Duration = Duration::from_secs(60);
 
 /// Returns the heads of the rooms that this worker's accounts created.
 pub async fn heads(job: &Job, shared: &Shared) -> Result<Vec<(u32, u64)>> {
     let population = Population::for_worker(&job.scenario, job.worker, job.workers);
-    let requests = (0..).zip(&population.rooms).filter(|(_, spec)| is_own_room(job, spec)).map(|(room, spec)| {
+    let requests = (0..).zip(&population.rooms).filter(|(_, spec)| is_own_room(shared, spec)).map(|(room, spec)| {
         let (owner, target) = (spec.members[0], shared.targets.for_user(&population, spec.members[0]));
         async move { anyhow::Ok((room, fetch_page(room, job.rooms[room as usize].1, 1, owner, target, job, shared).await?.head)) }
     });
@@ -34,8 +38,8 @@ pub async fn heads(job: &Job, shared: &Shared) -> Result<Vec<(u32, u64)>> {
 }
 
 /// Whether this worker has the account that created the room. Exactly one worker does.
-fn is_own_room(job: &Job, room: &Room) -> bool {
-    job.accounts.binary_search_by_key(&room.members[0], |(account, _)| *account).is_ok()
+fn is_own_room(shared: &Shared, room: &Room) -> bool {
+    shared.accounts.contains(room.members[0])
 }
 
 /// Audits the rooms of `users` and returns their numbers.
@@ -60,6 +64,18 @@ pub async fn audit(job: &Job, users: &[u32], shared: &Shared) -> Result<BTreeSet
     Ok(audited.into_inner())
 }
 
+/// Audits a sample of those `rooms` that are this worker's own, and returns their numbers.
+pub async fn audit_sample(job: &Job, rooms: impl Iterator<Item = u32>, shared: &Shared) -> Result<BTreeSet<u32>> {
+    let (population, started) = (&Population::for_worker(&job.scenario, job.worker, job.workers), Instant::now());
+    let own = rooms.filter(|room| is_own_room(shared, &population.rooms[*room as usize]));
+    let reads = own.take(SAMPLE_ROOMS_MAX).take_while(|_| started.elapsed() < SAMPLE_TIME).map(|room| async move {
+        let owner = population.rooms[room as usize].members[0];
+        audit_room(job, population, room, owner, shared.targets.for_user(population, owner), shared).await.map(|()| room)
+    });
+    let audited = stream::iter(reads).buffer_unordered(SAMPLE_CONCURRENT_ROOMS).try_collect::<BTreeSet<u32>>();
+    timeout(SAMPLE_TIME + RETRY_TIMEOUT, audited).await.context("a room's history did not arrive within a minute")?
+}
+
 async fn audit_room(job: &Job, population: &Population, room: u32, account: u32, target: Target, shared: &Shared) -> Result<()> {
     let (id, base) = job.rooms[room as usize];
     let recording = job.history.is_some();
@@ -67,9 +83,12 @@ async fn audit_room(job: &Job, population: &Population, room: u32, account: u32,
     let mut after = if recording { 0 } else { base };
     let mut all_events: Vec<Event> = Vec::new();
     let head = loop {
+        let known = shared.accounting.borrow().ledger.last_seq(room);
         let page = fetch_page(room, after, PAGE_SIZE, account, target, job, shared).await?;
         let Page { events, head, .. } = page;
         let mut accounting = shared.accounting.borrow_mut();
+        // At a checkpoint, a late request may have been committed since the page was read.
+        let is_stale = accounting.ledger.last_seq(room) > known;
         if events.is_empty() && after < head {
             let description = format!("the history ends at seq {after} but reports head {head}");
             accounting.ledger.violations.add(Offending::Lost, id, Some(after + 1), description);
@@ -86,12 +105,12 @@ async fn audit_room(job: &Job, population: &Population, room: u32, account: u32,
                 all_events.push(event);
             }
         }
-        if after >= head {
+        if after >= head && !is_stale {
             break head;
         }
     };
     shared.accounting.borrow_mut().ledger.finish_audit(room, head);
-    if is_own_room(job, &population.rooms[room as usize]) {
+    if is_own_room(shared, &population.rooms[room as usize]) {
         probe_as_non_member(job, population, room, target, shared).await;
     }
     if recording {
@@ -106,10 +125,11 @@ async fn probe_as_non_member(job: &Job, population: &Population, room: u32, targ
     let Room { members, node, .. } = &population.rooms[room as usize];
     let members: HashSet<_> = members.iter().collect();
     let is_non_member = |account: &u32| population.node(*account) == *node && !members.contains(account);
-    let Some((non_member, TestUser { name, .. })) = job.accounts.iter().find(|(account, _)| is_non_member(account)) else { return };
-    let Ok(api) = shared.accounts.api(*non_member, target).await else { return };
+    let Some(non_member) = shared.accounts.numbers().find(is_non_member) else { return };
+    let Ok(api) = shared.accounts.api(non_member, target).await else { return };
     let id = job.rooms[room as usize].0;
     if let Ok(page) = api.page_after(id, 0, 1).await {
+        let name = shared.accounts.get(non_member).name;
         let description = format!("non-member {name} could read {} history events", page.events.len());
         shared.accounting.borrow_mut().ledger.violations.add(Offending::Unauthorised, id, Some(page.from), description);
     }

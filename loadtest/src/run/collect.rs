@@ -181,6 +181,7 @@ pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
         sum.receivers += outcome.receivers;
         sum.uncompared += outcome.uncompared;
         sum.rooms_audited.extend(outcome.rooms_audited);
+        sum.unfinished = sum.unfinished.or(outcome.unfinished);
     }
     let violations = &sum.offences;
     Integrity {
@@ -201,7 +202,7 @@ pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
         uncompared: sum.uncompared,
         rooms_audited: sum.rooms_audited.len() as u64,
         offences: sum.offences.kept,
-        unfinished: None,
+        unfinished: sum.unfinished,
         history: None,
         checker: None,
     }

@@ -1,7 +1,9 @@
 //! The messages between a coordinator and its workers.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::path::PathBuf;
+use std::time::Duration;
 
 use schema::RoomId;
 use serde::{Deserialize, Serialize};
@@ -40,6 +42,9 @@ pub struct Job {
     /// Whether each user sends `show` for the room of their latest action.
     #[serde(default)]
     pub show: bool,
+    /// Replaces the default limit of the delay before a reconnect or a retry.
+    #[serde(default)]
+    pub backoff_max: Option<Duration>,
     /// Present only if the scenario's actions need it.
     #[serde(default)]
     pub api_key: Option<String>,
@@ -47,8 +52,8 @@ pub struct Job {
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum CoordinatorMessage {
-    /// Start the first phase at this time on the run clock.
-    Go { at_us: u64 },
+    /// Run these phases, starting at this time on the run clock.
+    Go { at_us: u64, phases: Range<usize> },
     /// Cut this share of the connections for `away_us`.
     Cut { share: f64, away_us: u64 },
     /// End the phases now.
@@ -57,6 +62,10 @@ pub enum CoordinatorMessage {
     Heads,
     /// Wait until every device has reached these final room heads, then send `Done`.
     Converge { heads: Vec<u64> },
+    /// Report the highest seq of each room that this worker's users have seen or had acknowledged.
+    SeenHeads,
+    /// Like `Converge`, but send `Checked` and stay connected for further phases.
+    Checkpoint { heads: Vec<u64> },
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -73,6 +82,8 @@ pub enum WorkerMessage {
     },
     /// Pairs of room number and head.
     Heads(Vec<(u32, u64)>),
+    /// The totals since the start of the run.
+    Checked(Box<Outcome>),
     Done(Box<Outcome>),
     Failed(String),
 }
@@ -102,4 +113,6 @@ pub struct Outcome {
     /// Room numbers rather than a count, because several workers may audit the same room.
     pub rooms_audited: BTreeSet<u32>,
     pub offences: Violations,
+    /// Why a checkpoint is incomplete.
+    pub unfinished: Option<String>,
 }

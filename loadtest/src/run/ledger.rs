@@ -88,6 +88,11 @@ impl Ledger {
     pub fn last_message(&self, room: u32) -> Option<u64> {
         Some(self.rooms[room as usize].last_message).filter(|seq| *seq > 0)
     }
+    /// The highest seq that any user has seen or had acknowledged, or the head before the run.
+    pub fn last_seq(&self, room: u32) -> u64 {
+        let state = &self.rooms[room as usize];
+        state.acked.values().copied().fold(state.base + state.entries.len() as u64, u64::max)
+    }
     pub fn ordinal(&self, room: u32, seq: u64) -> Option<u64> {
         self.rooms[room as usize].entry(seq).map(|entry| entry.ordinal)
     }

@@ -29,6 +29,7 @@ mod wire;
 mod worker;
 
 use std::net::SocketAddr;
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -224,8 +225,10 @@ const FILES_RESERVED: u32 = 500;
 /// The time between the start command and the first scheduled action.
 const START_DELAY_US: u64 = 500_000;
 
+/// `scenario` has only the phases to run, and `phases` is their position in the workers' scenario.
 async fn run_phases(
     scenario: &Scenario,
+    phases: Range<usize>,
     options: &Options,
     fleet: &mut Fleet,
     mut monitor: ResourceMonitor,
@@ -233,7 +236,7 @@ async fn run_phases(
     on_event: RunEventSink<'_>,
 ) -> Result<LoadResults> {
     let at_us = clock.now_us() + START_DELAY_US;
-    fleet.broadcast(&CoordinatorMessage::Go { at_us }).await?;
+    fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await?;
     on_event(RunEvent::Begun { lasts_s: scenario.duration_us() as f64 / 1e6 });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
     let (mut collector, mut quiet_workers, mut stopped_s, mut fatal_error) = (Collector::new(scenario, fleet.workers()), 0, None, None);
@@ -283,24 +286,24 @@ fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bo
 }
 
 /// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.
-async fn converge(rooms: usize, fleet: &mut Fleet, results: &mut LoadResults) -> Result<Vec<Outcome>> {
-    fleet.broadcast(&CoordinatorMessage::Heads).await?;
-    let (mut heads, mut responses) = (vec![0; rooms], 0);
+async fn converge(rooms: usize, fleet: &mut Fleet, results: &mut LoadResults, is_checkpoint: bool) -> Result<Vec<Outcome>> {
+    fleet.broadcast(&if is_checkpoint { CoordinatorMessage::SeenHeads } else { CoordinatorMessage::Heads }).await?;
+    let (mut heads, mut responses) = (vec![0_u64; rooms], 0);
     while responses < fleet.workers() {
         match fleet.receive().await? {
             (_, WorkerMessage::Heads(room_heads)) => {
                 responses += 1;
-                room_heads.into_iter().for_each(|(room, head)| heads[room as usize] = head);
+                room_heads.into_iter().for_each(|(room, head)| heads[room as usize] = head.max(heads[room as usize]));
             }
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }
-    fleet.broadcast(&CoordinatorMessage::Converge { heads }).await?;
+    fleet.broadcast(&if is_checkpoint { CoordinatorMessage::Checkpoint { heads } } else { CoordinatorMessage::Converge { heads } }).await?;
     let mut outcomes = Vec::new();
     while outcomes.len() < fleet.workers() as usize {
         match fleet.receive().await? {
             (_, WorkerMessage::Second(second)) => drop(results.collector.add_second(&second, Vec::new)),
-            (_, WorkerMessage::Done(outcome)) => outcomes.push(*outcome),
+            (_, WorkerMessage::Checked(outcome) | WorkerMessage::Done(outcome)) => outcomes.push(*outcome),
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }

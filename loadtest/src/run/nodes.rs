@@ -145,13 +145,14 @@ impl MonitoredNode {
 }
 
 /// Samples the CPU and memory use of all nodes in a run.
+#[derive(Clone)]
 pub struct ResourceMonitor {
     readings: Vec<(MonitoredNode, Reading)>,
     sampled_us: u64,
 }
 
 /// The last reading of a process. Its pid reveals a restart, which would otherwise give a negative CPU time.
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 struct Reading {
     pid: u32,
     cpu_us: u64,

@@ -36,6 +36,7 @@ pub struct Prepared {
     prose: bool,
     /// Whether each user sends `show` for the room of their latest action.
     pub show: bool,
+    pub backoff_max: Option<Duration>,
     api_key: Option<String>,
 }
 
@@ -93,6 +94,7 @@ pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deploy
         target_config,
         prose: scenario.has_action(ActionKind::uses_rest),
         show: false,
+        backoff_max: None,
         api_key,
     })
 }
@@ -102,7 +104,17 @@ impl Prepared {
     pub fn existing(accounts: Vec<TestUser>, rooms: Vec<(RoomId, u64)>, options: &Options) -> Self {
         let target_config =
             TargetConfig { nodes: options.addresses.clone(), together: false, sources: Some(0), trust: options.trust.clone() };
-        Self { accounts, prefix: String::new(), created_at: Instant::now(), rooms, target_config, prose: true, show: false, api_key: None }
+        Self {
+            accounts,
+            prefix: String::new(),
+            created_at: Instant::now(),
+            rooms,
+            target_config,
+            prose: true,
+            show: false,
+            backoff_max: None,
+            api_key: None,
+        }
     }
 
     /// Renews the tokens if preparing a cluster took long. Otherwise many first connections would be rejected.
@@ -115,6 +127,11 @@ impl Prepared {
                 .await?;
         }
         Ok(())
+    }
+
+    /// Frees the accounts once every worker has its job.
+    pub(super) fn release_accounts(&mut self) {
+        self.accounts = Vec::new();
     }
 
     pub fn job(&self, scenario: &Scenario, options: &Options, worker: u32, workers: u32, epoch_us: u64) -> Job {
@@ -133,6 +150,7 @@ impl Prepared {
             converge_us: options.converge.as_micros() as u64,
             prose: self.prose,
             show: self.show,
+            backoff_max: self.backoff_max,
             api_key: self.api_key.clone(),
         }
     }

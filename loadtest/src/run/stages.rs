@@ -1,5 +1,7 @@
 //! The stages of a run after preparation: connect, apply the load, verify. A benchmark can take measurements between them.
 
+use std::ops::Range;
+
 use anyhow::{Context, Result};
 
 use super::build_report::{api_version, build_report, write_faults};
@@ -35,6 +37,8 @@ pub struct Connected<'a> {
 pub struct Loaded<'a> {
     setup: Setup<'a>,
     fleet: Fleet,
+    /// The scenario with only the phases that ran.
+    scenario: Scenario,
     results: LoadResults,
 }
 
@@ -42,7 +46,7 @@ impl<'a> Connected<'a> {
     pub async fn new(
         scenario: &'a Scenario,
         options: &'a Options,
-        prepared: Prepared,
+        mut prepared: Prepared,
         started_us: u64,
         on_event: RunEventSink<'a>,
     ) -> Result<Self> {
@@ -55,28 +59,54 @@ impl<'a> Connected<'a> {
         let monitor = ResourceMonitor::new(&options.nodes);
         let fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Wanted(instruction)));
         let mut fleet = options.stop.cancel_on_request(fleet).await?;
+        prepared.release_accounts();
         options.stop.cancel_on_request(wait_until_connected(&mut fleet, scenario.people.users, on_event)).await?;
         Ok(Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, fleet, monitor })
     }
 
     /// Runs all phases and waits for the responses.
     pub async fn load(self) -> Result<Loaded<'a>> {
+        let phases = 0..self.setup.scenario.phase.len();
+        self.load_phases(phases).await
+    }
+
+    /// Runs some of the phases. The times of faults count from the first of these.
+    pub async fn load_phases(self, phases: Range<usize>) -> Result<Loaded<'a>> {
         let Self { setup, mut fleet, monitor } = self;
+        let scenario = Scenario { phase: setup.scenario.phase[phases.clone()].to_vec(), ..setup.scenario.clone() };
         let lock_times = LockTimes::start(&setup.options.nodes).await;
-        let results = run_phases(setup.scenario, setup.options, &mut fleet, monitor, setup.clock, setup.on_event).await?;
+        let results = run_phases(&scenario, phases, setup.options, &mut fleet, monitor, setup.clock, setup.on_event).await?;
         lock_times.print().await;
-        Ok(Loaded { setup, fleet, results })
+        Ok(Loaded { setup, fleet, scenario, results })
     }
 }
 
-impl Loaded<'_> {
+impl<'a> Loaded<'a> {
+    /// Verifies all deliveries so far and a sample of the histories, and keeps the users connected for further phases. The report's
+    /// latencies cover the phases that just ran, and its integrity counts cover the whole run.
+    pub async fn checkpoint(self) -> Result<(RunReport, Connected<'a>)> {
+        let Self { setup, mut fleet, scenario, mut results } = self;
+        if let Some(error) = results.fatal_error.take() {
+            return Err(error);
+        }
+        (setup.on_event)(RunEvent::Converging);
+        let outcomes = converge(setup.prepared.rooms.len(), &mut fleet, &mut results, true).await?;
+        let sampled = outcomes.iter().map(|outcome| outcome.rooms_audited.len()).sum();
+        let monitor = results.monitor.clone();
+        let mut report = build_report(&scenario, setup.options, results, outcomes, sampled, setup.started_us);
+        report.server.version = setup.options.nodes.first().and_then(MonitoredNode::version).map(str::to_owned);
+        report.elapsed_s = setup.clock.now_us() as f64 / 1e6;
+        report.judge(&scenario.threshold);
+        Ok((report, Connected { setup, fleet, monitor }))
+    }
+
     /// Waits for all deliveries, audits every room and judges the run.
     pub async fn verify(self) -> Result<RunReport> {
-        let Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, mut fleet, mut results } = self;
+        let Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, mut fleet, mut results, .. } = self;
         on_event(RunEvent::Converging);
         let outcomes = match results.fatal_error.take() {
             Some(error) => Err(error),
-            None => converge(prepared.rooms.len(), &mut fleet, &mut results).await,
+            None => converge(prepared.rooms.len(), &mut fleet, &mut results, false).await,
         };
         drop(fleet);
         // Partial results are still reported, which matters most when a node crashed.

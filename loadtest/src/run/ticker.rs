@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 
 use tokio::sync::mpsc;
 
-use crate::plan::{Plan, PlannedAction};
+use crate::plan::PlannedAction;
 
 /// The number of batches that may queue up for a lagging worker.
 const BATCHES_MAX: usize = 1_024;
@@ -19,7 +19,7 @@ pub struct Ticker {
 }
 
 impl Ticker {
-    pub fn start(plan: Plan, start: Instant) -> Self {
+    pub fn start(plan: impl Iterator<Item = PlannedAction> + Send + 'static, start: Instant) -> Self {
         let (sender, batches) = mpsc::channel(BATCHES_MAX);
         thread::spawn(move || tick(plan, start, &sender));
         Self { batches }
@@ -35,7 +35,7 @@ impl Ticker {
     }
 }
 
-fn tick(plan: Plan, start: Instant, sender: &mpsc::Sender<Vec<PlannedAction>>) {
+fn tick(plan: impl Iterator<Item = PlannedAction>, start: Instant, sender: &mpsc::Sender<Vec<PlannedAction>>) {
     let mut plan = plan.peekable();
     while let Some(first) = plan.next() {
         let due = start + Duration::from_micros(first.at_us);
@@ -56,6 +56,7 @@ fn tick(plan: Plan, start: Instant, sender: &mpsc::Sender<Vec<PlannedAction>>) {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::plan::Plan;
     use crate::scenario::Scenario;
 
     #[tokio::test]

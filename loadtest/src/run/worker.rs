@@ -3,13 +3,14 @@
 
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use schema::wire::Format;
 use tokio::sync::{Semaphore, mpsc};
-use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
+use tokio::time::{Instant, MissedTickBehavior, interval};
 
 use super::account::Accounts;
 use super::accounting::Accounting;
@@ -44,6 +45,8 @@ struct Worker {
     start_us: u64,
     seconds: u32,
     cpu_us: u64,
+    /// Each room's head at the last checkpoint.
+    checked_heads: Vec<u64>,
 }
 
 /// Runs a job and reports any failure to the coordinator.
@@ -66,17 +69,18 @@ fn format(scenario: &Scenario, user: u32) -> Format {
 }
 
 impl Worker {
-    fn new(job: Job, outgoing: mpsc::Sender<WorkerMessage>) -> Result<Self> {
+    fn new(mut job: Job, outgoing: mpsc::Sender<WorkerMessage>) -> Result<Self> {
         let plan = Plan::for_worker(&job.scenario, job.worker, job.workers);
         let recorder = match &job.history {
             Some(folder) => Recorder::worker(folder, job.worker).context("cannot write the history")?,
             None => Recorder::disabled(),
         };
+        let targets = job.places.build()?;
         let shared = Rc::new(Shared {
-            targets: job.places.build()?,
+            targets: targets.clone(),
             accounting: RefCell::new(Accounting { prose: job.prose, ..Accounting::new(&job.rooms, ENTRIES_MAX) }),
             clock: RunClock::since(job.epoch_us),
-            accounts: Accounts::new(job.accounts.clone()),
+            accounts: Accounts::new(std::mem::take(&mut job.accounts), targets),
             recorder: RefCell::new(recorder),
             connect_permits: Semaphore::new(job.connecting_max as usize),
             connections: Cell::new(0),
@@ -84,20 +88,21 @@ impl Worker {
         });
         let population = plan.population();
         let targets = &shared.targets;
-        let own_accounts: HashMap<_, _> = job.accounts.iter().map(|(number, account)| (*number, account)).collect();
         let users = plan.users().map(|number| {
             let account = population.account(number);
-            let credentials = own_accounts[&account];
+            let credentials = shared.accounts.get(account);
             let rooms: Vec<_> = population.rooms_of(number).iter().map(|room| (*room, job.rooms[*room as usize].0)).collect();
             let recording = job.history.is_some();
             let (user, device) = (credentials.tokens.user, credentials.device);
             let mut core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
             core.shown = job.show.then(|| plan.first_shown_room(number)).flatten();
+            core.backoff_max = job.backoff_max.unwrap_or(core.backoff_max);
             (number, User::new(core, targets.for_user(population, number), account))
         });
         let users = users.collect();
         let product = ProductActions::new(&job, Rc::clone(&shared));
-        Ok(Self { job, plan: Some(plan), users, shared, product, outgoing, start_us: 0, seconds: 0, cpu_us: own::cpu_us() })
+        let checked_heads = job.rooms.iter().map(|(_, head)| *head).collect();
+        Ok(Self { job, plan: Some(plan), users, shared, product, outgoing, start_us: 0, seconds: 0, cpu_us: own::cpu_us(), checked_heads })
     }
 
     async fn send(&self, message: WorkerMessage) -> Result<()> {
@@ -109,17 +114,18 @@ impl Worker {
         let extra_permits = self.job.reconnecting_max.saturating_sub(self.job.connecting_max);
         self.shared.connect_permits.add_permits(extra_permits as usize);
         self.send(WorkerMessage::Connected).await?;
-        let command = commands.recv().await.context("the coordinator disconnected")?;
-        let CoordinatorMessage::Go { at_us } = command else { bail!("the run has not started") };
-        self.start_us = at_us;
-        let plan = self.plan.take().context("the run has already started")?;
-        let mut ticker = Ticker::start(plan, self.shared.clock.at(at_us));
-        self.run_phases(&mut ticker, commands).await?;
         let heads = loop {
             match commands.recv().await.context("the coordinator disconnected")? {
+                CoordinatorMessage::Go { at_us, phases } => self.run_phases(at_us, phases, commands).await?,
                 CoordinatorMessage::Heads => self.send(WorkerMessage::Heads(audit::heads(&self.job, &self.shared).await?)).await?,
+                CoordinatorMessage::SeenHeads => {
+                    let head = |room| (room, self.shared.accounting.borrow().ledger.last_seq(room));
+                    let heads = (0..self.job.rooms.len() as u32).map(head).collect();
+                    self.send(WorkerMessage::Heads(heads)).await?;
+                }
+                CoordinatorMessage::Checkpoint { heads } => self.checkpoint(heads).await?,
                 CoordinatorMessage::Converge { heads } => break heads,
-                CoordinatorMessage::Go { .. } | CoordinatorMessage::Cut { .. } | CoordinatorMessage::Stop => {}
+                CoordinatorMessage::Cut { .. } | CoordinatorMessage::Stop => {}
             }
         };
         self.converge(&heads).await?;
@@ -159,11 +165,22 @@ impl Worker {
     }
 
     /// Runs the phases and then waits for outstanding responses, reporting statistics every second.
-    async fn run_phases(&mut self, ticker: &mut Ticker, commands: &mut mpsc::Receiver<CoordinatorMessage>) -> Result<()> {
-        let start = Instant::from_std(self.shared.clock.at(self.start_us));
+    async fn run_phases(&mut self, at_us: u64, phases: Range<usize>, commands: &mut mpsc::Receiver<CoordinatorMessage>) -> Result<()> {
+        let start_of = |phase: usize| self.job.scenario.phase[..phase].iter().map(|phase| phase.lasts.us()).sum::<u64>();
+        let (from_us, to_us) = (start_of(phases.start), start_of(phases.end));
+        let plan = self.plan.take().unwrap_or_else(|| Plan::for_worker(&self.job.scenario, self.job.worker, self.job.workers));
+        let actions = plan
+            .skip_while(move |action| action.at_us < from_us)
+            .take_while(move |action| action.at_us < to_us)
+            .map(move |action| PlannedAction { at_us: action.at_us - from_us, ..action });
+        let mut ticker = Ticker::start(actions, self.shared.clock.at(at_us));
+        self.start_us = at_us;
+        self.seconds = 0;
+        self.cpu_us = own::cpu_us();
+        let start = Instant::from_std(self.shared.clock.at(at_us));
         let mut second_timer = tokio::time::interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
         second_timer.set_missed_tick_behavior(MissedTickBehavior::Burst);
-        let mut end = start + Duration::from_micros(self.job.scenario.duration_us());
+        let mut end = start + Duration::from_micros(to_us - from_us);
         let (response_timeout, mut is_plan_done) = (Duration::from_micros(self.job.converge_us), false);
         let mut poll_timer = interval(Duration::from_millis(50));
         loop {
@@ -178,7 +195,7 @@ impl Worker {
                         (is_plan_done, end) = (true, Instant::now().min(end));
                         ticker.stop();
                     }
-                    CoordinatorMessage::Go { .. } | CoordinatorMessage::Heads | CoordinatorMessage::Converge { .. } => bail!("the run is in progress"),
+                    _ => bail!("the run is in progress"),
                 },
                 _ = second_timer.tick() => self.report_second().await?,
                 _ = poll_timer.tick(), if is_plan_done => {
@@ -220,7 +237,7 @@ impl Worker {
     }
 
     fn unanswered(&self) -> u64 {
-        self.users.values().map(|user| user.core().in_flight() as u64).sum::<u64>() + self.product.in_flight.get()
+        self.shared.accounting.borrow().in_flight + self.product.in_flight.get()
     }
 
     async fn report_second(&mut self) -> Result<()> {
@@ -232,14 +249,41 @@ impl Worker {
         self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
     }
 
+    /// Waits until every device is connected and has reached `heads`. Returns how many had not when the time ran out.
+    async fn wait_until_settled(&self, heads: &[u64]) -> u64 {
+        let deadline = Instant::now() + Duration::from_micros(self.job.converge_us);
+        let mut waiting: Vec<_> = self.users.values().collect();
+        loop {
+            waiting.retain(|user| !user.core().is_settled(heads));
+            if waiting.is_empty() || Instant::now() >= deadline {
+                return waiting.len() as u64;
+            }
+            tokio::time::sleep(Duration::from_millis(10 + waiting.len() as u64 / 20)).await;
+        }
+    }
+
+    /// Verifies the deliveries so far, and a sample of the histories that have grown. A device that is behind may still catch up in a
+    /// later phase, so it is no violation.
+    async fn checkpoint(&mut self, heads: Vec<u64>) -> Result<()> {
+        let unsettled = self.wait_until_settled(&heads).await;
+        self.report_second().await?;
+        self.users.values().for_each(|user| user.checkpoint(&self.shared));
+        let grown = (0..heads.len() as u32).filter(|room| heads[*room as usize] > self.checked_heads[*room as usize]);
+        let audited = audit::audit_sample(&self.job, grown, &self.shared).await;
+        let mut outcome = self.outcome(&heads, self.unanswered());
+        outcome.receivers -= unsettled;
+        outcome.unfinished = (unsettled > 0).then(|| "not all users are connected and up to date".to_owned());
+        match audited {
+            Ok(rooms) => outcome.rooms_audited = rooms,
+            Err(error) => outcome.unfinished = Some(format!("{error:#}")),
+        }
+        self.checked_heads = heads;
+        self.send(WorkerMessage::Checked(Box::new(outcome))).await
+    }
+
     /// Waits until every device has reached `heads`. On timeout, records a violation for each one that has not.
     async fn converge(&mut self, heads: &[u64]) -> Result<()> {
-        let settled = async {
-            while !self.users.values().all(|user| user.core().is_settled(heads)) {
-                tokio::time::sleep(Duration::from_millis(10)).await;
-            }
-        };
-        if timeout(Duration::from_micros(self.job.converge_us), settled).await.is_err() {
+        if self.wait_until_settled(heads).await > 0 {
             let mut accounting = self.shared.accounting.borrow_mut();
             for user in self.users.values() {
                 let core = user.core();
@@ -267,6 +311,11 @@ impl Worker {
         let rooms_audited = audit::audit(&self.job, &self.users.keys().copied().collect::<Vec<_>>(), &self.shared).await?;
         let recorder = std::mem::take(&mut *self.shared.recorder.borrow_mut());
         recorder.finish().context("cannot write the complete history")?;
+        ensure!(!self.users.is_empty(), "a worker has no users; use fewer workers");
+        self.send(WorkerMessage::Done(Box::new(Outcome { rooms_audited, ..self.outcome(heads, unknown) }))).await
+    }
+
+    fn outcome(&self, heads: &[u64], unknown: u64) -> Outcome {
         let (mut due, mut delivered) = (0, 0);
         for user in self.users.values() {
             for (room, base, received) in user.core().room_progress() {
@@ -274,13 +323,8 @@ impl Worker {
                 delivered += received.saturating_sub(base);
             }
         }
-        let (violations, counts, uncompared) = {
-            let mut accounting = self.shared.accounting.borrow_mut();
-            (std::mem::take(&mut accounting.ledger.violations), accounting.counts, accounting.ledger.uncompared)
-        };
-        let receivers = self.users.len() as u64;
-        ensure!(receivers > 0, "a worker has no users; use fewer workers");
-        let outcome = Outcome { counts, unknown, due, delivered, receivers, uncompared, rooms_audited, offences: violations };
-        self.send(WorkerMessage::Done(Box::new(outcome))).await
+        let Accounting { counts, ledger, .. } = &*self.shared.accounting.borrow();
+        let (receivers, offences) = (self.users.len() as u64, ledger.violations.clone());
+        Outcome { counts: *counts, unknown, due, delivered, receivers, uncompared: ledger.uncompared, offences, ..Outcome::default() }
     }
 }

@@ -13,6 +13,7 @@ use schema::rest::Tokens;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
+pub(crate) use provision::add_all;
 pub use provision::provision;
 pub use rooms::create_rooms;
 pub use sign_up::sign_up;

@@ -9,7 +9,7 @@ use schema::client::RoomCommand;
 use schema::{RoomId, UserId};
 
 use super::{OnProgress, SETUP_TIMEOUT, TestUser, source};
-use crate::client::{Client, Error, Outcome, Target};
+use crate::client::{Client, Error, Outcome, Settings, Start, Target};
 use crate::history::{Clock, Recorder};
 
 /// Maximum members in the create request. Further members are invited in batches of this size.
@@ -32,7 +32,8 @@ pub async fn create_rooms(
         let done = &done;
         async move {
             let from = Target { source: sources.map(|first| source(first, owner as u32)), ..target };
-            let client = Arc::new(Client::start(users[owner].settings(from), clock, Recorder::disabled()));
+            let client =
+                Arc::new(Client::start(Settings { start: Start::Head, ..users[owner].settings(from) }, clock, Recorder::disabled()));
             let mut created = Vec::new();
             for number in numbers {
                 let members: Vec<_> = rooms[number][1..].iter().map(|index| users[*index].tokens.user).collect();

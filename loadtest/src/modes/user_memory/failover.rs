@@ -1,33 +1,43 @@
 //! `hubbub-bench user-memory --failover`: fills one cluster with users, then kills a node while they post.
 //!
-//! Users connect in batches, each a run of its own with fresh tokens and with rooms that span the nodes. When time or memory runs out,
-//! the complete batches go on to the failover.
+//! When time or memory runs out, the complete batches go on. Each stage (hold, kill, join) is verified and printed when it ends, and the
+//! next one runs even if it failed.
 
+use std::ops::Range;
+use std::path::Path;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
-use futures_util::future::try_join_all;
+use anyhow::{Context, Result};
+use futures_util::future::{join_all, try_join_all};
+use futures_util::stream::{self, FuturesUnordered, StreamExt};
+use schema::RoomId;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::batches::{self, Batch, WORKERS_PER_BATCH, first_target};
+use super::hold;
 use super::monitor::Monitor;
-use super::{USERS_PER_NODE, hold};
-use crate::client::{Client, Target, Trust};
+use super::results::{Results, figure};
+use crate::client::Client;
 use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
+use crate::modes::output;
 use crate::modes::run::BuiltInOptions;
-use crate::plan::Population;
 use crate::realistic;
-use crate::report::{Figure, Integrity, RunReport};
-use crate::run::{self, Connected, MonitoredNode, Prepared, RunEvent, RunEventSink};
+use crate::report::Figure;
+use crate::report::file::ReportFile;
+use crate::run::{self, Connected, MonitoredNode, RunEvent, RunEventSink};
 use crate::scenario::{Scenario, Span};
-use crate::users::create_rooms;
 use crate::view::View;
 
-/// A single worker would be a thread, and share this process's open-file limit.
-const WORKERS_PER_BATCH: u32 = 2;
 /// Enough that the killed node almost certainly owns some.
 const PROBE_ROOMS_PER_NODE: usize = 8;
-const PROBE_TIMEOUT: Duration = Duration::from_secs(120);
+/// Limits each wait of a stage: for the probe's posts, the new node, the users' responses and their deliveries.
+const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
+const CONCURRENT_DATASETS: usize = 3;
+const CONNECT_ATTEMPTS: u32 = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(10);
+/// How long a stage's traffic runs before its node is added.
+const JOIN_DELAY: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Debug, clap::Args)]
 #[group(id = "failover_options")]
@@ -62,7 +72,7 @@ impl Options {
             }
         }
         if let Some(duration) = self.hold {
-            hold::insert_phase(&mut scenario, duration);
+            hold::insert_phases(&mut scenario, duration);
         }
         Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
     }
@@ -88,138 +98,167 @@ pub async fn execute(
     let on_event = |event| view.on_event(event);
     let mut targets = stop.cancel_on_request(TargetNodes::prepare(&node, "crowd")).await?;
     targets.options.trust = trust;
-    let report = tokio::select! {
-        report = measure(scenario, options, &targets.options, &monitor, connect_timeout, &on_event) => {
-            report.with_context(|| monitor.to_string())?
-        }
-        reason = monitor.memory_shortage(1) => bail!("{monitor}: stopped because {reason}"),
-        () = stop.requested() => bail!("{monitor}: interrupted"),
+    targets.options.converge = RECOVERY_TIMEOUT;
+    let mut results = Results::default();
+    let json = output.json.as_deref();
+    let run = Run { scenario, settings: options, cluster: &targets.options, monitor: &monitor, connect_timeout, json, on_event: &on_event };
+    let failure = tokio::select! {
+        result = run.measure(&mut results) => result.err().map(|error| format!("{error:#}")),
+        reason = monitor.memory_shortage(1) => Some(format!("stopped because {reason}")),
+        () = stop.requested() => Some("interrupted".to_owned()),
     };
+    failure.into_iter().for_each(|reason| results.fail(reason));
     drop(view);
-    output.finish(&report)
+    output.finish(&results.report().with_context(|| monitor.to_string())?)
 }
 
-/// Returns the report of the first batch with the worst result. Its headline results cover all batches.
-async fn measure(
-    scenario: &Scenario,
-    settings: &Options,
-    cluster: &run::Options,
-    monitor: &Monitor,
-    connect_timeout: Duration,
-    on_event: RunEventSink<'_>,
-) -> Result<RunReport> {
-    let (victim, survivors) = cluster.nodes.split_last().context("the cluster has no nodes")?;
-    let user = survivors[0].create_users("probe", 1, &|_| {}).await?.remove(0);
-    let probe = Client::start(user.settings(first_target(cluster)?), Clock::start(), Recorder::disabled());
-    let rooms = try_join_all((0..cluster.nodes.len() * PROBE_ROOMS_PER_NODE).map(|_| probe.create_group("probe", Vec::new())));
-    let rooms = timeout(PROBE_TIMEOUT, rooms).await.context("the cluster is too slow to create rooms")??;
-
-    let (batches, mut connected) = (split(scenario, cluster, survivors), Vec::new());
-    let connect_all = async {
-        for (number, (scenario, options)) in batches.iter().enumerate() {
-            connected.push(connect(number, scenario, options, settings.active, if number == 0 { on_event } else { &|_| {} }).await?);
-            monitor.add(scenario.people.users);
-            on_event(RunEvent::Wanted(monitor.to_string()));
-        }
-        anyhow::Ok(())
-    };
-    let limit = tokio::select! {
-        result = connect_all => result.map_or_else(|error| format!("{error:#}"), |()| "all users connected".to_owned()),
-        () = sleep(connect_timeout.saturating_sub(monitor.elapsed())) => "--connect-timeout expired".to_owned(),
-        // The second reserve is for the failover.
-        reason = monitor.memory_shortage(2) => reason,
-    };
-    ensure!(!connected.is_empty(), "{limit}");
-    let is_complete = connected.len() == batches.len();
-
-    let kill = async {
-        let elections = hold::count_elections(&survivors[0], scenario.fault[0].at.duration()).await;
-        let killed_at = Instant::now();
-        victim.process().await?.kill()?;
-        let posts = timeout(PROBE_TIMEOUT, try_join_all(rooms.iter().map(|room| probe.post(*room, "probe")))).await;
-        let seconds = killed_at.elapsed().as_secs_f64();
-        let is_served = matches!(posts, Ok(Ok(_)));
-        let detail = format!("{} of {} rooms acknowledged a post", if is_served { "all" } else { "not all" }, rooms.len());
-        on_event(RunEvent::Wanted(format!("{limit}; {seconds:.2} s after the kill, {detail}")));
-        let mut figures = vec![figure("failover", seconds, "s", detail)];
-        if settings.hold.is_none() {
-            return anyhow::Ok((is_served, figures));
-        }
-        figures.extend(elections.map(|count| figure("elections", count, "terms", "before the kill".to_owned())));
-        let (has_joined, join) = add_node(cluster).await?;
-        figures.push(join);
-        Ok((is_served && has_joined, figures))
-    };
-    let (loaded, (is_served, mut figures)) = tokio::try_join!(try_join_all(connected.into_iter().map(Connected::load)), kill)?;
-
-    // Verifying a batch closes its connections. Closing all at once would starve the audits.
-    let (all, mut reports) = (loaded.len() as u32, Vec::new());
-    for (done, batch) in (1..).zip(loaded) {
-        reports.push(batch.verify().await?);
-        on_event(RunEvent::Preparing { what: "verifying batches", done, all });
-    }
-    let sum = |count: fn(&Integrity) -> u64| reports.iter().map(|report| count(&report.integrity)).sum::<u64>();
-    let (acked, asked, delivered, due) = (sum(|it| it.acked), sum(|it| it.asked), sum(|it| it.delivered), sum(|it| it.due));
-    let detail = format!("{acked} of {asked} posts acknowledged; {delivered} of {due} deliveries");
-    let verified = figure("verified", sum(|it| it.receivers) as f64, "connections", format!("{monitor}; {limit}"));
-    let violations = sum(|it| it.lost + it.doubled + it.reordered + it.unauthorised + it.wrong);
-    figures.insert(0, Figure { less_is_better: false, ..verified });
-    figures.push(figure("integrity", violations as f64, "violations", detail));
-    let held = hold::deliveries(&reports);
-    if !held.is_empty() {
-        figures.push(figure("delivery p99", held.at(0.99) as f64 / 1e3, "ms", format!("{} deliveries during the hold", held.count())));
-    }
-    let worst = reports.into_iter().rev().max_by_key(|report| report.exit_code).context("no batch was verified")?;
-    Ok(RunReport { figures, exit_code: worst.exit_code.max(u8::from(!is_complete || !is_served)), ..worst })
-}
-
-/// A node that fails to join is a result, so that the batches are still verified.
-async fn add_node(cluster: &run::Options) -> Result<(bool, Figure)> {
-    let started = Instant::now();
-    let joined = cluster.group.as_ref().context("the nodes do not form a cluster")?.add_node().await;
-    let detail = joined.as_ref().map_or_else(|error| format!("the new node failed: {error:#}"), |()| "until a new node was ready".into());
-    Ok((joined.is_ok(), figure("join", started.elapsed().as_secs_f64(), "s", detail)))
-}
-
-fn first_target(options: &run::Options) -> Result<Target> {
-    let tls = options.trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
-    Ok(Target { tls, ..Target::new(options.addresses[0]) })
-}
-
-fn figure(name: &str, value: f64, unit: &str, detail: String) -> Figure {
-    Figure { name: name.to_owned(), value, unit: unit.to_owned(), less_is_better: true, detail }
-}
-
-fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[MonitoredNode]) -> Vec<(Scenario, run::Options)> {
-    let count = scenario.people.users.div_ceil(WORKERS_PER_BATCH * USERS_PER_NODE);
-    let batch = |(number, node): (u32, &MonitoredNode)| {
-        let mut scenario = Scenario { fault: Vec::new(), seed: scenario.seed.wrapping_add(number.into()), ..scenario.clone() };
-        scenario.about = format!("batch {} of {count}; the headline results cover all batches", number + 1);
-        let share = |total: u32| (total + number) / count;
-        scenario.people.accounts = Some(share(scenario.people.accounts()).max(scenario.rooms[0].members));
-        scenario.people.users = share(scenario.people.users);
-        scenario.rooms[0].count = share(scenario.rooms[0].count).max(1);
-        let mut options = run::Options { nodes: vec![node.clone()], ..cluster.clone() };
-        // Each batch creates its rooms through a different node.
-        options.addresses[..survivors.len()].rotate_left(number as usize % survivors.len());
-        (scenario, options)
-    };
-    (0..count).zip(survivors.iter().cycle()).map(batch).collect()
-}
-
-async fn connect<'a>(
-    number: usize,
+struct Run<'a> {
     scenario: &'a Scenario,
-    options: &'a run::Options,
-    is_active: bool,
+    settings: &'a Options,
+    cluster: &'a run::Options,
+    monitor: &'a Monitor,
+    connect_timeout: Duration,
+    json: Option<&'a Path>,
     on_event: RunEventSink<'a>,
-) -> Result<Connected<'a>> {
-    let users = options.nodes[0].create_users(&format!("load-{number}-"), scenario.people.accounts(), &|_| {}).await?;
-    let members: Vec<Vec<_>> =
-        Population::of(scenario).rooms.iter().map(|room| room.members.iter().map(|n| *n as usize).collect()).collect();
-    let rooms = create_rooms(first_target(options)?, None, &users, &members, &|_| {}).await?;
-    let mut prepared = Prepared::existing(users, rooms, options);
-    prepared.target_config.together = true;
-    prepared.show = is_active;
-    Connected::new(scenario, options, prepared, run::unix_us(), on_event).await
+}
+
+/// What a stage measured besides the users' traffic, and whether that succeeded.
+type Measurement = (Option<Figure>, Result<()>);
+
+impl Run<'_> {
+    fn print(&self, text: String) {
+        (self.on_event)(RunEvent::Wanted(text));
+    }
+
+    async fn measure(&self, results: &mut Results) -> Result<()> {
+        let (victim, survivors) = self.cluster.nodes.split_last().context("the cluster has no nodes")?;
+        let user = survivors[0].create_users("probe", 1, &|_| {}).await?.remove(0);
+        let probe = Client::start(user.settings(first_target(self.cluster)?), Clock::start(), Recorder::disabled());
+        let rooms = try_join_all((0..self.cluster.nodes.len() * PROBE_ROOMS_PER_NODE).map(|_| probe.create_group("probe", Vec::new())));
+        let rooms = timeout(RECOVERY_TIMEOUT, rooms).await.context("the cluster is too slow to create rooms")??;
+
+        let (batches, mut connected) = (batches::split(self.scenario, self.cluster, survivors), Vec::new());
+        let limit = tokio::select! {
+            result = self.connect_all(&batches, &mut connected) => result.err().map(|error| format!("{error:#}")),
+            () = sleep(self.connect_timeout.saturating_sub(self.monitor.elapsed())) => Some("--connect-timeout expired".to_owned()),
+            // The second reserve is for the failover.
+            reason = self.monitor.memory_shortage(2) => Some(reason),
+        };
+        limit.into_iter().for_each(|reason| results.fail(format!("not all users connected: {reason}")));
+        if connected.is_empty() {
+            return Ok(());
+        }
+
+        let (phases, kill_at) = (&self.scenario.phase, self.scenario.fault[0].at.duration());
+        if self.settings.hold.is_none() {
+            let kill = self.kill(victim, kill_at, probe, &rooms);
+            return self.stage("kill", 0..phases.len(), kill, &mut connected, results).await;
+        }
+        let join_phase = phases.len() - 1;
+        let kill_phase = join_phase - 1;
+        let held: Duration = phases[..kill_phase].iter().map(|phase| phase.lasts.duration()).sum();
+        let elections = async {
+            let count = hold::count_elections(&survivors[0], held).await;
+            (count.map(|count| figure("elections", count, "terms", "during the hold".to_owned())), Ok(()))
+        };
+        self.stage("hold", 0..kill_phase, elections, &mut connected, results).await?;
+        let kill = self.kill(victim, kill_at.saturating_sub(held), probe, &rooms);
+        self.stage("kill", kill_phase..join_phase, kill, &mut connected, results).await?;
+        self.stage("join", join_phase..phases.len(), self.add_node(), &mut connected, results).await
+    }
+
+    /// Creates accounts and rooms before anyone connects, because heartbeats then take a growing share of the CPU time. That stops after
+    /// half of `--connect-timeout`, so that some users connect in any case.
+    async fn connect_all<'b>(&'b self, batches: &'b [Batch], connected: &mut Vec<Connected<'b>>) -> Result<()> {
+        let early = batches.iter().take_while(|_| self.monitor.elapsed() < self.connect_timeout / 2);
+        let mut created = stream::iter(early).map(Batch::create_dataset).buffered(CONCURRENT_DATASETS);
+        let mut datasets = Vec::new();
+        while let Some(dataset) = created.next().await {
+            let state = dataset.as_ref().map_or_else(|error| format!("postponed: {error:#}"), |_| "created".to_owned());
+            datasets.push(dataset.ok());
+            let (done, seconds) = (datasets.len(), self.monitor.elapsed().as_secs());
+            self.print(format!("after {seconds} s, the accounts and rooms of batch {done} of {} were {state}", batches.len()));
+        }
+        datasets.resize_with(batches.len(), || None);
+        for (batch, mut dataset) in batches.iter().zip(datasets) {
+            let on_event: RunEventSink<'b> = if connected.is_empty() { self.on_event } else { &|_| {} };
+            for attempt in 1..=CONNECT_ATTEMPTS {
+                match batch.connect(&mut dataset, self.settings.active, on_event).await {
+                    Ok(users) => {
+                        connected.push(users);
+                        break;
+                    }
+                    Err(error) if attempt == CONNECT_ATTEMPTS => return Err(error),
+                    Err(error) => self.print(format!("retrying a batch: {error:#}")),
+                }
+                sleep(RETRY_DELAY).await;
+            }
+            self.monitor.add(batch.scenario.people.users);
+            self.print(self.monitor.to_string());
+        }
+        Ok(())
+    }
+
+    /// Runs `phases` and `measurement` together, and verifies every batch. A batch whose workers failed leaves `connected`.
+    async fn stage(
+        &self,
+        name: &str,
+        phases: Range<usize>,
+        measurement: impl Future<Output = Measurement>,
+        connected: &mut Vec<Connected<'_>>,
+        results: &mut Results,
+    ) -> Result<()> {
+        let loads = join_all(connected.drain(..).map(|batch| batch.load_phases(phases.clone())));
+        let (loaded, (own, outcome)) = tokio::join!(loads, measurement);
+        outcome.unwrap_or_else(|error| results.fail(format!("{name}: {error:#}")));
+        let mut reports = Vec::new();
+        for checked in join_all(loaded.into_iter().map(|batch| async move { batch?.checkpoint().await })).await {
+            match checked {
+                Ok((report, batch)) => {
+                    reports.push(report);
+                    connected.push(batch);
+                }
+                Err(error) => results.fail(format!("{name}: {error:#}")),
+            }
+        }
+        self.print(results.add_stage(name, reports, Vec::from_iter(own), self.monitor.to_string()));
+        if let (Some(file), Ok(report)) = (self.json, results.report()) {
+            let saved = output::write(file, &serde_json::to_vec_pretty(&ReportFile::from(&report))?);
+            saved.unwrap_or_else(|error| self.print(format!("{error:#}")));
+        }
+        Ok(())
+    }
+
+    /// Kills `victim` after `delay`, and measures the time until each of the probe's rooms has acknowledged a post.
+    async fn kill(&self, victim: &MonitoredNode, delay: Duration, probe: Client, rooms: &[RoomId]) -> Measurement {
+        sleep(delay).await;
+        let (killed_at, mut served) = (Instant::now(), 0);
+        let recovery = async {
+            victim.process().await?.kill()?;
+            let mut posts: FuturesUnordered<_> = rooms.iter().map(|room| probe.post(*room, "probe")).collect();
+            while let Some(posted) = posts.next().await {
+                posted?;
+                served += 1;
+            }
+            anyhow::Ok(())
+        };
+        let outcome = timeout(RECOVERY_TIMEOUT, recovery).await.context("not all rooms were served within two minutes").flatten();
+        let seconds = killed_at.elapsed().as_secs_f64();
+        let detail = format!("{served} of {} rooms acknowledged a post", rooms.len());
+        self.print(format!("{seconds:.2} s after the kill, {detail}"));
+        (Some(figure("failover", seconds, "s", detail)), outcome)
+    }
+
+    /// The new node takes the killed node's client address, so that the users whom the others move can reach it.
+    async fn add_node(&self) -> Measurement {
+        sleep(JOIN_DELAY).await;
+        let started = Instant::now();
+        let join = async {
+            let cluster = self.cluster.group.as_ref().context("the nodes do not form a cluster")?;
+            cluster.add_node_at(self.cluster.addresses.last().copied()).await
+        };
+        let outcome = timeout(RECOVERY_TIMEOUT, join).await.context("the new node was not ready within two minutes").flatten();
+        let detail = if outcome.is_ok() { "until a new node was ready" } else { "until the new node failed" };
+        (Some(figure("join", started.elapsed().as_secs_f64(), "s", detail.to_owned())), outcome)
+    }
 }

@@ -1,8 +1,10 @@
 //! `hubbub-bench user-memory`: measures private memory per user on independent nodes once all actors are passive, then checks delivery.
 
+mod batches;
 mod failover;
 mod hold;
 mod monitor;
+mod results;
 
 use std::cell::OnceCell;
 use std::future::pending;
@@ -50,7 +52,8 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
     let mut node = node::Options { start: true, ..options.node.clone() };
     // Each member of a cluster costs CPU time even when idle, so `--nodes` may ask for fewer.
     if !failover || node.nodes == 1 {
-        node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE));
+        // The survivors of a kill must have room for all users.
+        node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE) + u32::from(*failover));
     }
     node.workers = node.workers.max(node.nodes);
     // The store cache is small so that it is full before users connect and does not count as memory per user. Canaries are off because

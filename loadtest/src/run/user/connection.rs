@@ -112,6 +112,10 @@ impl User {
         self.wakeup.notify_one();
     }
 
+    pub fn checkpoint(&self, shared: &Shared) {
+        self.core.borrow_mut().checkpoint(&mut shared.accounting.borrow_mut());
+    }
+
     /// Ends the run for this user and returns the number of unanswered requests.
     pub fn end(&self, shared: &Shared) -> u64 {
         let mut fx = Effects::default();
@@ -127,14 +131,15 @@ impl User {
         let permit = shared.connect_permits.acquire().await.map_err(|_| Error::Ended)?;
         let timing = Timing { intended_us, actual_us: shared.clock.now_us() };
         let (target, format) = (self.target.get(), self.core().format);
-        let opening = async {
-            // With many users, the token may have aged during the wait for a permit.
+        // Boxed, because the task would otherwise keep the memory of the handshakes for as long as it is connected.
+        let opening = Box::pin(async {
+            // With many users, the token may have aged during the wait for a permit. The timeout must not cancel its renewal.
             let access = shared.accounts.token_valid_for(self.account, target, HELLO_TOKEN_VALIDITY_MIN_S).await?;
-            Ok::<_, Error>((access, Socket::open(target, format).await?))
-        };
-        let opened = tokio::time::timeout(OPEN_TIMEOUT, opening).await;
-        let (access, socket) = opened.map_err(|_| Error::Http("no response within 20 s".to_owned()))??;
-        let (stream, buffer) = socket.into_raw();
+            let opened = tokio::time::timeout(OPEN_TIMEOUT, Socket::open(target, format)).await;
+            let socket = opened.map_err(|_| Error::Http("no response within 20 s".to_owned()))??;
+            Ok::<_, Error>((access, socket.into_raw()))
+        });
+        let (access, (stream, buffer)) = opening.await?;
         let stream = Rc::new(stream);
         self.connection.borrow_mut().stream = Some(Rc::clone(&stream));
         let mut fx = Effects::default();
@@ -142,8 +147,8 @@ impl User {
         self.apply_effects(fx, shared);
         let mut permit = Some(permit);
         let reason = self.run_connection(&stream, Incoming::with_buffer(buffer), shared, &mut permit).await;
-        let was_ready = permit.is_none();
-        if was_ready {
+        let was_ready = self.core().is_ready();
+        if permit.is_none() {
             shared.connections.set(shared.connections.get() - 1);
         }
         {

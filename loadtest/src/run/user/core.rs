@@ -19,6 +19,8 @@ use crate::run::text::Marker;
 
 /// The limit for each kind of request that awaits a response or a connection. Reaching it means that the node is far behind.
 pub const IN_FLIGHT_MAX: usize = 10_000;
+/// Much shorter than the SDK's limit, so that latencies show when the nodes recovered.
+const BACKOFF_MAX: Duration = Duration::from_secs(1);
 
 #[derive(Debug)]
 pub struct Core {
@@ -34,7 +36,7 @@ pub struct Core {
     /// Unordered requests in flight: pages, reads and pings.
     pub(super) queries: HashMap<u32, Query>,
     pub(super) ready: bool,
-    /// Set when a draining node asks the device to reconnect after this delay. No new requests are sent to that node.
+    /// Set when a draining or busy node asks the device to reconnect after this delay. No new requests are sent to that node.
     pub(super) requested_delay: Option<Duration>,
     pub(super) page_max: u16,
     /// `None` if the server sends the heartbeats.
@@ -43,6 +45,8 @@ pub struct Core {
     pub(super) catch_up: Option<CatchUp>,
     /// The index of the room on this user's screen, which follows their actions. With `None` the user never sends `show`.
     pub shown: Option<usize>,
+    /// The longest delay before a reconnect or a retry, unless the node asks for more.
+    pub backoff_max: Duration,
 }
 
 /// When an action was scheduled and when it was performed.
@@ -72,6 +76,8 @@ pub(super) struct Room {
     pub last_own_seq: Option<u64>,
     /// The room's ordinal when this device first saw it.
     pub ordinal: u64,
+    /// Consecutive refusals of the page that fills a gap.
+    pub fill_refusals: u32,
 }
 
 #[derive(Debug)]
@@ -80,6 +86,7 @@ pub(super) struct PendingRequest {
     pub room: usize,
     /// The number in the request's marker, if it has one.
     pub message_number: Option<u32>,
+    pub refusals: u32,
     pub timing: Timing,
 }
 
@@ -108,6 +115,7 @@ impl Core {
             queued: 0,
             last_own_seq: None,
             ordinal: 0,
+            fill_refusals: 0,
         });
         Self {
             number,
@@ -125,6 +133,7 @@ impl Core {
             heartbeat_ms: None,
             catch_up: None,
             shown: None,
+            backoff_max: BACKOFF_MAX,
         }
     }
 
@@ -134,9 +143,9 @@ impl Core {
     pub fn in_flight(&self) -> usize {
         self.pending.len()
     }
-    /// Returns the reconnect delay if the node requested one. It is zero while the user has pending requests.
+    /// Returns the reconnect delay if the node requested one. It is zero for a ready connection with pending requests.
     pub fn reconnect_delay(&self) -> Option<Duration> {
-        self.requested_delay.map(|delay| if self.pending.is_empty() { delay } else { Duration::ZERO })
+        self.requested_delay.map(|delay| if self.pending.is_empty() || !self.ready { delay } else { Duration::ZERO })
     }
     /// Whether a response may still arrive on this connection.
     pub fn awaits_response(&self) -> bool {
@@ -229,7 +238,8 @@ impl Core {
         };
         let cmid = self.cmid(timing.actual_us);
         self.outbox.push(self.rooms[room_index].id, cmid, command);
-        self.pending.insert(cmid, PendingRequest { kind, room: room_index, message_number: number, timing });
+        self.pending.insert(cmid, PendingRequest { kind, room: room_index, message_number: number, refusals: 0, timing });
+        accounting.in_flight += 1;
         accounting.counts.asked += 1;
         self.pump(timing.actual_us, fx);
     }
@@ -298,9 +308,7 @@ impl Core {
         for (_, cmid, seq) in self.outbox.on_disconnect() {
             self.on_committed(cmid, Some(seq), now_us, accounting, fx);
         }
-        for room_index in 0..self.rooms.len() {
-            self.report_skipped(room_index, accounting);
-        }
+        self.report_skipped(RoomCursor::on_disconnect, accounting);
         // Queries are not resent after a disconnect; they count as deferred.
         for (_, query) in self.queries.drain() {
             match query {
@@ -313,21 +321,25 @@ impl Core {
     }
 
     /// Reports the seqs that were skipped on this connection and never arrived late.
-    fn report_skipped(&mut self, room_index: usize, accounting: &mut Accounting) {
-        let room = &mut self.rooms[room_index];
-        for (from, to) in room.cursor.on_disconnect() {
-            for seq in from..=to.min(from + 100) {
-                let description = format!("seq {seq} was not sent to user {}, while the one after {to} was", self.number);
-                accounting.ledger.violations.add(Offending::Lost, room.id, Some(seq), description);
+    fn report_skipped(&mut self, take_holes: fn(&mut RoomCursor) -> Vec<(u64, u64)>, accounting: &mut Accounting) {
+        for room in &mut self.rooms {
+            for (from, to) in take_holes(&mut room.cursor) {
+                for seq in from..=to.min(from + 100) {
+                    let description = format!("seq {seq} was not sent to user {}, while the one after {to} was", self.number);
+                    accounting.ledger.violations.add(Offending::Lost, room.id, Some(seq), description);
+                }
             }
         }
     }
 
+    /// Reports the seqs that were skipped so far. The connection stays in use.
+    pub fn checkpoint(&mut self, accounting: &mut Accounting) {
+        self.report_skipped(RoomCursor::take_holes, accounting);
+    }
+
     /// Ends the run for this user and returns the number of unanswered requests.
     pub fn end(&mut self, accounting: &mut Accounting, fx: &mut Effects) -> u64 {
-        for room_index in 0..self.rooms.len() {
-            self.report_skipped(room_index, accounting);
-        }
+        self.report_skipped(RoomCursor::on_disconnect, accounting);
         let mut unknown: Vec<_> = self.outbox.unanswered().map(|(room, cmid)| RequestKey { room, cmid }).collect();
         unknown.sort();
         let count = unknown.len() as u64;
@@ -340,8 +352,10 @@ impl Core {
     /// Requests the next page of missing events, if one is due.
     pub(super) fn fill(&mut self, room_index: usize, now_us: u64, fx: &mut Effects) {
         let cursor = &mut self.rooms[room_index].cursor;
+        // The events may have arrived since the refusal. The timer must not stay due.
+        cursor.fill_at_us.take_if(|at| *at <= now_us);
         if cursor.needs_page(now_us) {
-            (cursor.filling, cursor.fill_at_us) = (true, None);
+            cursor.filling = true;
             let after = cursor.received();
             self.page(room_index, Some(after), now_us, None, fx);
         }

@@ -330,3 +330,56 @@ fn room_missing_from_ready_is_lost() {
     fixture.receive(ServerEvent::Ready(Ready { rooms: Vec::new(), ..ready(1) }));
     assert_eq!(fixture.violations(), [(Offending::Lost, "user 3 is a member, but `ready` did not list the room")]);
 }
+
+fn busy(id: u32, retry_after_ms: u32) -> ServerEvent {
+    let refusal = schema::server::Refusal::new(id, ErrorCode::Busy);
+    ServerEvent::Error(schema::server::Refusal { retry_after_ms: Some(retry_after_ms), ..refusal })
+}
+
+#[test]
+fn refused_page_leaves_no_timer_due_once_its_events_have_arrived() {
+    let mut fixture = Fixture::new();
+    let event = fixture.message_from_other_user(1);
+    let sent = fixture.receive(ServerEvent::Behind(schema::server::Behind { room: room(), head: 2 }));
+    let [ClientEvent::History(page)] = &sent[..] else { panic!("no page was requested") };
+    fixture.receive(busy(page.id, 10));
+    fixture.receive(ServerEvent::Event(event));
+    let (due_us, mut fx) = (fixture.core.due_us().unwrap(), Effects::default());
+    fixture.core.pump(due_us, &mut fx);
+    assert_eq!((fx.send.len(), fixture.core.due_us()), (0, None));
+}
+
+#[test]
+fn repeated_refusals_back_off_beyond_the_nodes_hint() {
+    let mut fixture = Fixture::new();
+    let mut sent = fixture.act(ActionKind::Post);
+    let delays_ms = [(); 6].map(|()| {
+        fixture.receive(busy(request::parts(&sent[0]).unwrap().0.id, 5));
+        let (due_us, mut fx) = (fixture.core.due_us().unwrap(), Effects::default());
+        fixture.core.pump(due_us, &mut fx);
+        sent = fx.send;
+        (due_us - std::mem::replace(&mut fixture.now_us, due_us)) / 1000
+    });
+    assert_eq!((delays_ms, fixture.accounting.in_flight), ([5, 5, 5, 62, 125, 250], 1));
+}
+
+#[test]
+fn refused_hello_delays_the_reconnect_even_with_pending_requests() {
+    let mut fixture = Fixture::new();
+    fixture.act(ActionKind::Post);
+    fixture.disconnect();
+    fixture.receive(busy(0, 3_000));
+    assert_eq!(fixture.core.reconnect_delay(), Some(Duration::from_secs(3)));
+}
+
+#[test]
+fn checkpoint_reports_a_skipped_event_once() {
+    let mut fixture = Fixture::new();
+    let events = [1, 2, 3].map(|number| fixture.message_from_other_user(number));
+    fixture.receive(ServerEvent::Event(events[0].clone()));
+    fixture.receive(ServerEvent::Event(events[2].clone()));
+    fixture.core.checkpoint(&mut fixture.accounting);
+    assert_eq!(fixture.accounting.ledger.violations.count(Offending::Lost), 1);
+    fixture.disconnect();
+    assert_eq!((fixture.violations().len(), fixture.accounting.ledger.last_seq(0)), (1, 4));
+}

@@ -83,6 +83,11 @@ impl RoomCursor {
     /// Returns the ranges that were skipped on the closed connection and never sent.
     pub fn on_disconnect(&mut self) -> Vec<(u64, u64)> {
         (self.next, self.ahead, self.filling, self.fill_at_us) = (Next::Anything, None, false, None);
+        self.take_holes()
+    }
+
+    /// Returns the ranges that were skipped and have not been sent so far.
+    pub fn take_holes(&mut self) -> Vec<(u64, u64)> {
         std::mem::take(&mut self.holes)
     }
 

@@ -13,7 +13,7 @@ use crate::report::Offending;
 impl User {
     /// Connects, and reconnects until the run ends.
     pub async fn run(self: Rc<Self>, shared: Rc<Shared>) {
-        let mut backoff = ReconnectBackoff::new(shared.clock.now_us());
+        let mut backoff = ReconnectBackoff::new(shared.clock.now_us(), self.core().backoff_max);
         loop {
             let offline_until = self.connection.borrow_mut().offline_until.take();
             if let Some(until) = offline_until {
@@ -31,32 +31,34 @@ impl User {
                 }
                 Ok(Disconnect { reason, was_ready }) => {
                     let is_unauthenticated = matches!(reason, DisconnectReason::Unauthenticated);
-                    if is_unauthenticated && let Err(error) = shared.accounts.renew(self.account, self.target.get()).await {
+                    if is_unauthenticated && let Err(error) = Box::pin(shared.accounts.renew(self.account, self.target.get())).await {
                         shared.last_error.replace(Some(format!("signing in again: {error}")));
                     }
                     let requested_delay = if let DisconnectReason::ReconnectAfter(wait) = reason { Some(wait) } else { None };
-                    let is_established = was_ready || requested_delay.is_some();
-                    let outcome = if is_established { AttemptOutcome::Established { requested_delay } } else { AttemptOutcome::Failed };
-                    (outcome, requested_delay.is_some() || !was_ready && !is_unauthenticated)
+                    let outcome = match was_ready {
+                        true => AttemptOutcome::Established { requested_delay },
+                        false => AttemptOutcome::Failed { retry_after: requested_delay.unwrap_or_default() },
+                    };
+                    let is_cut = self.connection.borrow().offline_until.is_some();
+                    (outcome, !is_unauthenticated && !is_cut)
                 }
                 Err(error) => {
                     shared.last_error.replace(Some(error.to_string()));
-                    (AttemptOutcome::Failed, true)
+                    (AttemptOutcome::Failed { retry_after: Duration::ZERO }, true)
                 }
             };
             match outcome {
                 _ if self.connection.borrow().ended => return,
-                AttemptOutcome::Failed => shared.accounting.borrow_mut().tally.failed_connects += 1,
+                AttemptOutcome::Failed { .. } => shared.accounting.borrow_mut().tally.failed_connects += 1,
                 AttemptOutcome::Established { requested_delay: None } => shared.accounting.borrow_mut().tally.lost_connections += 1,
                 AttemptOutcome::Established { .. } => {}
             }
             if try_next_node {
                 self.target.set(shared.targets.next(self.target.get()));
             }
-            let wait = backoff.next_delay(shared.clock.now_us(), outcome);
+            let wait = backoff.next_delay(shared.clock.now_us(), outcome, rand::random());
             if self.connection.borrow().offline_until.is_none() && !wait.is_zero() {
-                let jitter = if outcome == AttemptOutcome::Failed { rand::random_range(0.5..1.0) } else { 1.0 };
-                self.wait_to_reconnect(wait.mul_f64(jitter), outcome != AttemptOutcome::Failed).await;
+                self.wait_to_reconnect(wait, matches!(outcome, AttemptOutcome::Established { requested_delay: Some(_) })).await;
             }
         }
     }

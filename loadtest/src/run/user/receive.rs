@@ -9,6 +9,7 @@ use schema::{Cmid, Event, EventBody, RoomId, ServerEvent};
 
 use super::core::{CatchUp, Core, Effects, PendingRequest, Query};
 use super::cursor::Delivery;
+use super::reconnect::backoff;
 use crate::history::{Entry, ObservedEvent};
 use crate::measure::ActionKind;
 use crate::report::Offending;
@@ -19,6 +20,8 @@ use crate::run::wire::{PeekedFrame, peek_frame};
 
 /// The delay before a page is requested again, if the rejection gives none.
 const FILL_RETRY_DELAY_US: u64 = 50_000;
+/// This many refusals of a request are retried as soon as the node allows. Further ones back off.
+const PROMPT_RETRIES: u32 = 3;
 /// The protocol level that introduced `show`.
 const SHOW_LEVEL: u16 = 4;
 
@@ -224,7 +227,8 @@ impl Core {
 
     pub(super) fn on_committed(&mut self, cmid: Cmid, seq: Option<u64>, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
         let Some(request) = self.pending.remove(&cmid) else { return };
-        let PendingRequest { kind, room: room_index, message_number: number, timing } = request;
+        let PendingRequest { kind, room: room_index, message_number: number, timing, .. } = request;
+        accounting.in_flight -= 1;
         let room = &mut self.rooms[room_index];
         accounting.counts.acked += 1;
         accounting.tally.record_done(kind, now_us.saturating_sub(timing.intended_us), now_us.saturating_sub(timing.actual_us));
@@ -246,6 +250,10 @@ impl Core {
     }
 
     fn on_error(&mut self, now_us: u64, refusal: &Refusal, accounting: &mut Accounting, fx: &mut Effects) {
+        if !self.ready {
+            self.requested_delay = refusal.retry_after_ms.map(|ms| Duration::from_millis(ms.into()));
+            return;
+        }
         if let Some(query) = self.queries.remove(&refusal.id) {
             return self.on_query_error(now_us, query, refusal, accounting);
         }
@@ -254,10 +262,12 @@ impl Core {
         if refusal.code.is_temporary() {
             accounting.tally.of_mut(kind).put_off += 1;
             self.record(fx, || Entry::PutOff { room, cmid, code: refusal.code });
-            self.outbox.defer(refusal.id, now_us, refusal.retry_after_ms);
+            let Some(request) = self.pending.get_mut(&cmid) else { return };
+            self.outbox.defer(refusal.id, now_us, retry_delay_ms(&mut request.refusals, refusal, self.backoff_max, now_us));
         } else if self.outbox.on_refused(room, cmid) {
             accounting.tally.of_mut(kind).refused += 1;
             accounting.counts.refused += 1;
+            accounting.in_flight -= 1;
             if let Some(PendingRequest { room: room_index, message_number: Some(number), .. }) = self.pending.remove(&cmid) {
                 accounting.ledger.record_refusal(self.rooms[room_index].number, self.number, number);
             }
@@ -273,7 +283,8 @@ impl Core {
             Query::Fill { room: room_index, .. } => {
                 let room = &mut self.rooms[room_index];
                 room.cursor.filling = false;
-                room.cursor.fill_at_us = Some(now_us + refusal.retry_after_ms.map_or(FILL_RETRY_DELAY_US, |ms| u64::from(ms) * 1000));
+                let delay_ms = retry_delay_ms(&mut room.fill_refusals, refusal, self.backoff_max, now_us);
+                room.cursor.fill_at_us = Some(now_us + delay_ms.map_or(FILL_RETRY_DELAY_US, |ms| u64::from(ms) * 1000));
                 if !refusal.code.is_temporary() {
                     let description = format!("user {} is a member but cannot read the room: {}", self.number, refusal.code.text());
                     accounting.ledger.violations.add(Offending::Lost, room.id, None, description);
@@ -316,6 +327,7 @@ impl Core {
         });
         if fill {
             self.rooms[room_index].cursor.on_page_end(head);
+            self.rooms[room_index].fill_refusals = 0;
             self.fill(room_index, now_us, fx);
             self.check_caught_up(now_us, accounting);
         }
@@ -327,6 +339,14 @@ impl Core {
             _ => None,
         }
     }
+}
+
+/// Counts a refusal and returns the delay before the retry, or `None` for the default. The clock's last digits provide the jitter.
+fn retry_delay_ms(refusals: &mut u32, refusal: &Refusal, max: Duration, now_us: u64) -> Option<u32> {
+    let attempt = refusals.checked_sub(PROMPT_RETRIES);
+    *refusals += 1;
+    let backoff_ms = attempt.map(|attempt| backoff(attempt, max, (now_us % 1000) as f64 / 1000.0).as_millis() as u32);
+    backoff_ms.max(refusal.retry_after_ms)
 }
 
 fn event_name(event: &Event) -> String {

@@ -1,0 +1,116 @@
+//! Pure. The results of the stages of `user-memory --failover`. A later failure adds to them and never replaces them.
+
+use crate::measure::Latencies;
+use crate::report::{Figure, Integrity, RunReport, Verdict, judge};
+
+#[derive(Default)]
+pub struct Results {
+    figures: Vec<Figure>,
+    /// The first report with the worst result, of all stages and batches.
+    worst: Option<RunReport>,
+    failures: Vec<String>,
+}
+
+pub fn figure(name: &str, value: f64, unit: &str, detail: String) -> Figure {
+    Figure { name: name.to_owned(), value, unit: unit.to_owned(), less_is_better: true, detail }
+}
+
+impl Results {
+    pub fn fail(&mut self, reason: String) {
+        if !self.failures.contains(&reason) {
+            self.failures.push(reason);
+        }
+    }
+
+    /// Adds the reports of a stage's batches and its own figures, and returns a description. The figures of a stage after the first are
+    /// named after it, such as `delivery p99 (kill)`.
+    pub fn add_stage(&mut self, stage: &str, reports: Vec<RunReport>, own: Vec<Figure>, detail: String) -> String {
+        let sum = |count: fn(&Integrity) -> u64| reports.iter().map(|report| count(&report.integrity)).sum::<u64>();
+        let (acked, asked, delivered, due) = (sum(|it| it.acked), sum(|it| it.asked), sum(|it| it.delivered), sum(|it| it.due));
+        let totals = format!(
+            "{acked} of {asked} posts acknowledged and {delivered} of {due} deliveries so far; {} histories audited",
+            sum(|it| it.rooms_audited)
+        );
+        let violations = sum(|it| it.lost + it.doubled + it.reordered + it.unauthorised + it.wrong);
+        let mut figures = vec![
+            Figure { less_is_better: false, ..figure("verified", sum(|it| it.receivers) as f64, "connections", detail) },
+            figure("integrity", violations as f64, "violations", totals),
+        ];
+        let latencies = deliveries(&reports);
+        if !latencies.is_empty() {
+            let detail = format!("{} deliveries during the {stage}, p50 {:.1} ms", latencies.count(), latencies.at(0.5) as f64 / 1e3);
+            figures.push(figure("delivery p99", latencies.at(0.99) as f64 / 1e3, "ms", detail));
+        }
+        if !self.figures.is_empty() {
+            figures.iter_mut().for_each(|figure| figure.name = format!("{} ({stage})", figure.name));
+        }
+        figures.extend(own);
+        for reason in reports.iter().filter_map(|report| report.integrity.unfinished.as_ref()) {
+            self.fail(format!("{stage}: {reason}"));
+        }
+        self.worst = self.worst.take().into_iter().chain(reports).rev().max_by_key(|report| report.exit_code);
+        let mut lines = vec![format!("after the {stage}:")];
+        lines.extend(figures.iter().map(|Figure { name, value, unit, detail, .. }| format!("{name}: {value:.2} {unit} {detail}")));
+        let violations = self.worst.iter().flat_map(|report| &report.integrity.offences).take(3);
+        lines.extend(violations.map(|violation| format!("VIOLATION: {}", violation.what)));
+        lines.extend(self.failures.iter().map(|reason| format!("FAILED: {reason}")));
+        self.figures.extend(figures);
+        lines.join("\n  ")
+    }
+
+    /// Fails if no batch has been verified.
+    pub fn report(&self) -> anyhow::Result<RunReport> {
+        let failures = self.failures.join("; ");
+        let Some(worst) = self.worst.clone() else { anyhow::bail!(failures) };
+        let mut report = RunReport { figures: self.figures.clone(), ..worst };
+        if !failures.is_empty() {
+            report.integrity.unfinished = Some(failures);
+            report.verdict = Verdict::Red;
+            report.exit_code = judge::RED;
+        }
+        Ok(report)
+    }
+}
+
+/// The latencies of the deliveries in the measured phases, over all batches.
+fn deliveries(reports: &[RunReport]) -> Latencies {
+    let actions = reports.iter().flat_map(|report| &report.actions).filter(|action| action.name == "deliver");
+    let mut all = Latencies::default();
+    for latencies in actions.filter_map(|action| Latencies::from_hdr(&action.from_intended.as_ref()?.hdr)) {
+        all.merge(&latencies);
+    }
+    all
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::report::Action;
+
+    fn batch(us: u64) -> RunReport {
+        let mut latencies = Latencies::default();
+        latencies.record(us);
+        let actions = vec![Action { name: "deliver".to_owned(), from_intended: latencies.summary(), ..Action::default() }];
+        RunReport { actions, integrity: Integrity { receivers: 5, ..Integrity::default() }, ..RunReport::default() }
+    }
+
+    #[test]
+    fn a_failed_stage_keeps_the_earlier_results_and_fails_the_run() {
+        let mut results = Results::default();
+        results.add_stage("hold", vec![batch(1_000), batch(2_000)], Vec::new(), String::new());
+        assert_eq!(results.report().unwrap().exit_code, judge::GREEN);
+        results.fail("kill: a worker exited".to_owned());
+        assert!(results.add_stage("kill", Vec::new(), Vec::new(), String::new()).ends_with("FAILED: kill: a worker exited"));
+        let report = results.report().unwrap();
+        let value = |name: &str| report.figures.iter().find(|figure| figure.name == name).unwrap().value;
+        assert_eq!(["verified", "delivery p99", "verified (kill)"].map(value), [10.0, 2.0, 0.0]);
+        assert_eq!(report.exit_code, judge::RED);
+    }
+
+    #[test]
+    fn a_failure_before_any_verification_is_an_error() {
+        let mut results = Results::default();
+        results.fail("interrupted".to_owned());
+        assert_eq!(results.report().unwrap_err().to_string(), "interrupted");
+    }
+}
