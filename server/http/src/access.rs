@@ -1,31 +1,28 @@
 //! Enforces the [`Access`] that each route declares, so that a handler without a check of its own is still protected.
 
-use axum::extract::{FromRequestParts, Request, State};
+use axum::extract::{FromRequestParts, Request};
 use axum::http::request::Parts;
-use axum::middleware::Next;
-use axum::response::Response;
 use percent_encoding::percent_decode_str;
 use schema::rest::ApiScope;
 use schema::routes::{Access, Route};
 use schema::{ErrorCode, RoomId};
 
 use crate::integration::{ServerKey, api_key};
-use crate::limits::route_of;
 use crate::request::{Admin, Caller};
 use crate::{Http, Problem, tenants};
 
-pub async fn enforce(State(http): State<Http>, request: Request, next: Next) -> Result<Response, Problem> {
-    let Some(route) = route_of(&request) else { return Ok(next.run(request).await) };
-    let (mut parts, body) = tenants::confine(&http, route, request).await?.into_parts();
+/// Returns the request if it may reach the route's handler.
+pub async fn enforce(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
+    let (mut parts, body) = tenants::confine(http, route, request).await?.into_parts();
     match route.access() {
         Access::Public => {}
         Access::User | Access::Publish | Access::Delegated(_) => {
-            Caller::from_request_parts(&mut parts, &http).await?;
+            Caller::from_request_parts(&mut parts, http).await?;
         }
         // Boxed, so that posts and other frequent requests do not carry its state.
-        _ => Box::pin(authorize(&http, route, &mut parts)).await?,
+        _ => Box::pin(authorize(http, route, &mut parts)).await?,
     }
-    Ok(next.run(Request::from_parts(parts, body)).await)
+    Ok(Request::from_parts(parts, body))
 }
 
 /// Leaves the administrator or the key in the request, so that the handler's extractor does not check or count it again.

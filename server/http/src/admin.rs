@@ -22,7 +22,7 @@ pub struct Filter {
     limit: Option<usize>,
 }
 
-pub async fn users(State(http): State<Http>, _: Admin, QueryParams(filter): QueryParams<Filter>) -> Result<Json<AdminUsers>, Problem> {
+pub async fn users(State(http): State<Http>, QueryParams(filter): QueryParams<Filter>) -> Result<Json<AdminUsers>, Problem> {
     Ok(Json(http.0.auth.accounts_page(&filter.q, &filter.cursor, page_limit(filter.limit)?).await?))
 }
 
@@ -55,15 +55,11 @@ pub async fn create_password_reset(
     Ok(Json(code))
 }
 
-pub async fn cluster(_: Admin, Service(cluster): Service<ClusterView>) -> Result<Json<ClusterStatus>, Problem> {
+pub async fn cluster(Service(cluster): Service<ClusterView>) -> Result<Json<ClusterStatus>, Problem> {
     Ok(Json(cluster.status().await.map_err(features::Error::from)?))
 }
 
-pub async fn settings(
-    State(http): State<Http>,
-    _: Admin,
-    Service(moderation): Service<Moderation>,
-) -> Result<Json<ServerSettings>, Problem> {
+pub async fn settings(State(http): State<Http>, Service(moderation): Service<Moderation>) -> Result<Json<ServerSettings>, Problem> {
     Ok(Json(with_configuration(&http, moderation.settings.server().await?).await?))
 }
 
@@ -75,7 +71,6 @@ async fn with_configuration(http: &Http, stored: ServerSettings) -> Result<Serve
 
 pub async fn update_settings(
     State(http): State<Http>,
-    _: Admin,
     Caller(who): Caller,
     Service(moderation): Service<Moderation>,
     Body(update): Body<UpdateServerSettings>,

@@ -17,8 +17,7 @@ use super::{Ack, Http, Problem};
 #[derive(Deserialize)]
 pub struct AccessBody(#[serde(deserialize_with = "RequestedAccess::deserialize")] pub RoomAccess);
 
-pub async fn access(State(http): State<Http>, Caller(who): Caller, Params(room): Params<RoomId>) -> Result<Json<RoomAccess>, Problem> {
-    http.permit(who.user, room, Action::Read).await?;
+pub async fn access(State(http): State<Http>, Params(room): Params<RoomId>) -> Result<Json<RoomAccess>, Problem> {
     Ok(Json(http.0.node.reader().access(room).await.map_err(code_of)?))
 }
 

@@ -12,7 +12,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::inbox::{HiddenRooms, Selection, Viewer, finish, participants_for, stored_room_data};
 use futures_util::future::try_join_all;
-use schema::rest::{ApiScope, FullInboxPage, FullInboxRoom, InboxRoom, RoomLabels, Transcript, UnreadCount, UnreadCounts};
+use schema::rest::{FullInboxPage, FullInboxRoom, InboxRoom, RoomLabels, Transcript, UnreadCount, UnreadCounts};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
@@ -121,13 +121,7 @@ pub async fn unhide(
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn set_labels(
-    key: ServerKey,
-    Service(api): Api,
-    Params(room): Params<RoomId>,
-    Body(body): Body<RoomLabels>,
-) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Rooms)?;
+pub async fn set_labels(Service(api): Api, Params(room): Params<RoomId>, Body(body): Body<RoomLabels>) -> Result<StatusCode, Problem> {
     api.rooms.get(room).await?;
     api.data.set_labels(room, body.labels).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -185,7 +179,6 @@ pub async fn server_transcript(
     Params(room): Params<RoomId>,
     QueryParams(params): QueryParams<TranscriptParams>,
 ) -> Result<Json<Transcript>, Problem> {
-    key.require(ApiScope::Messages)?;
     read_transcript(&http, &api, room, params, None, Viewer::Key(key.workspace())).await.map(Json)
 }
 

@@ -8,7 +8,7 @@ use schema::{InviteId, rest};
 use super::request::{Admin, Body, Params};
 use super::{Http, Problem};
 
-pub async fn list(State(http): State<Http>, _: Admin) -> Result<Json<rest::Invites>, Problem> {
+pub async fn list(State(http): State<Http>) -> Result<Json<rest::Invites>, Problem> {
     Ok(Json(http.0.auth.invites().await?))
 }
 
@@ -22,7 +22,7 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn revoke(State(http): State<Http>, _: Admin, Params(invite): Params<InviteId>) -> Result<StatusCode, Problem> {
+pub async fn revoke(State(http): State<Http>, Params(invite): Params<InviteId>) -> Result<StatusCode, Problem> {
     http.0.auth.revoke_invite(invite).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -165,7 +165,7 @@ impl Http {
     pub fn router(&self) -> Router {
         macro_rules! mount {
             ($($method:ident $path:literal => $handler:path, $description:expr;)*) => {
-                Router::<Http>::new()$(.route($path, axum::routing::$method(BoxedHandler::new($handler))))*
+                Router::<Http>::new()$(.route($path, axum::routing::$method(BoxedHandler::new(stringify!($method), $path, $handler))))*
             };
         }
         let api = docs::routes()
@@ -188,15 +188,14 @@ impl Http {
             .merge(schema::with_inbox_routes!(mount))
             .merge(schema::with_audience_routes!(mount));
         let guarded = axum::middleware::from_fn_with_state(self.clone(), middleware::handle);
-        let authorized = axum::middleware::from_fn_with_state(self.clone(), access::enforce);
         let audited = axum::middleware::from_fn_with_state(self.clone(), moderation::audit::record);
         let limited = axum::middleware::from_fn_with_state(self.clone(), limits::enforce);
         let acting = axum::middleware::from_fn_with_state(self.clone(), integration::acting::authenticate);
-        let api = api.layer(authorized.clone()).layer(audited).layer(limited.clone()).layer(acting.clone());
+        let api = api.layer(audited).layer(limited.clone()).layer(acting.clone());
         let routed: Router = api.fallback(pages::serve).layer(guarded.clone()).with_state(self.clone());
         // The batch route calls the others, so it is mounted outside them.
         let batch = schema::with_batch_routes!(mount).layer(axum::Extension(routed.clone()));
-        let batch: Router = batch.layer(authorized).layer(limited).layer(acting).layer(guarded).with_state(self.clone());
+        let batch: Router = batch.layer(limited).layer(acting).layer(guarded).with_state(self.clone());
         // A router's own layers run after routing, too late to change the method or the path.
         batch.fallback_service(routed).layer(axum::middleware::map_request(files::tus::normalize))
     }

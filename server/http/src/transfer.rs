@@ -34,11 +34,11 @@ pub async fn import(
     Ok(respond("application/x-ndjson", transfers.import(Input::Upload(file), options)?))
 }
 
-pub async fn running(_: Admin, Service(transfers): Service<Transfers>) -> Result<Json<RunningImports>, Problem> {
+pub async fn running(Service(transfers): Service<Transfers>) -> Result<Json<RunningImports>, Problem> {
     Ok(Json(transfers.running().await?))
 }
 
-pub async fn cancel(_: Admin, Service(transfers): Service<Transfers>, Params(id): Params<uuid::Uuid>) -> Result<StatusCode, Problem> {
+pub async fn cancel(Service(transfers): Service<Transfers>, Params(id): Params<uuid::Uuid>) -> Result<StatusCode, Problem> {
     transfers.cancel(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -9,12 +9,11 @@ use features::files::Files;
 use futures_util::future::try_join_all;
 use schema::authz::Action;
 use schema::record::AssetScope;
-use schema::rest::{ApiScope, CustomEmoji, CustomEmojiList, PictureLink, Pictures};
+use schema::rest::{CustomEmoji, CustomEmojiList, PictureLink, Pictures};
 use schema::{ErrorCode, FileId, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
 use super::transfer::FileBody;
-use crate::integration::ServerKey;
 use crate::moderation::profiles;
 use crate::request::{Caller, Params, QueryParams};
 use crate::service::Service;
@@ -84,36 +83,26 @@ pub async fn remove_own(Caller(who): Caller, Service(files): Service<Files>) -> 
 }
 
 pub async fn set_room(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
     body: FileBody,
 ) -> Result<StatusCode, Problem> {
-    http.permit(who.user, room, Action::SetPicture).await?;
     files.set_picture(who.user, AssetScope::RoomPicture(room), body.length, body.content).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn remove_room(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Service(files): Service<Files>,
-    Params(room): Params<RoomId>,
-) -> Result<StatusCode, Problem> {
-    http.permit(who.user, room, Action::SetPicture).await?;
+pub async fn remove_room(Service(files): Service<Files>, Params(room): Params<RoomId>) -> Result<StatusCode, Problem> {
     files.remove_picture(AssetScope::RoomPicture(room)).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn set_room_by_key(
     State(http): State<Http>,
-    key: ServerKey,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
     body: FileBody,
 ) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Rooms)?;
     http.permit(UserId::SYSTEM, room, Action::SetPicture).await?;
     files.set_unowned_picture(room, body.length, body.content).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -121,11 +110,9 @@ pub async fn set_room_by_key(
 
 pub async fn remove_room_by_key(
     State(http): State<Http>,
-    key: ServerKey,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
 ) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Rooms)?;
     http.permit(UserId::SYSTEM, room, Action::SetPicture).await?;
     files.remove_picture(AssetScope::RoomPicture(room)).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -157,7 +144,6 @@ pub async fn add_emoji(
     QueryParams(query): QueryParams<EmojiQuery>,
     body: FileBody,
 ) -> Result<Json<CustomEmoji>, Problem> {
-    http.permit(who.user, workspace, Action::ManageEmoji).await?;
     if http.view(workspace).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
     }
@@ -165,12 +151,9 @@ pub async fn add_emoji(
 }
 
 pub async fn remove_emoji(
-    State(http): State<Http>,
-    Caller(who): Caller,
     Service(files): Service<Files>,
     Params((workspace, file)): Params<(RoomId, FileId)>,
 ) -> Result<StatusCode, Problem> {
-    http.permit(who.user, workspace, Action::ManageEmoji).await?;
     files.remove_asset(AssetScope::Emoji(workspace), file).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -43,34 +43,22 @@ pub(super) async fn admit_write(http: &Http, user: UserId, room: RoomId) -> Resu
 }
 
 pub async fn list(
-    State(http): State<Http>,
-    Caller(who): Caller,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PageQuery>,
 ) -> Result<Json<FolderPage>, Problem> {
-    http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.folder_page(room, query.cursor.unwrap_or(0)).await?))
 }
 
-pub async fn status(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Service(files): Service<Files>,
-    Params(room): Params<RoomId>,
-) -> Result<Json<FolderStatus>, Problem> {
-    http.0.node.authorize(who.user, room, Action::Read).await?;
+pub async fn status(Service(files): Service<Files>, Params(room): Params<RoomId>) -> Result<Json<FolderStatus>, Problem> {
     Ok(Json(files.folder_status(room).await?))
 }
 
 pub async fn versions(
-    State(http): State<Http>,
-    Caller(who): Caller,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PathQuery>,
 ) -> Result<Json<FileVersions>, Problem> {
-    http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(FileVersions { versions: files.versions(room, &query.path).await? }))
 }
 
@@ -89,13 +77,11 @@ pub async fn add_version(
 }
 
 pub async fn purge(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PurgeQuery>,
 ) -> Result<StatusCode, Problem> {
-    http.permit(who.user, room, Action::Read).await?;
     files.purge_versions(who.user, room, &query.path, query.version).await?;
     Ok(StatusCode::NO_CONTENT)
 }

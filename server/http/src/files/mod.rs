@@ -62,13 +62,10 @@ pub struct ListQuery {
 }
 
 pub async fn list(
-    State(http): State<Http>,
-    Caller(who): Caller,
     Service(files): Service<Files>,
     Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<ListQuery>,
 ) -> Result<Json<SharedFiles>, Problem> {
-    http.0.node.authorize(who.user, room, Action::Read).await?;
     Ok(Json(files.list(room, query.before.unwrap_or(u64::MAX), page_limit(query.limit)?).await?))
 }
 

@@ -21,11 +21,11 @@ use crate::{Http, Problem, tenants};
 /// Limits one request of an unlimited key to a workspace.
 const WORKSPACE_HEADER: &str = "hubbub-workspace";
 
-/// A valid API key. The handler must call `require`.
+/// A valid API key. The router has checked the route's scope; `require` checks a further one.
 #[derive(Clone)]
 pub struct ServerKey(pub Arc<ApiKeyRecord>, Option<RoomId>);
 
-/// A server administrator or an API key. The handler must call `require`.
+/// A server administrator or an API key.
 pub enum Operator {
     Admin(UserId),
     Key(Arc<ApiKeyRecord>),

@@ -8,7 +8,7 @@ use schema::rest::{ApiKeys, AttributedApiKeys, CreatedApiKey, CredentialChangeKi
 
 use super::Api;
 use crate::moderation::audit;
-use crate::request::{Admin, Body, Caller, Params};
+use crate::request::{Body, Caller, Params};
 use crate::service::Service;
 use crate::{Http, Problem};
 
@@ -36,7 +36,7 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn revoke(_: Admin, Service(api): Api, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
+pub async fn revoke(Service(api): Api, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     api.keys.revoke(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -27,13 +27,7 @@ pub async fn list(State(http): State<Http>, mut parts: Parts) -> Result<Json<res
     Ok(Json(rest::Bots { bots }))
 }
 
-pub async fn create(
-    State(http): State<Http>,
-    operator: Operator,
-    Service(bots): Service<Bots>,
-    Body(body): Body<CreateBot>,
-) -> Result<Json<Bot>, Problem> {
-    operator.require(ApiScope::Bots)?;
+pub async fn create(State(http): State<Http>, Service(bots): Service<Bots>, Body(body): Body<CreateBot>) -> Result<Json<Bot>, Problem> {
     bots.check_capacity()?;
     let user = http.0.auth.add_managed_user(&body.name, &body.display).await?;
     audit::target("user", user.id);
@@ -41,13 +35,7 @@ pub async fn create(
     Ok(Json(Bot { id: user.id, name: user.name, display: user.display }))
 }
 
-pub async fn delete(
-    State(http): State<Http>,
-    operator: Operator,
-    Service(bots): Service<Bots>,
-    Params(bot): Params<UserId>,
-) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Bots)?;
+pub async fn delete(State(http): State<Http>, Service(bots): Service<Bots>, Params(bot): Params<UserId>) -> Result<StatusCode, Problem> {
     bots.require(bot).await?;
     http.0.auth.set_disabled_by_id(bot, true).await?;
     bots.unregister(bot).await?;
@@ -61,7 +49,6 @@ pub async fn issue_token(
     Params(bot): Params<UserId>,
     Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
-    operator.require(ApiScope::Bots)?;
     bots.require(bot).await?;
     users::tokens(&http, operator.delegation(), bot, body).await.map(Json)
 }

@@ -27,8 +27,7 @@ const BURST: Budget = Budget { name: "incoming_webhook", burst: 500, interval_ms
 const RESUME_WITHIN: Duration = Duration::from_secs(600);
 const LOG_LINES: Budget = Budget { name: "incoming_webhook_log", burst: 20, interval_ms: 10_000 };
 
-pub async fn list(operator: Operator, Service(bots): Service<Bots>) -> Result<Json<IncomingWebhooks>, Problem> {
-    operator.require(ApiScope::Bots)?;
+pub async fn list(Service(bots): Service<Bots>) -> Result<Json<IncomingWebhooks>, Problem> {
     Ok(Json(IncomingWebhooks { webhooks: bots.incoming_webhooks().await? }))
 }
 
@@ -37,7 +36,6 @@ pub async fn create(
     Service(bots): Service<Bots>,
     Body(body): Body<CreateIncomingWebhook>,
 ) -> Result<Json<CreatedIncomingWebhook>, Problem> {
-    operator.require(ApiScope::Bots)?;
     audit::target("room", body.room);
     let inviter = operator.require(ApiScope::Rooms).is_ok().then(|| operator.user());
     let created = bots.create_incoming(body, inviter).await?;
@@ -45,8 +43,7 @@ pub async fn create(
     Ok(Json(created))
 }
 
-pub async fn delete(operator: Operator, Service(bots): Service<Bots>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Bots)?;
+pub async fn delete(Service(bots): Service<Bots>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     bots.delete_incoming(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }

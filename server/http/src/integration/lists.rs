@@ -7,7 +7,7 @@ use features::tenants::Tenants;
 use futures_util::future::try_join_all;
 use hubbub_auth::{UserOrder, UserQuery};
 use schema::record::User;
-use schema::rest::{ApiScope, FullServerRoomList, ServerUsers};
+use schema::rest::{FullServerRoomList, ServerUsers};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde::Deserialize;
 
@@ -34,7 +34,6 @@ pub async fn users(
     Service(api): Api,
     QueryParams(params): QueryParams<UserParams>,
 ) -> Result<Json<ServerUsers>, Problem> {
-    key.require(ApiScope::Users)?;
     let UserParams { q, disabled, cursor, limit } = params;
     let (found, cursor) = match key.workspace() {
         Some(workspace) => tenant_users(&http, workspace, q, List { cursor, limit }).await?,
@@ -82,7 +81,6 @@ pub async fn rooms(
     Service(api): Api,
     QueryParams(params): QueryParams<RoomParams>,
 ) -> Result<Json<FullServerRoomList>, Problem> {
-    key.require(ApiScope::Rooms)?;
     let RoomParams { q, kind, archived, workspace, member, cursor, limit } = params;
     let (resolver, limit) = (Resolver::new(&http, &key)?, page_limit(limit)?);
     let invalid = |name: &str| Problem::new(ErrorCode::BadRequest, format!("`{name}` must be an id, or `ext:` and an external id"));

@@ -9,7 +9,7 @@ use features::server_api::batch::{self, Item};
 use futures_util::future::try_join_all;
 use schema::client::RoomCommand;
 use schema::event::Message;
-use schema::rest::{ApiScope, BatchResults, Committed, MessageBatch, Page, ServerMessage, SystemMessage, UpdateMessage};
+use schema::rest::{BatchResults, Committed, MessageBatch, Page, ServerMessage, SystemMessage, UpdateMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -26,12 +26,10 @@ const AUTHOR_REFUSED: &str = "field `user`: cannot post as a disabled account or
 
 pub async fn post(
     State(http): State<Http>,
-    key: ServerKey,
     Service(api): Api,
     header: Key,
     Body(body): Body<ServerMessage>,
 ) -> Result<Json<Committed>, Problem> {
-    key.require(ApiScope::Messages)?;
     let (user, room) = (body.user, body.room);
     let cmid = own_key(&body)?.unwrap_or(header).cmid(user, room, None);
     if !may_post(&http, user).await? {
@@ -41,13 +39,11 @@ pub async fn post(
 }
 
 pub async fn post_system(
-    key: ServerKey,
     Service(api): Api,
     Params(room): Params<RoomId>,
     header: Key,
     Body(body): Body<SystemMessage>,
 ) -> Result<Json<Committed>, Problem> {
-    key.require(ApiScope::Messages)?;
     let SystemMessage { text, reply, thread, custom } = body;
     // Such a message would pass for the record of a call, which even an encrypted room accepts.
     if custom.as_ref().is_some_and(|custom| custom.fields().contains_key("call")) {
@@ -65,7 +61,6 @@ pub async fn edit(
     header: Key,
     Body(body): Body<UpdateMessage>,
 ) -> Result<Json<Committed>, Problem> {
-    key.require(ApiScope::Messages)?;
     // An older owner of the room would refuse the system user's edit for good.
     require_applications(&http)?;
     let header = redacting(&http, UserId::SYSTEM, room, header, &body).await?;
@@ -88,7 +83,6 @@ pub async fn post_batch(
     header: Key,
     body: axum::body::Body,
 ) -> Result<Json<BatchResults>, Problem> {
-    key.require(ApiScope::Messages)?;
     let MessageBatch { messages } = read_batch(body).await?;
     batch::check_size(messages.len())?;
     let authors = Vec::from_iter(messages.iter().map(|message| message.user).collect::<HashSet<_>>());
@@ -122,22 +116,14 @@ pub struct Range {
 
 pub async fn history(
     State(http): State<Http>,
-    key: ServerKey,
     Params(room): Params<RoomId>,
     QueryParams(range): QueryParams<Range>,
 ) -> Result<Json<Page>, Problem> {
-    key.require(ApiScope::Messages)?;
     let after = range.after.min(http.0.node.head(room).await?);
     Ok(Json(http.0.node.export(room, after, page_limit(range.limit)? as u64).await?))
 }
 
-pub async fn delete(
-    State(http): State<Http>,
-    key: ServerKey,
-    Params((room, target)): Params<(RoomId, u64)>,
-    header: Key,
-) -> Result<Ack, Problem> {
-    key.require(ApiScope::Messages)?;
+pub async fn delete(State(http): State<Http>, Params((room, target)): Params<(RoomId, u64)>, header: Key) -> Result<Ack, Problem> {
     http.submit(UserId::SYSTEM, room, header, None, RoomCommand::Delete { target, reason: None }).await
 }
 

@@ -4,16 +4,13 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::moderation::Moderation;
-use schema::authz::Action;
 use schema::client::RoomCommand;
-use schema::rest::{
-    ApiScope, BatchResults, ChangeMembers, ChangeServerRoom, CustomData, FullServerRoom, MemberEntry, Members, NewServerRoom,
-};
+use schema::rest::{BatchResults, ChangeMembers, ChangeServerRoom, CustomData, FullServerRoom, MemberEntry, Members, NewServerRoom};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Api, ServerKey, users};
 use crate::moderation::audit;
-use crate::request::{Body, Caller, Key, List, Params, QueryParams, cursor};
+use crate::request::{Body, Key, List, Params, QueryParams, cursor};
 use crate::service::Service;
 use crate::{Ack, Http, Problem};
 
@@ -25,26 +22,22 @@ pub async fn ensure(
     Service(api): Api,
     Body(body): Body<NewServerRoom>,
 ) -> Result<Json<FullServerRoom>, Problem> {
-    key.require(ApiScope::Rooms)?;
     if let Some(owner) = body.owner {
         users::find(&http, owner).await?;
     }
     Ok(Json(api.rooms.ensure_full(key.workspace(), body).await?))
 }
 
-pub async fn show(key: ServerKey, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<FullServerRoom>, Problem> {
-    key.require(ApiScope::Rooms)?;
+pub async fn show(Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<FullServerRoom>, Problem> {
     Ok(Json(api.rooms.describe(room).await?))
 }
 
 pub async fn update(
-    key: ServerKey,
     Service(api): Api,
     Service(moderation): Service<Moderation>,
     Params(room): Params<RoomId>,
     Body(body): Body<ChangeServerRoom>,
 ) -> Result<Json<FullServerRoom>, Problem> {
-    key.require(ApiScope::Rooms)?;
     if let Some(name) = &body.room_type {
         audit::target("room_type", name);
     }
@@ -52,7 +45,6 @@ pub async fn update(
 }
 
 pub async fn delete(State(http): State<Http>, key: ServerKey, Params(room): Params<RoomId>, header: Key) -> Result<Ack, Problem> {
-    key.require(ApiScope::Rooms)?;
     if key.workspace() == Some(room) {
         return Err(Problem::new(ErrorCode::Forbidden, "a key cannot delete the workspace to which it is limited"));
     }
@@ -61,30 +53,21 @@ pub async fn delete(State(http): State<Http>, key: ServerKey, Params(room): Para
     Ok(ack)
 }
 
-pub async fn custom(Caller(who): Caller, Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<CustomData>, Problem> {
-    api.host.authorize(who.user, room, Action::Read).await?;
+pub async fn custom(Service(api): Api, Params(room): Params<RoomId>) -> Result<Json<CustomData>, Problem> {
     Ok(Json(CustomData { custom: api.data.room(room).await?.custom.unwrap_or_default() }))
 }
 
-pub async fn set_custom(
-    key: ServerKey,
-    Service(api): Api,
-    Params(room): Params<RoomId>,
-    Body(body): Body<CustomData>,
-) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Rooms)?;
+pub async fn set_custom(Service(api): Api, Params(room): Params<RoomId>, Body(body): Body<CustomData>) -> Result<StatusCode, Problem> {
     api.rooms.get(room).await?;
     api.data.set_room(room, body.custom).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn members(
-    key: ServerKey,
     Service(api): Api,
     Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Members>, Problem> {
-    key.require(ApiScope::Rooms)?;
     let (limit, after) = (list.limit()?, list.after()?.map(UserId));
     api.rooms.get(room).await?;
     let page = api.host.members(room, after, limit).await.map_err(features::Error::from)?;
@@ -93,12 +76,10 @@ pub async fn members(
 }
 
 pub async fn change_members(
-    key: ServerKey,
     Service(api): Api,
     Params(room): Params<RoomId>,
     body: axum::body::Body,
 ) -> Result<Json<BatchResults>, Problem> {
-    key.require(ApiScope::Rooms)?;
     let changes: ChangeMembers = super::messages::read_batch(body).await?;
     let (added, removed) = (changes.add.iter().map(|member| member.user).collect::<Vec<_>>(), changes.remove.clone());
     let done = api.rooms.change_members(room, changes).await?;

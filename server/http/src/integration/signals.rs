@@ -3,10 +3,10 @@
 use axum::extract::State;
 use axum::http::StatusCode;
 use schema::limits::{NAME_BYTES_MAX, SIGNAL_BYTES_MAX};
-use schema::rest::{ApiScope, SendSignal};
+use schema::rest::SendSignal;
 use schema::{ErrorCode, RoomId, UserId};
 
-use super::{Api, ServerKey, users};
+use super::{Api, users};
 use crate::request::{Body, Params};
 use crate::service::Service;
 use crate::{Http, Problem};
@@ -14,13 +14,7 @@ use crate::{Http, Problem};
 /// Clients trust the system user's other kinds, such as those of calls and encryption.
 const KIND_PREFIX: &str = "app.";
 
-pub async fn to_room(
-    key: ServerKey,
-    Service(api): Api,
-    Params(room): Params<RoomId>,
-    Body(signal): Body<SendSignal>,
-) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Messages)?;
+pub async fn to_room(Service(api): Api, Params(room): Params<RoomId>, Body(signal): Body<SendSignal>) -> Result<StatusCode, Problem> {
     validate(&signal)?;
     api.rooms.get(room).await?;
     api.host.signal_room(room, &signal.kind, signal.data);
@@ -29,12 +23,10 @@ pub async fn to_room(
 
 pub async fn to_user(
     State(http): State<Http>,
-    key: ServerKey,
     Service(api): Api,
     Params(user): Params<UserId>,
     Body(signal): Body<SendSignal>,
 ) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Messages)?;
     validate(&signal)?;
     users::find(&http, user).await?;
     api.host.signal_user(user, &signal.kind, signal.data);

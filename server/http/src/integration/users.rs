@@ -23,7 +23,6 @@ pub async fn upsert(
     Service(api): Api,
     Body(body): Body<UserUpsert>,
 ) -> Result<Json<ServerUser>, Problem> {
-    key.require(ApiScope::Users)?;
     let UserUpsert { external_id, issuer, name, display, custom, disabled, password_hash, workspace_member } = body;
     if workspace_member.is_some() && key.workspace().is_none() {
         let detail = "field `workspace_member`: needs a key that is limited to a workspace, or the header `Hubbub-Workspace`";
@@ -59,13 +58,7 @@ pub async fn upsert(
     Ok(Json(ServerUser { created, ..describe(&http, &api, user, Some(external_id)).await? }))
 }
 
-pub async fn show(
-    State(http): State<Http>,
-    key: ServerKey,
-    Service(api): Api,
-    Params(id): Params<UserId>,
-) -> Result<Json<ServerUser>, Problem> {
-    key.require(ApiScope::Users)?;
+pub async fn show(State(http): State<Http>, Service(api): Api, Params(id): Params<UserId>) -> Result<Json<ServerUser>, Problem> {
     Ok(Json(describe_stored(&http, &api, find(&http, id).await?).await?))
 }
 
@@ -82,12 +75,10 @@ pub async fn custom(
 
 pub async fn set_custom(
     State(http): State<Http>,
-    key: ServerKey,
     Service(api): Api,
     Params(user): Params<UserId>,
     Body(body): Body<CustomData>,
 ) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Users)?;
     find(&http, user).await?;
     refuse_erased(&api, user).await?;
     api.data.set_user(user, body.custom).await?;
@@ -100,12 +91,10 @@ pub async fn issue_token(
     Params(user): Params<UserId>,
     Body(body): Body<IssueToken>,
 ) -> Result<Json<Tokens>, Problem> {
-    key.require(ApiScope::Tokens)?;
     tokens(&http, key.delegation(), user, body).await.map(Json)
 }
 
-pub async fn disconnect(State(http): State<Http>, key: ServerKey, Params(user): Params<UserId>) -> Result<StatusCode, Problem> {
-    key.require(ApiScope::Users)?;
+pub async fn disconnect(State(http): State<Http>, Params(user): Params<UserId>) -> Result<StatusCode, Problem> {
     refuse_admin(find(&http, user).await?.admin)?;
     http.0.auth.log_out_all(user, None).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -7,22 +7,16 @@ use features::webhooks::{BeforeSend, Webhooks};
 use hubbub_admin::observe::ClusterView;
 use schema::IntegrationId;
 use schema::rest::{
-    self, ApiScope, CreateWebhook, CreatedWebhook, DeadLetterPolicy, DeadLetters, ReplayWebhook, SetBeforeSendHook, SigningSecret,
-    UpdateWebhook, Webhook, WebhookDeliveries, WebhooksWithStatus,
+    self, CreateWebhook, CreatedWebhook, DeadLetterPolicy, DeadLetters, ReplayWebhook, SetBeforeSendHook, SigningSecret, UpdateWebhook,
+    Webhook, WebhookDeliveries, WebhooksWithStatus,
 };
 
-use super::Operator;
 use crate::moderation::audit;
 use crate::request::{Body, Params};
 use crate::service::Service;
 use crate::{Http, Problem};
 
-pub async fn list(
-    State(http): State<Http>,
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-) -> Result<Json<WebhooksWithStatus>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn list(State(http): State<Http>, Service(webhooks): Service<Webhooks>) -> Result<Json<WebhooksWithStatus>, Problem> {
     let backlogs = match http.service::<ClusterView>() {
         Ok(cluster) => cluster.backlogs().await,
         Err(_) => Vec::new(),
@@ -33,118 +27,77 @@ pub async fn list(
     Ok(Json(WebhooksWithStatus { webhooks, before_send, status }))
 }
 
-pub async fn create(
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-    Body(body): Body<CreateWebhook>,
-) -> Result<Json<CreatedWebhook>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn create(Service(webhooks): Service<Webhooks>, Body(body): Body<CreateWebhook>) -> Result<Json<CreatedWebhook>, Problem> {
     let created = webhooks.create(body).await?;
     audit::target("webhook", created.webhook.id);
     Ok(Json(created))
 }
 
 pub async fn update(
-    operator: Operator,
     Service(webhooks): Service<Webhooks>,
     Params(id): Params<IntegrationId>,
     Body(body): Body<UpdateWebhook>,
 ) -> Result<Json<Webhook>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
     Ok(Json(webhooks.update(id, body).await?))
 }
 
-pub async fn delete(
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-    Params(id): Params<IntegrationId>,
-) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn delete(Service(webhooks): Service<Webhooks>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     webhooks.delete(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn rotate(
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-    Params(id): Params<IntegrationId>,
-) -> Result<Json<SigningSecret>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn rotate(Service(webhooks): Service<Webhooks>, Params(id): Params<IntegrationId>) -> Result<Json<SigningSecret>, Problem> {
     Ok(Json(webhooks.rotate_secret(id).await?))
 }
 
 pub async fn deliveries(
-    operator: Operator,
     Service(webhooks): Service<Webhooks>,
     Params(id): Params<IntegrationId>,
 ) -> Result<Json<WebhookDeliveries>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
     Ok(Json(WebhookDeliveries { deliveries: webhooks.deliveries(id).await? }))
 }
 
 pub async fn replay(
-    operator: Operator,
     Service(webhooks): Service<Webhooks>,
     Params(id): Params<IntegrationId>,
     Body(body): Body<ReplayWebhook>,
 ) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Webhooks)?;
     audit::target("room", body.room);
     webhooks.replay(id, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn set_dead_letter_policy(
-    operator: Operator,
     Service(webhooks): Service<Webhooks>,
     Params(id): Params<IntegrationId>,
     Body(body): Body<DeadLetterPolicy>,
 ) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Webhooks)?;
     webhooks.set_dead_letter_policy(id, body).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn dead_letters(
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-    Params(id): Params<IntegrationId>,
-) -> Result<Json<DeadLetters>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn dead_letters(Service(webhooks): Service<Webhooks>, Params(id): Params<IntegrationId>) -> Result<Json<DeadLetters>, Problem> {
     Ok(Json(DeadLetters { dead_letters: webhooks.dead_letters(id).await? }))
 }
 
-pub async fn replay_dead_letters(
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-    Params(id): Params<IntegrationId>,
-) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn replay_dead_letters(Service(webhooks): Service<Webhooks>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     webhooks.replay_dead_letters(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn discard_dead_letters(
-    operator: Operator,
-    Service(webhooks): Service<Webhooks>,
-    Params(id): Params<IntegrationId>,
-) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn discard_dead_letters(Service(webhooks): Service<Webhooks>, Params(id): Params<IntegrationId>) -> Result<StatusCode, Problem> {
     webhooks.discard_dead_letters(id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn set_before_send(
-    operator: Operator,
     Service(hook): Service<BeforeSend>,
     Body(body): Body<SetBeforeSendHook>,
 ) -> Result<Json<SigningSecret>, Problem> {
-    operator.require(ApiScope::Webhooks)?;
     Ok(Json(hook.set(body).await?))
 }
 
-pub async fn delete_before_send(operator: Operator, Service(hook): Service<BeforeSend>) -> Result<StatusCode, Problem> {
-    operator.require(ApiScope::Webhooks)?;
+pub async fn delete_before_send(Service(hook): Service<BeforeSend>) -> Result<StatusCode, Problem> {
     hook.delete().await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -7,9 +7,8 @@ use features::engagement::Engagement;
 use schema::rest::EngagementSummary;
 
 use crate::Problem;
-use crate::request::Admin;
 use crate::service::Service;
 
-pub async fn summary(_: Admin, Service(engagement): Service<Arc<Engagement>>) -> Result<Json<EngagementSummary>, Problem> {
+pub async fn summary(Service(engagement): Service<Arc<Engagement>>) -> Result<Json<EngagementSummary>, Problem> {
     Ok(Json(engagement.summary().await?))
 }

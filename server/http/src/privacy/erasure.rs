@@ -4,10 +4,10 @@ use axum::Json;
 use axum::extract::State;
 use features::privacy::Erasures;
 use schema::record::Ceiling;
-use schema::rest::{ApiScope, ErasureReceipt, ErasureReceipts, ErasureRequester, Reauthentication};
+use schema::rest::{ErasureReceipt, ErasureReceipts, ErasureRequester, Reauthentication};
 use schema::{ErrorCode, UserId};
 
-use crate::integration::{ServerKey, refuse_admin};
+use crate::integration::refuse_admin;
 use crate::request::{Admin, Body, Caller, List, Params, QueryParams, cursor};
 use crate::service::Service;
 use crate::{Http, Problem};
@@ -40,13 +40,7 @@ pub async fn erase_as_admin(
     Ok(Json(http.0.auth.request_erasure(&erasures, user, ErasureRequester::Admin).await?))
 }
 
-pub async fn erase_with_key(
-    State(http): State<Http>,
-    key: ServerKey,
-    Service(erasures): Service<Erasures>,
-    Params(user): Params<UserId>,
-) -> Response {
-    key.require(ApiScope::Privacy)?;
+pub async fn erase_with_key(State(http): State<Http>, Service(erasures): Service<Erasures>, Params(user): Params<UserId>) -> Response {
     refuse_admin(http.0.auth.profile(user).await?.admin)?;
     Ok(Json(http.0.auth.request_erasure(&erasures, user, ErasureRequester::ApiKey).await?))
 }
@@ -55,11 +49,7 @@ pub async fn show(Service(erasures): Service<Erasures>, Params(receipt): Params<
     Ok(Json(erasures.receipt(&receipt).await?))
 }
 
-pub async fn list(
-    _: Admin,
-    Service(erasures): Service<Erasures>,
-    QueryParams(page): QueryParams<List>,
-) -> Result<Json<ErasureReceipts>, Problem> {
+pub async fn list(Service(erasures): Service<Erasures>, QueryParams(page): QueryParams<List>) -> Result<Json<ErasureReceipts>, Problem> {
     let (after, limit) = (page.after()?, page.limit()?);
     let all = erasures.all().await?;
     let skipped = all.iter().position(|receipt| Some(receipt.user.0) == after).map_or(0, |last| last + 1);

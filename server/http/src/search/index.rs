@@ -6,14 +6,13 @@ use features::search::Search;
 use schema::rest::SearchStatus;
 
 use crate::Problem;
-use crate::request::Admin;
 use crate::service::Service;
 
-pub async fn status(_: Admin, Service(search): Service<Search>) -> Json<SearchStatus> {
+pub async fn status(Service(search): Service<Search>) -> Json<SearchStatus> {
     Json(search.status().await)
 }
 
-pub async fn rebuild(_: Admin, Service(search): Service<Search>) -> Result<StatusCode, Problem> {
+pub async fn rebuild(Service(search): Service<Search>) -> Result<StatusCode, Problem> {
     search.rebuild().await?;
     Ok(StatusCode::NO_CONTENT)
 }

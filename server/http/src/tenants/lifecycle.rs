@@ -14,8 +14,7 @@ use crate::{Http, Problem};
 
 type Response = Result<Json<TenantStatus>, Problem>;
 
-pub async fn show(key: ServerKey, Service(offboarding): Service<Offboarding>, Params(workspace): Params<RoomId>) -> Response {
-    key.require(ApiScope::Rooms)?;
+pub async fn show(Service(offboarding): Service<Offboarding>, Params(workspace): Params<RoomId>) -> Response {
     Ok(Json(offboarding.status(workspace).await?))
 }
 
@@ -41,7 +40,7 @@ fn require_operator(key: &ServerKey) -> Result<(), Problem> {
         let detail = "a tenant cannot suspend, resume or erase itself; use an unlimited key without `Hubbub-Workspace`";
         return Err(Problem::new(ErrorCode::Forbidden, detail));
     }
-    key.require(ApiScope::Rooms)
+    Ok(())
 }
 
 /// A suspended tenant's key can only read, export and remove its data.
