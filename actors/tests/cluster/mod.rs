@@ -1,6 +1,7 @@
 //! Several complete nodes on an in-memory network and one store. Each test assigns the slots; Raft membership is not involved.
 
 mod connect_cost;
+mod failover_cost;
 mod hundred_nodes;
 mod long_tails;
 mod lookups;

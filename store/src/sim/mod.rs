@@ -24,6 +24,8 @@ pub struct SimStore {
     inner: Arc<Mutex<Inner>>,
     /// Reads wait while it is true.
     stalled: watch::Sender<bool>,
+    /// Scans of this table wait.
+    stalled_table: watch::Sender<Option<Table>>,
 }
 
 struct Inner {
@@ -32,6 +34,7 @@ struct Inner {
     waiting: HashMap<Ticket, oneshot::Sender<Done>>,
     failing_reads: usize,
     scans: HashMap<Table, usize>,
+    gets: HashMap<Table, usize>,
 }
 
 impl Default for SimStore {
@@ -43,9 +46,15 @@ impl Default for SimStore {
 impl SimStore {
     /// `faults` is called once for every write, in order.
     pub fn new(faults: impl FnMut(&Op) -> Fault + Send + 'static) -> Self {
-        let inner =
-            Inner { core: SimCore::default(), faults: Box::new(faults), waiting: HashMap::new(), failing_reads: 0, scans: HashMap::new() };
-        Self { inner: Arc::new(Mutex::new(inner)), stalled: watch::Sender::new(false) }
+        let inner = Inner {
+            core: SimCore::default(),
+            faults: Box::new(faults),
+            waiting: HashMap::new(),
+            failing_reads: 0,
+            scans: HashMap::new(),
+            gets: HashMap::new(),
+        };
+        Self { inner: Arc::new(Mutex::new(inner)), stalled: watch::Sender::new(false), stalled_table: watch::Sender::new(None) }
     }
 
     pub fn set_faults(&self, faults: impl FnMut(&Op) -> Fault + Send + 'static) {
@@ -60,6 +69,18 @@ impl SimStore {
     /// Blocks journal and record reads until this is called with `false`.
     pub fn stall_reads(&self, stall: bool) {
         self.stalled.send_replace(stall);
+    }
+
+    /// Blocks scans of the table until this is called with another or `None`.
+    #[doc(hidden)]
+    pub fn stall_scans(&self, table: Option<Table>) {
+        self.stalled_table.send_replace(table);
+    }
+
+    /// How many single rows of the table were requested so far.
+    #[doc(hidden)]
+    pub fn get_count(&self, table: Table) -> usize {
+        self.inner.lock().gets.get(&table).copied().unwrap_or(0)
     }
 
     /// How many scans of the table were requested so far.
@@ -150,11 +171,17 @@ impl Journal for SimStore {
 
 impl Records for SimStore {
     fn get(&self, key: Key) -> StoreFuture<'_, Result<Option<Row>, Error>> {
+        *self.inner.lock().gets.entry(key.table).or_default() += 1;
         Box::pin(async move { self.run_read(|core| core.get(&key)).await })
     }
     fn scan(&self, range: Range) -> StoreFuture<'_, Result<Vec<Row>, Error>> {
         *self.inner.lock().scans.entry(range.partition.table).or_default() += 1;
-        Box::pin(async move { self.run_read(|core| core.scan(&range)).await })
+        Box::pin(async move {
+            if *self.stalled_table.borrow() == Some(range.partition.table) {
+                drop(self.stalled_table.subscribe().wait_for(|table| *table != Some(range.partition.table)).await);
+            }
+            self.run_read(|core| core.scan(&range)).await
+        })
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         Box::pin(async move { self.run_read(|core| core.partitions(&after, limit)).await })
