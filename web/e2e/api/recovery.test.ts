@@ -143,7 +143,11 @@ test('a replaced or removed address is told', async () => {
   await user.ask('DELETE /email');
   await eventually(() => mailbox.textFor(first)).toContain('address was replaced');
   await eventually(() => mailbox.textFor(second)).toContain('address was removed');
-  expect((await securityOf(user).credentials()).changes.map(({ kind }) => kind)).toEqual(['email_removed', 'email_changed', 'email_changed']);
+  expect((await securityOf(user).credentials()).changes.map(({ kind }) => kind)).toEqual([
+    'email_removed',
+    'email_changed',
+    'email_changed',
+  ]);
 });
 
 test.each<[string, number, (user: Actor) => Promise<unknown>]>([

@@ -1,7 +1,16 @@
 // Typed REST methods for two-factor authentication, linked single sign-on and account recovery.
 
 import { ask as request, type Ask } from './rest';
-import type { AccountCredentials, AccountSecurity, OidcFlow, OidcGrant, Reauthentication, RecoveryCodes, TotpEnrollment, UserId } from './types';
+import type {
+  AccountCredentials,
+  AccountSecurity,
+  OidcFlow,
+  OidcGrant,
+  Reauthentication,
+  RecoveryCodes,
+  TotpEnrollment,
+  UserId,
+} from './types';
 
 /** `new SecurityApi(client.auth.ask)` */
 export class SecurityApi {

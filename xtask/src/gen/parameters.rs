@@ -21,6 +21,7 @@ pub fn path(template: &str, segment: &str) -> Option<Value> {
         "file" => (reference("FileId"), "The file id."),
         "document" => (reference("DocumentId"), "The document id."),
         "scheduled" => (reference("ScheduledId"), "A UUID that you generate for the message."),
+        "credential" => (json!({ "type": "string", "minLength": 1 }), "The `id` of a listed credential."),
         "revision" => (json!({ "type": "integer", "minimum": 0 }), "The `revision` of the version."),
         "run" => (json!({ "type": "string", "format": "uuid" }), "The id of a running import."),
         "variant" => (json!({ "type": "string", "enum": ["original", "preview", "web"] }), "The version of the file."),

@@ -2,14 +2,21 @@
 
 use schema::record::*;
 
-use crate::golden::record::check;
+use crate::golden::record::{check, check_extended};
 use crate::golden::sample::*;
 
 pub fn records() {
     let user = ann();
     check("external_identity", &ExternalIdentity { digest: [7; 32], user });
     let identities = vec![schema::rest::LinkedIdentity { issuer: "https://id.example.org".into(), subject: "auth0|123".into() }];
-    check("managed_account", &ManagedAccount { user, identities });
+    let record = ManagedAccount { user, identities };
+    check("managed_account", &record);
+    let grant = Grant { account: Some(Basis { user, epoch: AT }), issuer: Issuer::Server, ceiling: Ceiling::Full, proved_at: AT };
+    let identity = record.identities[0].clone();
+    let extra = ManagedAccountExtra { origin: Some(identity.clone()), grants: vec![(identity, grant)] };
+    check_extended("identity_grants", &Extended { record, extra });
+    let changes = vec![schema::rest::CredentialChange { kind: schema::rest::CredentialChangeKind::PasswordSet, at: AT }];
+    check("account_recovery", &AccountRecovery { user, epoch: AT, email: Some(grant), export: None, changes });
     let recovery_hashes = vec!["07".repeat(32)];
     check("totp_factor", &TotpFactor { user, secret: "A".repeat(32), enabled: true, last_step: AT / 30_000, recovery_hashes });
 }

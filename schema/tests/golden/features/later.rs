@@ -23,7 +23,11 @@ pub fn records() {
         failure: (state == ScheduledState::Failed).then(|| ScheduledFailure { code: ErrorCode::Archived, detail: "archived".into() }),
     };
     let messages = [ScheduledState::Waiting, ScheduledState::Sending, ScheduledState::Failed].map(message).to_vec();
-    check("scheduled_messages", &ScheduledRow { user: ann(), messages });
+    let record = ScheduledRow { user: ann(), messages };
+    check("scheduled_messages", &record);
+    let grant = Grant { account: Some(Basis { user: ann(), epoch: AT }), issuer: Issuer::Server, ceiling: Ceiling::Full, proved_at: AT };
+    let extra = ScheduledExtra { grants: vec![(record.messages[0].id, grant)] };
+    check_extended("scheduled_grants", &Extended { record, extra });
     check("reminders", &RemindersRow { user: ann(), reminders: vec![StoredReminder { room: room(), seq: 7, at: AT, due: true }] });
     let id = SectionId::from_bytes([8; 16]);
     let section = SidebarSection { id, workspace: Some(room()), name: "Projects".into(), collapsed: true, rooms: vec![room()] };

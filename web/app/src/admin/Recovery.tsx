@@ -81,7 +81,13 @@ export function DisableDialog({ user, onDisabled, onClose }: Props & { onDisable
         {accountsText('users.disableText')} {t('suspendsText', { name })}
       </p>
       {overview.data || overview.error ? (
-        <Decision user={user} keys={overview.data?.api_keys ?? []} action={accountsText('users.disable')} onConfirm={disable} onClose={onClose} />
+        <Decision
+          user={user}
+          keys={overview.data?.api_keys ?? []}
+          action={accountsText('users.disable')}
+          onConfirm={disable}
+          onClose={onClose}
+        />
       ) : (
         <Pending source={overview} />
       )}

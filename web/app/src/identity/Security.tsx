@@ -69,7 +69,7 @@ export default function Security(): ReactNode {
           text={linked || canLink ? t(linked ? 'sso.linked' : 'sso.unlinked', { name }) : t('sso.notPermitted')}
         >
           {!linked &&
- canLink &&
+            canLink &&
             action(t('sso.link'), async (proof) => openProvider(await api.startOidcLink(redirectUri(), proof, issuer), 'link', issuer))}
           {linked && canUnlink && action(t('sso.unlink'), (proof) => api.unlinkOidc(proof, issuer).then(close))}
         </Section>

@@ -48,7 +48,8 @@ export const t = defineWords(
       reviewText:
         'Die Administration hat dein Konto zurückgesetzt oder deaktiviert, daher sind diese Einträge ausgesetzt. Bestätige nur deine eigenen.',
       suspended: 'Ausgesetzt',
-      suspendsText: 'Verknüpfte Identitäten, E-Mail-Adresse, geplante Nachrichten und Exportlinks sind ausgesetzt, bis {name} sie bestätigt.',
+      suspendsText:
+        'Verknüpfte Identitäten, E-Mail-Adresse, geplante Nachrichten und Exportlinks sind ausgesetzt, bis {name} sie bestätigt.',
       'kind.email': 'E-Mail-Adresse',
       'kind.export': 'Datenexport',
       'kind.identity': 'Single Sign-on',
