@@ -4,8 +4,8 @@
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
 //! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
-#[doc(hidden)]
 mod backoff;
+#[doc(hidden)]
 pub mod clock;
 pub mod config;
 mod connect;

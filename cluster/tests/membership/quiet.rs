@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cluster::detector::{CHECK_INTERVAL_MS, TIMEOUT_MS};
-use cluster::link::{Lane, Limits, Mesh};
+use cluster::link::{Lane, Limits, LinkHandler, Mesh};
 use cluster::{Command, NodeId, Spec, State, Status};
 
 use crate::membership::fixture::{TestCluster, spec};
