@@ -14,7 +14,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::{Api, ServerApi, ServerKey};
+use super::{Api, ServerApi};
 use crate::messages::{edit_commands, redacting, require_applications};
 use crate::request::{Body, Key, Params, QueryParams, page_limit};
 use crate::service::Service;
@@ -55,7 +55,6 @@ pub async fn post_system(
 
 pub async fn edit(
     State(http): State<Http>,
-    key: ServerKey,
     Service(api): Api,
     Params((room, target)): Params<(RoomId, u64)>,
     header: Key,
@@ -78,7 +77,6 @@ async fn submit_as_system(api: &ServerApi, room: RoomId, key: &Key, act: RoomCom
 
 pub async fn post_batch(
     State(http): State<Http>,
-    key: ServerKey,
     Service(api): Api,
     header: Key,
     body: axum::body::Body,
