@@ -67,12 +67,13 @@ impl Caller {
         matches!(self.credential, Credential::User | Credential::Admin)
     }
 
-    /// `is_targeted`: the request names something of the tenant. `own_data`: see [`Sample`].
-    pub fn must_be_refused(&self, route: &Route, is_targeted: bool, own_data: bool) -> bool {
+    /// `is_targeted`: the request names something of the tenant.
+    pub fn must_be_refused(&self, route: &Route, is_targeted: bool, sample: &Sample) -> bool {
         use Access::*;
         match (route.access(), self.credential) {
             (Public, _) => false,
             (_, Credential::Invalid) => true,
+            (_, Credential::Admin) if sample.admits_admin => false,
             (Key(scope) | Operator(scope) | UserOrKey(scope), Credential::NarrowKey) => scope != ApiScope::Tokens,
             (Key(_) | UserOrKey(_) | Moderator, Credential::RivalKey) => is_targeted,
             (_, Credential::RivalKey | Credential::NarrowKey) | (Key(_), _) => true,
@@ -80,7 +81,7 @@ impl Caller {
             (Moderator, credential) => credential != Credential::Admin || is_targeted,
             (Room(action) | Delegated(action), _) => !self.may(action, route),
             (Publish, _) => self.sanction.is_some(),
-            (User | UserOrKey(_), _) => is_in_room(route) && !own_data && !self.may(Action::Read, route),
+            (User | UserOrKey(_), _) => is_in_room(route) && !sample.own_data && !self.may(Action::Read, route),
         }
     }
 

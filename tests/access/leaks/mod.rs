@@ -39,6 +39,8 @@ impl Suite {
         keys.extend([
             ("assistant", "url", format!("\"http://{}\"", model.local_addr().unwrap())),
             ("assistant", "model", "\"mock\"".to_owned()),
+            // Without it, a user who has no tenant may look up every tenant's users.
+            ("auth", "contacts", "\"workspace\"".to_owned()),
             ("outbound", "allow_public", "false".to_owned()),
             ("api_keys", "requests_per_minute", "0".to_owned()),
         ]);
@@ -56,7 +58,7 @@ impl Suite {
         let mut failures = Vec::new();
         for request in self.samples.requests(route) {
             let is_targeted = self.world.is_named_by(&request);
-            let must_refuse = |caller: &callers::Caller| caller.must_be_refused(route, is_targeted, sample.own_data);
+            let must_refuse = |caller: &callers::Caller| caller.must_be_refused(route, is_targeted, &sample);
             let callers: Vec<_> = CALLERS.iter().filter(|caller| must_refuse(caller) || caller.is_harmless(route, &sample)).collect();
             let responses = join_all(callers.iter().map(|caller| self.world.send(caller.name, &request))).await;
             for (caller, response) in callers.into_iter().zip(responses) {

@@ -31,6 +31,8 @@ pub struct Sample {
     pub shows: Option<String>,
     /// The route concerns only the caller's own data about a room, so it need not refuse a non-member.
     pub own_data: bool,
+    /// An administrator may call it for any room.
+    pub admits_admin: bool,
     /// Only callers who must be refused can try the route.
     pub ends_session: bool,
     /// Why no entitled caller can succeed. The other callers are still tried.
