@@ -93,8 +93,8 @@ impl Enforcer {
         match &event.body {
             EventBody::Created { kind, settings, members, .. } => {
                 // Rooms of the server API and of imports have derived ids. A refused room must cause no request and no flag.
-                let check_names =
-                    |flags| if event.room.is_client_generated() { self.check_names(candidate, settings, flags, now) } else { Ok(()) };
+                let is_from_client = event.room.is_client_generated() || event.room.is_direct();
+                let check_names = |flags| if is_from_client { self.check_names(candidate, settings, flags, now) } else { Ok(()) };
                 check_names(false)?;
                 let users = members.iter().map(|member| member.user).filter(|user| *user != event.user).collect();
                 self.admit(added(settings.workspace, users, Some(*kind)), needs_consent)?;

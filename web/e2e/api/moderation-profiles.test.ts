@@ -78,6 +78,7 @@ test('rules cover reactions, room names and topics, by REST and by socket, in th
   expect(await socket.command('react', channel, { target: seq, emoji: 'casino', on: true })).toBe('moderation_rule');
   expect(await socket.command('create', uuidv7(), { kind: 'channel', settings: { name: 'poker', workspace } })).toBe('moderation_rule');
   expect(await tried(olga, 'POST /rooms', { kind: 'group', settings: { topic: 'casino' } })).toBe('moderation_rule');
+  expect(await tried(olga, 'POST /rooms', { kind: 'direct', members: [ben.id], settings: { topic: 'casino' } })).toBe('moderation_rule');
   expect(await tried(olga, 'POST /rooms', { kind: 'group', settings: { name: 'poker' } })).toBe('ok');
   expect(await tried(olga, `PATCH /rooms/${workspace}`, { name: 'poker' })).toBe('moderation_rule');
   expect(await tried(olga, `PATCH /rooms/${channel}`, { name: 'poker', topic: 'poker', workspace })).toBe('moderation_rule');
