@@ -364,7 +364,7 @@ async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>
         }
         let count = head - seq;
         let fits = count <= limits::RESUME_ROOM_EVENTS_MAX && count <= events_left;
-        let events = if fits { reader.events(room, seq + 1, head).await? } else { Vec::new() };
+        let events = if fits { reader.resumed_events(room, seq + 1, head).await? } else { Vec::new() };
         let bytes: usize = events.iter().map(|event| crate::journal::weight(event)).sum();
         if !fits || bytes > bytes_left {
             metrics().resumed(Resumed::Gap).increment(1);

@@ -83,6 +83,16 @@ impl Reader {
         Ok(events.iter().map(|event| edits.supersede(event).unwrap_or_else(|| Event::clone(event))).collect())
     }
 
+    /// The events that a resuming member gets. They end at the room's `head`, so they include every edit that supersedes one of them.
+    pub(crate) async fn resumed_events(&self, room: RoomId, from: u64, head: u64) -> Result<Vec<Arc<Event>>, Error> {
+        let events = self.events(room, from, head).await?;
+        if self.keeps_edit_history() {
+            return Ok(events);
+        }
+        let edits = LatestEdits::among(events.iter().map(|event| &**event));
+        Ok(events.iter().map(|event| edits.supersede(event).map_or_else(|| Arc::clone(event), Arc::new)).collect())
+    }
+
     /// Whether the user's edit with this UUIDv8 has taken effect.
     #[doc(hidden)]
     pub async fn has_edit(&self, room: RoomId, user: UserId, cmid: Cmid) -> Result<bool, Error> {

@@ -72,11 +72,15 @@ async fn look_up_as_member(fixture: &TestNode, room: RoomId) -> String {
     format!("{:?} {selected:?} {}", (pins.events, pins.marks), pages(fixture, user(2), room).await)
 }
 
-async fn read_everything(fixture: &TestNode, room: RoomId, connection: u32) -> String {
+async fn resume_as_member(fixture: &TestNode, room: RoomId, connection: u32) -> String {
     fixture.connect(user(2), connection, vec![Resume { room, seq: 0 }]).await.unwrap();
-    let resumed = fixture.wait_for_initial_sync(connection).await;
+    format!("{:?}", fixture.wait_for_initial_sync(connection).await)
+}
+
+async fn read_everything(fixture: &TestNode, room: RoomId, connection: u32) -> String {
+    let resumed = resume_as_member(fixture, room, connection).await;
     let exported = fixture.node.export(room, 0, 100).await.unwrap();
-    format!("{resumed:?} {exported:?} {}", look_up_as_member(fixture, room).await)
+    format!("{resumed} {exported:?} {}", look_up_as_member(fixture, room).await)
 }
 
 async fn stored_rows(fixture: &TestNode, room: RoomId) -> String {
@@ -197,6 +201,7 @@ async fn without_edit_history_old_edits_are_hidden_and_new_ones_remove() {
     fixture.node.flush().await.unwrap();
     fixture.node.reader().set_edit_history(false);
     assert_current_only(&look_up_as_member(&fixture, room).await);
+    assert_current_only(&resume_as_member(&fixture, room, 3).await);
     assert!(stored_rows(&fixture, room).await.contains(SECRET), "the setting alone erases nothing");
 
     for connection in 1..=2 {
