@@ -64,7 +64,7 @@ macro_rules! with_moderation_routes {
 
         post "/v1/moderation/{scope}/profiles/{user}/clear" => moderation::profiles::clear,
             operation("clearProfile", "moderation", Rate::Event, Access::Moderator, "Clear a user's profile")
-            .audited().request::<ClearProfile>().response::<Profile>().errors(&[Forbidden, NotFound, ReadOnly])
+            .audited().request::<ClearProfile>().response::<FullProfile>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Removes the display name, status and picture. A workspace can clear only the users of its own tenant.");
 
         get "/v1/moderation/{scope}/sanctions" => moderation::sanctions::list,

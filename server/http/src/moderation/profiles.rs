@@ -7,7 +7,7 @@ use features::files::Files;
 use features::moderation::{Moderation, Reported, SERVER};
 use schema::authz::Action;
 use schema::record::AssetScope;
-use schema::rest::{ClearProfile, CreatedReport, Profile, ReportUser, Reporter};
+use schema::rest::{ClearProfile, CreatedReport, FullProfile, ReportUser, Reporter, UserProfile};
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::access::Moderator;
@@ -83,13 +83,15 @@ pub async fn clear(
     Service(moderation): Service<Moderation>,
     Params((scope, user)): Params<(String, UserId)>,
     Body(body): Body<ClearProfile>,
-) -> Result<Json<Profile>, Problem> {
+) -> Result<Json<FullProfile>, Problem> {
     let scope = who.scope(&http, &scope, Action::ReviewModeration).await?;
     if body.username {
         audit::target("username", "replaced");
     }
     clear_in(&http, who, &moderation, scope, user, body.username).await?;
-    Ok(Json(http.0.auth.profile(user).await?))
+    let profile = http.0.auth.profile(user).await?;
+    let user = UserProfile { profile, status_text: String::new(), hide_last_seen: false };
+    Ok(Json(FullProfile { user, status_until: None }))
 }
 
 /// `who` must moderate the scope, and be able to sanction the user in it.
