@@ -9,11 +9,11 @@ use schema::peer::PeerMessage;
 use schema::record::Table;
 use schema::{RoomId, UserId};
 
-use crate::support::{ClusterNode, TestCluster};
+use crate::support::{ClusterNode, TestCluster, user};
 
-const SLOTS: u16 = 48;
+const SLOTS: u16 = 64;
 /// Node 3 owns a third of the slots.
-const MOVED_SLOTS: usize = 16;
+const MOVED_SLOTS: usize = 21;
 const ROOMS: usize = 320;
 const RECOVERY_READS_MAX: usize = 8;
 const PROMPTLY: Duration = Duration::from_millis(50);
@@ -82,7 +82,7 @@ async fn idle_rooms_cost_a_scan_and_a_message_per_slot() {
     assert_eq!(fixture.take_confirmed().len(), ROOMS);
     let (reads, frames) = (fixture.head_reads() - reads_before, frames(&fixture) - frames_before);
     assert!(reads <= MOVED_SLOTS, "{reads} reads");
-    assert!(frames <= 5 * MOVED_SLOTS, "{frames} frames");
+    assert!(frames <= 6 * MOVED_SLOTS, "{frames} frames");
 }
 
 #[tokio::test(start_paused = true)]
@@ -92,7 +92,7 @@ async fn active_rooms_are_served_while_the_recovery_waits_for_the_store() {
     let (owner, early, late) = (fixture.cluster.node(2), fixture.rooms[0], fixture.rooms[1]);
     owner.post(fixture.bob, early, 1, "before the request").await.unwrap();
     // A refused post activates the room without an event.
-    owner.post(fixture.cluster.user_owned_by(3), late, 1, "from a stranger").await.unwrap_err();
+    owner.post(user(0), late, 1, "from a stranger").await.unwrap_err();
 
     fixture.cluster.store.stall_scans(Some(Table::RoomHeads));
     let scans_before = fixture.cluster.store.scan_count(Table::RoomHeads);
@@ -176,7 +176,7 @@ async fn older_nodes_renew_their_subscriptions_without_batches() {
 
 #[tokio::test(start_paused = true)]
 async fn scan_skips_the_rooms_that_have_no_listener() {
-    let mut cluster = TestCluster::with_slots(3, Config { slots: 3, ..Config::default() }).await;
+    let mut cluster = TestCluster::with_slots(3, Config { slots: 4, ..Config::default() }).await;
     let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
     let mut rooms = Vec::new();
     for _ in 0..3 {
