@@ -77,13 +77,13 @@ test('rules cover reactions, room names and topics, by REST and by socket, in th
   expect(await tried(ben, `PUT /rooms/${channel}/messages/${seq}/reactions/poker`)).toBe('moderation_rule');
   expect(await socket.command('react', channel, { target: seq, emoji: 'casino', on: true })).toBe('moderation_rule');
   expect(await socket.command('create', uuidv7(), { kind: 'channel', settings: { name: 'poker', workspace } })).toBe('moderation_rule');
-  expect(await tried(olga, 'POST /rooms', { kind: 'group', settings: { topic: 'casino' } })).toBe('moderation_rule');
+  expect(await tried(olga, 'POST /rooms', { room: uuidv7(), kind: 'group', settings: { topic: 'casino' } })).toBe('moderation_rule');
   expect(await tried(olga, 'POST /rooms', { kind: 'direct', members: [ben.id], settings: { topic: 'casino' } })).toBe('moderation_rule');
-  expect(await tried(olga, 'POST /rooms', { kind: 'group', settings: { name: 'poker' } })).toBe('ok');
+  expect(await tried(olga, 'POST /rooms', { room: uuidv7(), kind: 'group', settings: { name: 'poker' } })).toBe('ok');
   expect(await tried(olga, `PATCH /rooms/${workspace}`, { name: 'poker' })).toBe('moderation_rule');
   expect(await tried(olga, `PATCH /rooms/${channel}`, { name: 'poker', topic: 'poker', workspace })).toBe('moderation_rule');
   expect(await tried(olga, `PATCH /rooms/${channel}`, { name: 'poker', topic: 'cards', workspace })).toBe('ok');
-  expect(await tried(ben, 'POST /rooms', { kind: 'group', settings: { name: 'forbidden' } })).toBe('timed_out');
+  expect(await tried(ben, 'POST /rooms', { room: uuidv7(), kind: 'group', settings: { name: 'forbidden' } })).toBe('timed_out');
 });
 
 test('a flagged room name is reported without messages, and can be cleared although the room is archived', async () => {
@@ -132,7 +132,7 @@ test('a tenant moderates the profiles of its own users only, including the names
   expect(await profileOf(ann)).not.toMatch(/rival/i);
   expect(await profileOf(other)).toContain('Rival');
   expect(await tried(ben, 'PATCH /me', { status_text: 'rival' })).toBe('moderation_rule');
-  expect(await tried(ben, 'POST /rooms', { kind: 'group', settings: { name: 'rival' } })).toBe('moderation_rule');
+  expect(await tried(ben, 'POST /rooms', { room: uuidv7(), kind: 'group', settings: { name: 'rival' } })).toBe('moderation_rule');
   expect(await a.key.ask('POST /server/users', { external_id: 'ben', display: 'Rival' })).toMatchObject({ display: 'Ben' });
   await appRoom(a.key, 'ticket', [ann], { owner: ben.id, settings: { name: 'rival' } });
 
@@ -154,7 +154,9 @@ test('a reported request goes to the server, and clearing it removes the request
   await admin.ask('PATCH /admin/settings', { message_requests: true });
   const [ann, bob] = await Actor.several(node.url, 'Ann', 'Bob');
   const requests = async () => (await ann.ask<RoomRequests>('GET /me/requests')).requests;
-  expect(await tried(bob, 'POST /rooms', { kind: 'group', settings: { name: 'casino' }, members: [ann.id] })).toBe('moderation_rule');
+  expect(await tried(bob, 'POST /rooms', { room: uuidv7(), kind: 'group', settings: { name: 'casino' }, members: [ann.id] })).toBe(
+    'moderation_rule',
+  );
   expect(await requests()).toEqual([]);
   const [workspace, direct] = [await bob.create('workspace', [ann], { name: 'insult' }), await bob.direct(ann)];
   await bob.post(direct, 'buy now');
