@@ -127,7 +127,7 @@ test('a reported profile keeps its text, and an administrator clears it after a 
 test('a tenant moderates the profiles of its own users only, including the names from its backend', async () => {
   const [a, b] = [await createTenant(node, root, 'a'), await createTenant(node, root, 'b')];
   await addRule(a.key, a.workspace, 'rival');
-  const [ann, ben] = [await appUser(a.key, 'ann', { display: 'Rival Ann' }), await appUser(a.key, 'ben', { display: 'Ben' })];
+  const [ann, ben] = [await appUser(a.key, 'ann', { display: 'Rival Ann' }), await appUser(a.key, 'ben', { name: 'ben', display: 'Ben' })];
   const other = await appUser(b.key, 'other', { display: 'Rival' });
   expect(await profileOf(ann)).not.toMatch(/rival/i);
   expect(await profileOf(other)).toContain('Rival');
