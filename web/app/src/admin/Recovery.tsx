@@ -80,17 +80,7 @@ export function DisableDialog({ user, onDisabled, onClose }: Props & { onDisable
       <p className="mb-4 text-sm text-ink-2">
         {accountsText('users.disableText')} {t('suspendsText', { name })}
       </p>
-      {overview.data || overview.error ? (
-        <Decision
-          user={user}
-          keys={overview.data?.api_keys ?? []}
-          action={accountsText('users.disable')}
-          onConfirm={disable}
-          onClose={onClose}
-        />
-      ) : (
-        <Pending source={overview} />
-      )}
+      <Decision user={user} overview={overview} action={accountsText('users.disable')} onConfirm={disable} onClose={onClose} />
     </Dialog>
   );
 }
@@ -99,11 +89,10 @@ export function ResetDialog({ user, onClose }: Props): ReactNode {
   const api = useManagement();
   const name = nameOf(user);
   const overview = useCredentials(user);
-  const keys = overview.data?.api_keys;
   const issue = async (revokeApiKeys: boolean): Promise<string> => (await api.createPasswordReset(user.id, { revokeApiKeys })).code;
   const [decided, setDecided] = useState<string>();
   const reset = (revokeApiKeys: boolean): Promise<void> => issue(revokeApiKeys).then(setDecided);
-  const needsNoDecision = keys?.length === 0;
+  const needsNoDecision = overview.data?.api_keys.length === 0;
   const direct = useLoad(`${needsNoDecision}`, async () => (needsNoDecision ? issue(false) : undefined));
   const code = decided ?? direct.data;
   return (
@@ -111,10 +100,10 @@ export function ResetDialog({ user, onClose }: Props): ReactNode {
       <div className="space-y-4">
         {code ? (
           <SecretLink label={accountsText('users.resetLink')} path="/reset" code={code} />
-        ) : keys?.length ? (
-          <Decision user={user} keys={keys} action={accountsText('users.reset')} onConfirm={reset} onClose={onClose} />
+        ) : needsNoDecision ? (
+          <Pending source={direct} />
         ) : (
-          <Pending source={keys ? direct : overview} />
+          <Decision user={user} overview={overview} action={accountsText('users.reset')} onConfirm={reset} onClose={onClose} />
         )}
         {code && <p className="text-sm text-ink-2">{t('suspendsText', { name })}</p>}
         {code && user.admin && needsNoDecision && <Keys user={user} keys={[]} />}
@@ -124,17 +113,20 @@ export function ResetDialog({ user, onClose }: Props): ReactNode {
 }
 
 interface DecisionProps extends Props {
-  keys: ApiKey[];
+  overview: Loaded<AccountCredentials>;
   action: string;
   onConfirm: (revokeApiKeys: boolean) => Promise<void>;
 }
 
-function Decision({ user, keys, action, onConfirm, onClose }: DecisionProps): ReactNode {
+/** The action stays available if the keys cannot be listed, as during a rolling upgrade. */
+function Decision({ user, overview, action, onConfirm, onClose }: DecisionProps): ReactNode {
   const [revokes, setRevokes] = useState(false);
   const { busy, error, run } = useBusy();
+  if (!overview.data && !overview.error) return <Pending source={overview} />;
+  const keys = overview.data?.api_keys ?? [];
   return (
     <div className="space-y-4">
-      <Keys user={user} keys={keys} />
+      {overview.data ? <Keys user={user} keys={keys} /> : <Pending source={overview} />}
       {keys.length > 0 && <Toggle label={t('keys.revoke')} hint={t('keys.revokeHint')} checked={revokes} onChange={setRevokes} />}
       <ErrorText>{error}</ErrorText>
       <div className="flex flex-wrap justify-end gap-2">

@@ -5,7 +5,7 @@ import { useState, type ReactNode } from 'react';
 import { Tile } from '../components/Avatar';
 import { useConfirm } from '../components/Confirm';
 import { ErrorText } from '../components/Form';
-import { Badge, List, Pending, Row, SearchField } from '../components/List';
+import { Badge, List, Row, SearchField } from '../components/List';
 import { RowMenu } from '../components/Menu';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import { useApi, useManagement } from '../model/api';

@@ -3,7 +3,8 @@
 import type { AccountCredential, CredentialChange } from '@hubbub/sdk';
 import type { ReactNode } from 'react';
 import { Badge } from '../components/List';
-import { exactOf } from '../model/times';
+import { whenOf } from '../later/times';
+import { clockOf, dayOf } from '../model/times';
 import { t } from '../words/features/recovery';
 
 interface Props {
@@ -25,7 +26,7 @@ export function CredentialList({ credentials, actions }: Props): ReactNode {
               <bdi>{credential.label}</bdi>
             </p>
             <p className="text-xs wrap-anywhere text-ink-2">
-              <bdi>{credential.kind === 'scheduled_message' && credential.at ? exactOf(credential.at) : credential.issuer}</bdi>
+              <bdi>{credential.kind === 'scheduled_message' && credential.at ? whenOf(credential.at) : credential.issuer}</bdi>
             </p>
           </div>
           <div className="flex gap-2 empty:hidden">{actions(credential)}</div>
@@ -44,7 +45,9 @@ export function RecentChanges({ changes }: { changes: CredentialChange[] }): Rea
         {changes.map(({ kind, at }) => (
           <li key={`${kind} ${at}`} className="flex flex-wrap items-baseline justify-between gap-x-4">
             {t(`change.${kind}`)}
-            <time className="text-xs text-ink-2">{exactOf(at)}</time>
+            <time className="text-xs text-ink-2">
+              {dayOf(at)}, {clockOf(at)}
+            </time>
           </li>
         ))}
       </ul>
