@@ -210,7 +210,7 @@ macro_rules! with_routes {
             operation("kick", "rooms", Rate::Event, Access::Delegated(Action::Remove { target: Role::Member }), "Remove a member")
             .ordered().errors(&[LastOwner]);
         get "/v1/workspaces/{room}/channels" => channels::list,
-            operation("channels", "rooms", Rate::Read, Access::Delegated(Action::BrowseChannels), "List a workspace's channels")
+            operation("channels", "rooms", Rate::Read, Access::Delegated(Action::Read), "List a workspace's channels")
             .query(&[CURSOR, LIMIT, optional("all", "boolean", "Include every private channel. For owners and moderators.")])
             .response::<Channels>().errors(&[NotFound, Forbidden])
             .description("Lists public channels and those you belong to. Guests see only those they belong to.");
