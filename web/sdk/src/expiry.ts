@@ -1,7 +1,7 @@
 // Applies retention, erasure and redaction to what a client has loaded. Pure.
 
 import { SYSTEM_USER } from './events';
-import { marksOf, type RoomLog } from './log';
+import type { RoomLog } from './log';
 import { NO_MARKS, targetOf } from './marks';
 import type { Event, RoomState } from './types';
 import { raiseRead } from './unread';
@@ -9,48 +9,36 @@ import { raiseRead } from './unread';
 /** The `cmid` of an API key's edit, which removes the message's earlier text, starts with this. */
 const REDACTION = '72656461-6374';
 
-function redact(log: RoomLog, seq: number, { target, text }: { target: number; text: string }): RoomLog {
-  const supersede = (event: Event): Event => {
-    const { body } = event;
-    if (typeof body === 'string' || event.seq >= seq) return event;
-    if ('message' in body && event.seq === target) return { ...event, body: { message: { ...body.message, text, rewritten: true } } };
-    return 'edit' in body && body.edit.target === target ? { ...event, body: 'erased' } : event;
-  };
-  const marks = marksOf(log, target);
-  return {
-    ...log,
-    marks: new Map(log.marks).set(target, { ...marks, edits: marks.edits.filter((edit) => edit.seq >= seq) }),
-    spans: log.spans.map((span) => ({ ...span, events: span.events.map(supersede) })),
-  };
-}
-
 /** Drops the content that the server itself deleted, redacted or dropped in `events`, so that no copy stays in memory or in a cache. */
 export function eraseRemoved(log: RoomLog, events: readonly Event[]): RoomLog {
   const targets = new Set<number>();
+  const redactions = new Map<number, { seq: number; text: string }>();
   let floor = 0;
-  for (const { user, body, cmid, seq } of events) {
+  for (const { seq, user, cmid, body } of events) {
     if (typeof body === 'string') continue;
-    if ('edit' in body && cmid.startsWith(REDACTION)) log = redact(log, seq, body.edit);
+    if ('edit' in body && cmid.startsWith(REDACTION)) redactions.set(body.edit.target, { seq, text: body.edit.text });
     if (user !== SYSTEM_USER) continue;
     if ('delete' in body) targets.add(body.delete.target);
     if ('history_dropped' in body) floor = body.history_dropped.through;
   }
-  if (targets.size + floor === 0) return log;
+  if (targets.size + redactions.size + floor === 0) return log;
   const isGone = (seq: number): boolean => seq <= floor || targets.has(seq);
-  const isRemoved = (event: Event): boolean => {
+  const erase = (event: Event): Event => {
     const { seq, body } = event;
-    if (typeof body === 'string' || 'delete' in body) return false;
-    if ('react' in body || 'pin' in body) return seq <= floor;
-    return isGone('message' in body ? seq : (targetOf(event) ?? Infinity));
+    if (typeof body === 'string' || 'delete' in body) return event;
+    const target = 'message' in body ? seq : (targetOf(event) ?? Infinity);
+    const redaction = redactions.get(target);
+    const isRemoved = 'react' in body || 'pin' in body ? seq <= floor : isGone(target);
+    if (isRemoved || (redaction && 'edit' in body && seq < redaction.seq)) return { ...event, body: 'erased' };
+    return redaction && 'message' in body ? { ...event, body: { message: { ...body.message, text: redaction.text } } } : event;
   };
-  const erase = (event: Event): Event => (isRemoved(event) ? { ...event, body: 'erased' } : event);
   const marks = new Map(log.marks);
-  for (const [target, { deleted }] of marks) if (isGone(target)) marks.set(target, { ...NO_MARKS, deleted });
-  return {
-    ...log,
-    marks,
-    spans: log.spans.map((span) => (span.events.some(isRemoved) ? { ...span, events: span.events.map(erase) } : span)),
-  };
+  for (const [target, known] of marks) {
+    const redaction = redactions.get(target);
+    if (isGone(target)) marks.set(target, { ...NO_MARKS, deleted: known.deleted });
+    else if (redaction) marks.set(target, { ...known, edits: known.edits.filter((edit) => edit.seq >= redaction.seq) });
+  }
+  return { ...log, marks, spans: log.spans.map((span) => ({ ...span, events: span.events.map(erase) })) };
 }
 
 /** Moves the read position past the expired messages that directly follow it. `data` comes from the `expired` signal. */
