@@ -132,9 +132,9 @@ test('a new user sets up the required second factor, and another signs in with t
   await logInAtProvider(tab, 'pat@partner.test');
   await userMenu(tab, /Edit profile/);
   await tab.page.getByRole('tab', { name: 'Security' }).click();
-  await sees(tab, 'Link this account to sign in with Acme ID.');
+  await sees(tab, 'Your account can sign in only through the system that created it.');
   await checkLayout(tab, 'two-providers-security');
-  expect([await button(tab, 'Link account').count(), await button(tab, 'Unlink account').count()]).toEqual([1, 0]);
+  expect([await button(tab, 'Link account').count(), await button(tab, 'Unlink account').count()]).toEqual([0, 0]);
 }, 120_000);
 
 test('the API viewer sends a request, and loads nothing from elsewhere', async () => {
