@@ -8,6 +8,30 @@ export interface AcceptedInvite {
   channels: RoomId[];
 }
 
+/** A linked identity, the verified address, a waiting scheduled message or a finished export. */
+export interface AccountCredential {
+  id: string;
+  kind: CredentialKind;
+  /** The identity's subject, the address or the start of the message. Empty for an export, and for another user's message. */
+  label: string;
+  /** Whether it has no effect until it is confirmed. */
+  suspended: boolean;
+  /** When the message is due or the export expires, in Unix milliseconds. */
+  at?: number;
+  issuer?: string;
+}
+
+/** `GET /v1/me/credentials` */
+export interface AccountCredentials {
+  credentials: AccountCredential[];
+  /** The active API keys that the user created. They are never suspended, and only administrators see them. */
+  api_keys: ApiKey[];
+  /** The last 20 changes, newest first. */
+  changes: CredentialChange[];
+  /** False if the account's own issuer does not permit other identities; see `auth.linking_issuers`. */
+  can_link: boolean;
+}
+
 /** `GET /v1/me/security` */
 export interface AccountSecurity {
   /** Whether the account can sign in with a password. */
@@ -117,8 +141,11 @@ export interface ApiKey {
   workspace?: RoomId;
 }
 
+/** `GET /v1/admin/api-keys` */
 export interface ApiKeys {
   keys: ApiKey[];
+  /** The creator of each active key, by its id. Absent for a key from the command line or from release 0.3.0 or earlier. */
+  creators?: Record<string, UserId>;
 }
 
 /** A group of routes that an API key may call. */
@@ -517,6 +544,12 @@ export interface ClaimedKeys {
   keys: ClaimedKey[];
 }
 
+/** `POST /v1/moderation/{scope}/profiles/{user}/clear` */
+export interface ClearProfile {
+  /** Also replace the username with a random one. The user stays signed in, and needs the new name to sign in with a password. */
+  username?: boolean;
+}
+
 /** `POST /v1/rooms/{room}/messages/{seq}/clicks` */
 export interface ClickButton {
   /** The `id` of a button in the message's `custom["hubbub:buttons"]`. */
@@ -875,6 +908,18 @@ export interface CreatedWorkspaceInvite {
   code: string;
   invite: WorkspaceInvite;
 }
+
+/** `at` is Unix time in milliseconds. */
+export interface CredentialChange {
+  kind: CredentialChangeKind;
+  at: number;
+}
+
+/** A change of which the account's owner is notified. `password_set` is a reset by an operator, and `password_reset` one by e-mail. */
+export type CredentialChangeKind = "password_changed" | "password_reset" | "password_set" | "email_changed" | "email_removed" | "identity_linked" | "identity_unlinked" | "totp_enabled" | "totp_disabled" | "recovery_codes_renewed" | "api_key_created" | "credential_confirmed";
+
+/** A kind of item that an operator's password reset, or disabling the account, suspends. */
+export type CredentialKind = "identity" | "email" | "scheduled_message" | "export";
 
 /** `backup` is absent if the user has none. */
 export interface CurrentKeyBackup {
@@ -1859,7 +1904,7 @@ export interface Message {
   origin?: Origin;
   /** Seq of the message that this one replies to. */
   reply?: number;
-  /** Whether the before-send hook changed what the author sent. */
+  /** Whether this differs from what the author sent: the before-send hook changed it, or `text` is that of a later edit. */
   rewritten?: boolean;
   /** Set on a thread reply. */
   thread?: Thread;
@@ -1882,7 +1927,10 @@ export interface MessagePage {
   authors: Author[];
 }
 
-/** All reports of one message to one queue. */
+/**
+ * All reports of one message to one queue. If `seq` is 0, they are about a message request or a room's name instead, or about the
+ * author's profile if `room` is the nil UUID.
+ */
 export interface MessageReport {
   id: ReportId;
   room: RoomId;
@@ -2544,7 +2592,7 @@ export interface ReportContext {
 /** A reported message in a moderation queue. */
 export type ReportId = string;
 
-/** How a moderator closes a report. `deleted` also deletes the message. */
+/** How a moderator closes a report. `deleted` also deletes the message, or clears the profile or request. */
 export type ReportOutcome = "dismissed" | "handled" | "deleted";
 
 /** How a report was closed. */
@@ -2552,6 +2600,13 @@ export interface ReportResolution {
   outcome: ReportOutcome;
   by: UserId;
   at: number;
+}
+
+/** `POST /v1/users/{user}/report` and `POST /v1/me/requests/{room}/report` */
+export interface ReportUser {
+  category: ReportCategory;
+  /** Send a report about a tenant's user to the server administrators instead of the tenant's moderators. */
+  escalate?: boolean;
 }
 
 /** A user who reported a message. */
