@@ -20,8 +20,9 @@ macro_rules! with_later_routes {
                     "Schedule a message, or replace a scheduled one")
                 .request::<ScheduleMessage>().response::<ScheduledMessage>()
                 .errors(&[NotFound, Forbidden, Archived, IdConflict, QuotaExceeded, ReadOnly])
-                .description("The message is posted once, if you may still post at that time. Otherwise it stays listed as `failed`. \
-            `id_conflict` means that it is already being sent or was sent. Encrypted rooms are refused.");
+                .description(concat!(
+                    "The message is posted once, if you may still post at that time. Otherwise it stays listed as `failed`. ",
+                    "`id_conflict` means that it is already being sent or was sent. Encrypted rooms are refused."));
             delete "/v1/me/scheduled/{scheduled}" => later::cancel,
                 operation("cancelScheduledMessage", "later", Rate::Event, Access::User, "Cancel a scheduled message")
                 .errors(&[NotFound, IdConflict, ReadOnly]);
