@@ -18,7 +18,7 @@ export function Dialog({ title, onClose, children, wide = false, top = false, hi
     return () => dialog?.close();
   }, []);
   return (
-    <dialog ref={ref} aria-labelledby={id} onClose={(event) => { if (event.target === ref.current) onClose(); }} onClick={(click) => { if (click.target === ref.current) ref.current?.close(); }} className="fixed inset-0 m-auto h-fit max-h-[min(44rem,92dvh)] w-[min(100vw-1.5rem,30rem)] data-[wide=true]:w-[min(100vw-1.5rem,40rem)] data-[wide=extra]:w-[min(100vw-1.5rem,50rem)] data-top:mt-[max(4dvh,50dvh-22rem)]" data-top={top || undefined} data-wide={wide || undefined}>
+    <dialog ref={ref} aria-labelledby={id} onClose={(event) => { if (event.target === ref.current) onClose(); }} onClick={(click) => { if (click.target === ref.current) ref.current?.close(); }} className="fixed inset-0 m-auto text-start h-fit max-h-[min(44rem,92dvh)] w-[min(100vw-1.5rem,30rem)] data-[wide=true]:w-[min(100vw-1.5rem,40rem)] data-[wide=extra]:w-[min(100vw-1.5rem,50rem)] data-top:mt-[max(4dvh,50dvh-22rem)]" data-top={top || undefined} data-wide={wide || undefined}>
       <div className="card flex max-h-[inherit] flex-col overflow-hidden">
         <header className="flex items-start gap-3 px-5 pt-4 pb-2">
           <div className="min-w-0 flex-1 wrap-anywhere">
