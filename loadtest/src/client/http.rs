@@ -1,5 +1,6 @@
 //! A REST client that opens one connection per request. It has methods for sign-up, sign-in and history pages, and a generic call.
 
+use std::io::ErrorKind;
 use std::net::{IpAddr, SocketAddr};
 
 use bytes::Bytes;
@@ -42,7 +43,11 @@ impl Target {
         let stream = socket.connect(self.node).await.map_err(Error::Connect)?;
         stream.set_nodelay(true).map_err(Error::Connect)?;
         match self.tls {
-            Some(tls) => Stream::secure(stream, tls).await.map_err(Error::Secure),
+            Some(tls) => Stream::secure(stream, tls).await.map_err(|error| match error.kind() {
+                ErrorKind::InvalidData => Error::Secure(error),
+                // A node closes the connections that exceed its handshake rate.
+                _ => Error::Lost(error),
+            }),
             None => Ok(Stream::plain(stream)),
         }
     }
@@ -146,7 +151,7 @@ mod tests {
     use std::io::Write;
 
     use super::*;
-    use crate::client::is_temporary;
+    use crate::client::{Trust, is_temporary};
 
     #[tokio::test]
     async fn connection_rejected_before_the_request_is_a_temporary_error() {
@@ -158,5 +163,19 @@ mod tests {
         });
         let refused = Api::anonymous(target).page_after(RoomId::default(), 0, 1).await.unwrap_err();
         assert!(is_temporary(&refused), "{refused}");
+    }
+
+    #[tokio::test]
+    async fn connection_closed_during_the_tls_handshake_is_a_temporary_error() {
+        let node = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+        let tls = Trust::insecure("localhost").build().unwrap();
+        let target = Target { tls: Some(tls), ..Target::new(node.local_addr().unwrap()) };
+        std::thread::spawn(move || {
+            let (mut socket, _) = node.accept().unwrap();
+            socket.shutdown(std::net::Shutdown::Write).unwrap();
+            std::io::copy(&mut socket, &mut std::io::sink()).ok();
+        });
+        let closed = target.connect().await.unwrap_err();
+        assert!(is_temporary(&closed), "{closed}");
     }
 }

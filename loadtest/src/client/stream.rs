@@ -27,7 +27,7 @@ impl Stream {
         Self { tcp, tls: None }
     }
 
-    /// Performs the TLS handshake. Fails if the peer's certificate is rejected or the peer does not speak TLS.
+    /// Performs the TLS handshake. Fails with `InvalidData` if the peer's certificate is rejected or the peer does not speak TLS.
     pub async fn secure(tcp: TcpStream, tls: &Tls) -> io::Result<Self> {
         let connection = ClientConnection::new(tls.config.clone(), tls.name.clone()).map_err(io::Error::other)?;
         let stream = Self { tcp, tls: Some(Box::new(Mutex::new(connection))) };
@@ -44,7 +44,12 @@ impl Stream {
                 stream.tcp.writable().await?;
             } else if is_handshaking {
                 stream.tcp.readable().await?;
-                stream.read_tls()?;
+                match stream.read_tls() {
+                    // A closed socket stays readable, so the loop would never yield, not even to a timeout.
+                    Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),
+                    Err(error) if error.kind() != ErrorKind::WouldBlock => return Err(error),
+                    _ => {}
+                }
             } else {
                 return Ok(stream);
             }

@@ -148,7 +148,8 @@ async fn fetch_page(room: u32, after: u64, limit: usize, account: u32, mut targe
             Err(Error::Problem(problem)) if problem.code == ErrorCode::TokenExpired.text() && started.elapsed() < RETRY_TIMEOUT => {
                 shared.accounts.renew(account, target).await?;
             }
-            Err(error) if is_temporary(&error) && started.elapsed() < RETRY_TIMEOUT => {
+            // A read may also be repeated if its response was cut off.
+            Err(error) if (is_temporary(&error) || matches!(error, Error::Http(_))) && started.elapsed() < RETRY_TIMEOUT => {
                 target = shared.targets.next(target);
                 tokio::time::sleep(Duration::from_millis(50)).await;
             }

@@ -221,12 +221,25 @@ impl Run<'_> {
                 Err(error) => results.fail(format!("{name}: {error:#}")),
             }
         }
+        self.check_nodes(name != "hold", results).await;
         self.print(results.add_stage(name, reports, Vec::from_iter(own), self.monitor.to_string()));
         if let (Some(file), Ok(report)) = (self.json, results.report()) {
             let saved = output::write(file, &serde_json::to_vec_pretty(&ReportFile::from(&report))?);
             saved.unwrap_or_else(|error| self.print(format!("{error:#}")));
         }
         Ok(())
+    }
+
+    /// Fails the run if a node other than the killed one has exited. Its users move to other nodes, so their checks would pass.
+    async fn check_nodes(&self, is_after_kill: bool, results: &mut Results) {
+        let killed = is_after_kill.then_some(self.cluster.nodes.len());
+        let nodes = self.cluster.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default();
+        for (index, node) in nodes.iter().enumerate() {
+            let number = index + 1;
+            if killed != Some(number) && node.has_exited() {
+                results.fail(format!("node {number} exited unexpectedly; end of its log:\n{}", node.log_tail().await));
+            }
+        }
     }
 
     /// Kills `victim` after `delay`, and measures the time until each of the probe's rooms has acknowledged a post.

@@ -36,10 +36,12 @@ impl Results {
             Figure { less_is_better: false, ..figure("verified", sum(|it| it.receivers) as f64, "connections", detail) },
             figure("integrity", violations as f64, "violations", totals),
         ];
-        let latencies = deliveries(&reports);
-        if !latencies.is_empty() {
-            let detail = format!("{} deliveries during the {stage}, p50 {:.1} ms", latencies.count(), latencies.at(0.5) as f64 / 1e3);
-            figures.push(figure("delivery p99", latencies.at(0.99) as f64 / 1e3, "ms", detail));
+        for (action, name, counted) in [("deliver", "delivery p99", "deliveries"), ("resume", "reconnect p99", "reconnects")] {
+            let latencies = latencies_of(&reports, action);
+            if !latencies.is_empty() {
+                let detail = format!("{} {counted} during the {stage}, p50 {:.1} ms", latencies.count(), latencies.at(0.5) as f64 / 1e3);
+                figures.push(figure(name, latencies.at(0.99) as f64 / 1e3, "ms", detail));
+            }
         }
         if !self.figures.is_empty() {
             figures.iter_mut().for_each(|figure| figure.name = format!("{} ({stage})", figure.name));
@@ -72,9 +74,9 @@ impl Results {
     }
 }
 
-/// The latencies of the deliveries in the measured phases, over all batches.
-fn deliveries(reports: &[RunReport]) -> Latencies {
-    let actions = reports.iter().flat_map(|report| &report.actions).filter(|action| action.name == "deliver");
+/// The latencies of the action `name`, over all batches.
+fn latencies_of(reports: &[RunReport], name: &str) -> Latencies {
+    let actions = reports.iter().flat_map(|report| &report.actions).filter(|action| action.name == name);
     let mut all = Latencies::default();
     for latencies in actions.filter_map(|action| Latencies::from_hdr(&action.from_intended.as_ref()?.hdr)) {
         all.merge(&latencies);
@@ -105,6 +107,14 @@ mod tests {
         let value = |name: &str| report.figures.iter().find(|figure| figure.name == name).unwrap().value;
         assert_eq!(["verified", "delivery p99", "verified (kill)"].map(value), [10.0, 2.0, 0.0]);
         assert_eq!(report.exit_code, judge::RED);
+    }
+
+    #[test]
+    fn reconnects_are_reported_apart_from_deliveries() {
+        let mut reconnected = batch(3_000);
+        reconnected.actions[0].name = "resume".to_owned();
+        let text = Results::default().add_stage("hold", vec![batch(1_000), reconnected], Vec::new(), String::new());
+        assert!(text.contains("1 deliveries during the hold") && text.contains("1 reconnects during the hold"), "{text}");
     }
 
     #[test]
