@@ -104,7 +104,9 @@ test("a signed-in viewer posts, edits, reacts and deletes without joining, and a
     { author: 'Ada', text: 'uno', edited: true },
     { author: 'Ada', message: { reply: welcome } },
   ]);
-  expect((await view({ room })).messages).toEqual(reader.messages);
+  // A later viewer gets the same messages, but never the text that was edited out.
+  const current = reader.messages.with(1, { ...reader.messages[1]!, message: { text: 'uno', rewritten: true } });
+  expect((await view({ room })).messages).toEqual(current);
   await expect(writer.delete(welcome)).rejects.toMatchObject({ code: 'forbidden' });
   await writer.delete(first);
   await backend.server.deleteMessage(room, second);
