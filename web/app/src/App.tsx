@@ -6,6 +6,7 @@ import { useLocationProperty, usePathname } from 'wouter/use-browser-location';
 import { CallLayer } from './calls/lazy';
 import { PaneBoundary } from './components/boundaries';
 import { Toast } from './components/Toast';
+import { CredentialAlerts } from './identity/CredentialAlerts';
 import { RecentSignInPrompt } from './identity/RecentSignInPrompt';
 import { basePath } from './model/base';
 import { encryptedRooms, KEY_STORE_ITEM } from './model/encryption';
@@ -21,7 +22,6 @@ import { lazy, optional } from './shell/lazy';
 import { useLanguage } from './words';
 
 const AcceptInvite = lazy(() => import('./screens/AcceptInvite'));
-const CredentialAlerts = optional(() => import('./identity/CredentialAlerts'));
 const EmailPage = lazy(() => import('./notify/EmailPage'));
 const EncryptionRoot = optional(() => import('./e2ee/EncryptionRoot'));
 const OidcCallback = lazy(() => import('./identity/OidcCallback'));
