@@ -105,7 +105,7 @@ impl From<auth::Error> for Problem {
             return code.into();
         }
         let detail = if let auth::Error::Store(_) = error { code.sentence().to_owned() } else { error.to_string() };
-        let reason = if let auth::Error::Refused(..) = error { Reason::of(code, &detail) } else { None };
+        let reason = if let auth::Error::Refused(..) | auth::Error::Forbidden(_) = error { Reason::of(code, &detail) } else { None };
         Self { code, detail, retry_after_ms, reason }
     }
 }

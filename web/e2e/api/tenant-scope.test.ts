@@ -95,7 +95,7 @@ test('a suspended tenant has no sessions, new rooms or posts until it is resumed
   expect(await root.status(`PATCH /server/tenants/${workspace}`, {})).toBe(400);
 
   expect(await server.suspendTenant(ext('paused'))).toEqual({ workspace, suspended: true });
-  expect([await token(key, ann), await token(root, ann), await post(staff, ticket)]).toEqual(['suspended', 'forbidden', 'suspended']);
+  expect([await token(key, ann), await token(root, ann), await post(staff, ticket)]).toEqual(['suspended', 'suspended', 'suspended']);
   expect(await attempt(key, 'POST /server/rooms', { external_id: 'new' })).toBe('suspended');
   expect(await attempt(key, 'POST /server/users', { external_id: 'new' })).toBe('suspended');
   expect(await anonymous(node.url).status('POST /auth/refresh', { refresh })).toBe(401);
