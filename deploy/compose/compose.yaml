@@ -27,8 +27,8 @@ x-node: &node
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
-  # Must exceed twice node.drain_ms.
-  stop_grace_period: 60s
+  # Covers draining (twice node.drain_ms) and a slow final flush.
+  stop_grace_period: 90s
   ulimits:
     nofile: 1048576
   # Publish through a TLS proxy (../proxy), and list the proxy in HUBBUB_EDGE_TRUSTED_PROXIES.

@@ -13,6 +13,8 @@ import yaml
 from settings import ROOT, complaints
 
 COMPOSE = ROOT / "deploy/compose/compose.yaml"
+# The grace period that docs/operate/deploying.md advises.
+STOP_TIMEOUT_S = 90
 
 
 def interpolated(text):
@@ -30,6 +32,10 @@ class Service(unittest.TestCase):
             ran = subprocess.run(["systemd-analyze", "verify", unit], capture_output=True, text=True, timeout=30)
         self.assertEqual((ran.returncode, ran.stderr), (0, ""))
 
+    def test_a_node_has_time_to_stop(self):
+        lines = (ROOT / "deploy/systemd/hubbub.service").read_text(encoding="utf-8").splitlines()
+        self.assertIn(f"TimeoutStopSec={STOP_TIMEOUT_S}", lines)
+
     def test_the_configuration_of_the_package_is_good_for_this_node(self):
         self.assertEqual(complaints({}, ROOT / "deploy/systemd/hubbub.toml"), "")
 
@@ -38,6 +44,10 @@ class Fly(unittest.TestCase):
     def test_every_setting_in_its_file_is_one_that_the_node_knows(self):
         file = tomllib.loads((ROOT / "deploy/fly.toml").read_text(encoding="utf-8"))
         self.assertEqual(complaints(file["env"]), "")
+
+    def test_a_node_has_time_to_stop(self):
+        file = tomllib.loads((ROOT / "deploy/fly.toml").read_text(encoding="utf-8"))
+        self.assertEqual(file["kill_timeout"], STOP_TIMEOUT_S)
 
     def test_it_trusts_the_proxy_and_sizes_the_volume(self):
         file = tomllib.loads((ROOT / "deploy/fly.toml").read_text(encoding="utf-8"))
@@ -66,6 +76,10 @@ class Compose(unittest.TestCase):
         self.assertGreater(len(nodes), 1)
         for node in nodes:
             self.assertEqual(complaints(node["environment"]), "")
+
+    def test_a_node_has_time_to_stop(self):
+        nodes = [service for service in self.file["services"].values() if service["image"].startswith("hubbub:")]
+        self.assertEqual({node["stop_grace_period"] for node in nodes}, {f"{STOP_TIMEOUT_S}s"})
 
     def test_other_images_without_capabilities_do_not_start_as_root(self):
         for service in self.file["services"].values():

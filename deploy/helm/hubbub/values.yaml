@@ -98,6 +98,7 @@ resources:
   limits: {memory: 1Gi}
 
 # Graceful shutdown: wait for endpoint removal, drain clients, finish requests for as long again, then flush to the store.
+# storeSeconds also covers the slot handover, which takes up to 20 s.
 stop:
   pauseSeconds: 5
   drainSeconds: 10
