@@ -5,7 +5,7 @@ set -euo pipefail
 usage="usage: release.sh COMMAND
   check TAG       Check TAG against the workspace and chart versions; print version=, prerelease= and latest=
   notes [URL]     Print this version's changelog section, with relative links resolved against URL
-  package DIR     Write the archive and the Debian package of a finished \`--profile dist\` build to DIR
+  package DIR     Write the archive and the Debian package of a finished \`cargo xtask dist\` to DIR
   checksums DIR   Check that DIR holds both architectures, and write DIR/SHA256SUMS"
 
 root=$(realpath "$(dirname "$0")/../..")
@@ -56,9 +56,9 @@ package() {
     out=$(realpath --canonicalize-missing "$1") arch=$(dpkg --print-architecture)
     cd "$root"
     built=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/dist")
-    [ -x "$built/hubbub" ] || fail "$built/hubbub is missing; run: cargo build --locked --profile dist --bin hubbub"
+    [ -x "$built/hubbub" ] || fail "$built/hubbub is missing; run: cargo xtask dist"
     [ "$("$built/hubbub" --version)" = "hubbub $version" ] || fail "$built/hubbub is not version $version; rebuild it"
-    [ -x "$built/hubbub-bench" ] || fail "$built/hubbub-bench is missing; run: cargo build --locked --profile dist -p hubbub-loadtest"
+    [ -x "$built/hubbub-bench" ] || fail "$built/hubbub-bench is missing; run: cargo xtask dist"
     mkdir -p "$out"
     tar --create --gzip --owner=0 --group=0 --file "$out/$(archive_name "$arch")" -C "$built" hubbub hubbub-bench -C "$root" LICENSE
     # The profile decides what is stripped, so that the archive and the package hold the same binary.

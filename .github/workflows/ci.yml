@@ -127,22 +127,20 @@ jobs:
     runs-on: ${{ matrix.arch == 'arm64' && 'ubuntu-24.04-arm' || 'ubuntu-24.04' }}
     # Links against Debian 12's glibc, which is older than the runner's and is the one in the image.
     container: rust:1.95-bookworm
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with:
           node-version: 22
-      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --no-self-update
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component llvm-tools --no-self-update
       # Published binaries contain nothing from a cache.
       - if: github.ref_type != 'tag'
         uses: Swatinem/rust-cache@v2
         with:
           key: ${{ matrix.arch }}
       - run: cargo install --locked cargo-deb@3.8.0
-      - run: cargo build --locked --profile dist --bin hubbub
-      # A separate build keeps the features of its dependencies out of the server.
-      - run: cargo build --locked --profile dist -p hubbub-loadtest
+      - run: cargo xtask dist
       - run: .github/scripts/release.sh package target/packages
       - name: Install the package and Chromium
         env:
