@@ -141,6 +141,8 @@ jobs:
           key: ${{ matrix.arch }}
       - run: cargo install --locked cargo-deb@3.8.0
       - run: cargo xtask dist
+        env:
+          CARGO_TARGET_DIR: target # In CI, xtask otherwise builds in the user's cache, where the next step does not look.
       - run: .github/scripts/release.sh package target/packages
       - name: Install the package and Chromium
         env:
