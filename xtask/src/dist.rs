@@ -24,7 +24,8 @@ const TRAINING: &[&str] = &[
 const THRESHOLD_EXIT_CODES: [i32; 2] = [98, 99];
 
 pub fn run() -> Result<()> {
-    doctor::require(&doctor::REQUIRED[..3])?;
+    // Node and npm build the embedded client.
+    doctor::require(&doctor::REQUIRED[..5])?;
     let compiler = Compiler::find()?;
     let target = std::path::absolute(run::target_folder()?)?;
     let (raw, merged) = (target.join("profile/raw"), target.join("profile/hubbub.profdata"));
