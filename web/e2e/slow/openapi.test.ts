@@ -65,8 +65,9 @@ test('the integration routes accept the boundary values that the document allows
     ...['server', 'webhooks', 'bots'].flatMap((tag) => ['--include-tag', tag]),
     // A URL must pass the outbound policy, a room's valid settings depend on its kind, and `post` and `react` depend on `viewers`.
     '--exclude-operation-id-regex=^(createWebhook|updateWebhook|setBeforeSendHook|setSlashCommand|ensureRoom|updateServerRoom|setServerRoomAccess)$',
-    // The document does not constrain a path's room type.
+    // The document does not constrain a path's room type, and a pattern cannot list the emoji.
     '--exclude-operation-id=putRoomType',
+    '--exclude-operation-id=sendFloatingReactions',
     // These take an opaque cursor, an image, or one of two optional fields.
     ...['serverRooms', 'serverUsers', 'setServerRoomPicture', 'serverEdit', 'serverTranscript'].flatMap((id) => [
       '--exclude-operation-id',

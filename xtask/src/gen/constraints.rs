@@ -8,6 +8,7 @@ use schema::limits::*;
 use serde_json::{Value, json};
 
 pub const USERNAME_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9._-]+$";
+pub const LABEL_PATTERN: &str = r"^[^,\s\x00-\x1f\x7f-\x9f]+$";
 
 fn bytes(min: usize, max: usize) -> Value {
     json!({ "minLength": min, "maxLength": max, "description": format!("At most {max} bytes of UTF-8.") })
@@ -16,6 +17,7 @@ fn bytes(min: usize, max: usize) -> Value {
 /// Schema keywords, each with the `Type.field` names that they apply to.
 fn limits() -> Vec<(&'static str, Value)> {
     let username = json!({ "minLength": 2, "maxLength": USERNAME_BYTES_MAX, "pattern": USERNAME_PATTERN });
+    let label = json!({ "type": "string", "minLength": 1, "maxLength": 64, "pattern": LABEL_PATTERN });
     vec![
         ("SignUp.name ChangeProfile.name CreateBot.name", username),
         ("SignUp.password ChangePassword.new ResetPassword.password", bytes(PASSWORD_BYTES_MIN, PASSWORD_BYTES_MAX)),
@@ -29,6 +31,7 @@ fn limits() -> Vec<(&'static str, Value)> {
         ("EditMessage.text SystemMessage.text", json!({ "minLength": 1 })),
         ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
         ("OpenGroup.members", json!({ "minItems": 2, "maxItems": CREATE_MEMBERS_MAX })),
+        ("RoomLabels.labels EnsureRoom.labels", json!({ "maxItems": 16, "items": label })),
         ("MakeInvite.uses CreateWorkspaceInvite.uses", json!({ "minimum": 1, "maximum": 1000 })),
         ("MakeInvite.days CreateWorkspaceInvite.days", json!({ "minimum": 1, "maximum": 365 })),
         ("CreateWorkspaceInvite.channels", json!({ "maxItems": 50 })),
@@ -82,6 +85,11 @@ fn add_keywords(property: &mut Value, keywords: &Value) {
 fn bound_integer(property: &mut Value) {
     if property["format"] == "uint32" && property.get("maximum").is_none() {
         property["maximum"] = u32::MAX.into();
+    }
+    for keyword in ["items", "additionalProperties"] {
+        if let Some(element) = property.get_mut(keyword) {
+            bound_integer(element);
+        }
     }
 }
 

@@ -70,7 +70,12 @@ pub fn render(types: &Types, examples: &Examples) -> Value {
                 "RetryAfter": { "description": "Seconds to wait before retrying.", "schema": { "type": "integer", "minimum": 0 } },
             },
             "securitySchemes": {
-                "apiKey": { "type": "http", "scheme": "bearer", "description": "A key from `hubbub apikey create`, for servers only." },
+                "apiKey": {
+                    "type": "http",
+                    "scheme": "bearer",
+                    "description": "A key from `hubbub apikey create`, for servers only. \
+                        The header `Hubbub-Workspace` limits a request to one tenant.",
+                },
                 "access": {
                     "type": "http",
                     "scheme": "bearer",

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::constraints::USERNAME_PATTERN;
+use super::constraints::{LABEL_PATTERN, USERNAME_PATTERN};
 use super::types::{Schemas, ref_name};
 
 /// Validates `value` against `schema`. `path` is its location from the root, for error messages.
@@ -68,11 +68,12 @@ fn format(rule: &Value, value: &Value) -> Result<(), String> {
     if is_valid || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
 }
 
-/// xtask has no regular expressions, so this knows only the patterns of a username and of a signal's kind.
+/// xtask has no regular expressions, so this knows only the patterns of a username, a label and a signal's kind.
 fn pattern(rule: &Value, value: &Value) -> Result<(), String> {
     let is_allowed = |(index, c): (usize, char)| c.is_ascii_alphanumeric() || (index > 0 && "._-".contains(c));
     let is_match = match rule.as_str() {
         Some(USERNAME_PATTERN) => value.as_str().is_none_or(|text| text.char_indices().all(is_allowed)),
+        Some(LABEL_PATTERN) => value.as_str().is_none_or(|text| !text.contains(|c: char| c == ',' || c.is_whitespace() || c.is_control())),
         Some(r"^app\.") => value.as_str().is_none_or(|text| text.starts_with("app.")),
         _ => return Err(format!("has an unsupported pattern: {rule}")),
     };
