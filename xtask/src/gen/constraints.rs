@@ -17,7 +17,9 @@ fn bytes(min: usize, max: usize) -> Value {
 /// Schema keywords, each with the `Type.field` names that they apply to.
 fn limits() -> Vec<(&'static str, Value)> {
     let username = json!({ "minLength": 2, "maxLength": USERNAME_BYTES_MAX, "pattern": USERNAME_PATTERN });
-    let label = json!({ "type": "string", "minLength": 1, "maxLength": 64, "pattern": LABEL_PATTERN });
+    let mut label = bytes(1, 64);
+    add_keywords(&mut label, &json!({ "type": "string", "pattern": LABEL_PATTERN }));
+    let count = json!({ "type": "integer", "format": "uint32", "minimum": 1, "maximum": 100_000 });
     vec![
         ("SignUp.name ChangeProfile.name CreateBot.name", username),
         ("SignUp.password ChangePassword.new ResetPassword.password", bytes(PASSWORD_BYTES_MIN, PASSWORD_BYTES_MAX)),
@@ -32,6 +34,12 @@ fn limits() -> Vec<(&'static str, Value)> {
         ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
         ("OpenGroup.members", json!({ "minItems": 2, "maxItems": CREATE_MEMBERS_MAX })),
         ("RoomLabels.labels EnsureRoom.labels", json!({ "maxItems": 16, "items": label })),
+        (
+            "FloatingReactions.counts",
+            json!({ "minProperties": 1, "maxProperties": 16, "additionalProperties": count, "description": "At most 100,000 in all." }),
+        ),
+        ("ClaimKeys.devices SendToDevices.messages", json!({ "maxItems": 250 })),
+        ("QueryKeys.users ReadBatch.paths SetSidebarSections.sections", json!({ "maxItems": 100 })),
         ("MakeInvite.uses CreateWorkspaceInvite.uses", json!({ "minimum": 1, "maximum": 1000 })),
         ("MakeInvite.days CreateWorkspaceInvite.days", json!({ "minimum": 1, "maximum": 365 })),
         ("CreateWorkspaceInvite.channels", json!({ "maxItems": 50 })),
@@ -42,7 +50,7 @@ fn limits() -> Vec<(&'static str, Value)> {
             "UpsertUser.password_hash",
             json!({ "pattern": r"^\$2[aby]\$(0[4-9]|1[0-5])\$[./A-Za-z0-9]{21}[.Oeu][./A-Za-z0-9]{30}[.CGKOSWaeimquy26]$" }),
         ),
-        ("PostMessage.attachments", json!({ "maxItems": ATTACHMENTS_MAX })),
+        ("PostMessage.attachments ScheduleMessage.attachments", json!({ "maxItems": ATTACHMENTS_MAX })),
         ("PutSanction.reason BulkDelete.reason ClientModerationRule.reason", bytes(0, REASON_BYTES_MAX)),
         ("PutSanction.seconds", json!({ "minimum": 1 })),
         ("BulkDelete.seqs", json!({ "maxItems": 200 })),
@@ -85,11 +93,6 @@ fn add_keywords(property: &mut Value, keywords: &Value) {
 fn bound_integer(property: &mut Value) {
     if property["format"] == "uint32" && property.get("maximum").is_none() {
         property["maximum"] = u32::MAX.into();
-    }
-    for keyword in ["items", "additionalProperties"] {
-        if let Some(element) = property.get_mut(keyword) {
-            bound_integer(element);
-        }
     }
 }
 

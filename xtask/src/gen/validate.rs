@@ -20,8 +20,8 @@ pub fn check(all: &Schemas, schema: &Value, value: &Value, path: &str) -> Result
             "maximum" => at_most(rule, value),
             "enum" => rule.as_array().filter(|values| values.contains(value)).map(drop).ok_or_else(|| format!("is none of {rule}")),
             "const" => (rule == value).then_some(()).ok_or_else(|| format!("is not {rule}")),
-            "minLength" | "minItems" => at_least(rule, &length(value)),
-            "maxLength" | "maxItems" => at_most(rule, &length(value)),
+            "minLength" | "minItems" | "minProperties" => at_least(rule, &length(value)),
+            "maxLength" | "maxItems" | "maxProperties" => at_most(rule, &length(value)),
             "items" => items(all, rule, value, path),
             "properties" => properties(all, schema, value, path),
             "propertyNames" => property_names(all, rule, value, path),
@@ -81,7 +81,12 @@ fn pattern(rule: &Value, value: &Value) -> Result<(), String> {
 }
 
 fn length(value: &Value) -> Value {
-    value.as_str().map(|text| text.chars().count()).or(value.as_array().map(Vec::len)).into()
+    match value {
+        Value::String(text) => text.chars().count().into(),
+        Value::Array(items) => items.len().into(),
+        Value::Object(fields) => fields.len().into(),
+        _ => Value::Null,
+    }
 }
 
 fn at_least(rule: &Value, value: &Value) -> Result<(), String> {
