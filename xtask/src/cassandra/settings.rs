@@ -121,6 +121,8 @@ initial_token: \"{token}\"
 commitlog_sync: batch
 commitlog_segment_size: 8MiB
 auto_snapshot: false
+# A test stage's keyspaces overflow the default 10 MiB. A full cache can evict a statement again before the driver's only retry.
+prepared_statements_cache_size: 64MiB
 tombstone_failure_threshold: {tombstones}
 # Java compiles as it goes: the first writes of a new node take seconds where others want the processors too.
 read_request_timeout: 10s
