@@ -181,8 +181,13 @@ impl Reader {
     }
     /// Returns whether the slot is caught up and its ownership was confirmed recently. Performs no I/O.
     pub(crate) fn is_ownership_confirmed(&self, slot: SlotId) -> bool {
+        self.is_ownership_confirmed_for(slot, Instant::now())
+    }
+    /// Like `is_ownership_confirmed`, for a request that arrived at `arrived`.
+    pub(crate) fn is_ownership_confirmed_for(&self, slot: SlotId, arrived: Instant) -> bool {
         let grant = self.ring.placement(slot).grant;
-        self.is_caught_up(slot) && (self.journal.is_none() || self.slot_tail(slot).is_confirmed(grant, Confirmation::Lately.since()))
+        let since = arrived.checked_sub(CONFIRMATION_TTL);
+        self.is_caught_up(slot) && (self.journal.is_none() || self.slot_tail(slot).is_confirmed(grant, since))
     }
     /// Like `is_ownership_confirmed`, but asks the store if the confirmation has expired.
     pub(crate) async fn ensure_ownership_confirmed(&self, slot: SlotId) -> Result<bool, store::Error> {

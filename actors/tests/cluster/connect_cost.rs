@@ -194,6 +194,27 @@ async fn slot_that_hangs_does_not_hold_back_its_owners_other_rooms() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn confirmations_that_expire_during_the_request_cost_no_messages() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 40).await;
+    let store = &fixture.cluster.store;
+    // Confirmations last 3 s. At the second connect, the first room's has expired and the others are about to.
+    fixture.cluster.node(2).post(fixture.bob, fixture.rooms[0], 1, "confirms the slot").await.unwrap();
+    pass(Duration::from_secs(1)).await;
+    fixture.connect(1, None).await;
+    pass(Duration::from_secs(3) - LATENCY).await;
+    store.set_faults(|op| if matches!(op, Op::Fence { .. }) { Fault::Slow } else { Fault::None });
+    let slow_store = async {
+        pass(2 * LATENCY).await;
+        assert_eq!(store.held().len(), 1);
+        store.set_faults(|_| Fault::None);
+        store.release_all();
+    };
+    let before = fixture.cluster.node(1).rpc_count();
+    let ((ready, ..), ()) = tokio::join!(fixture.connect(2, Some(1)), slow_store);
+    assert_eq!((ready.rooms.len(), fixture.cluster.node(1).rpc_count() - before), (40, OWNERS));
+}
+
+#[tokio::test(start_paused = true)]
 async fn owner_that_fails_during_the_request_costs_no_event() {
     let fixture = Fixture::new(TestCluster::new(3).await, 20).await;
     fixture.post_everywhere(1, "missed").await;

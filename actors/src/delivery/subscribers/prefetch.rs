@@ -15,6 +15,7 @@ use futures_util::{StreamExt, stream};
 use schema::client::Resume;
 use schema::peer::{ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, SessionRoom};
 use schema::{RoomId, SlotId};
+use tokio::time::Instant;
 
 use super::Subscribers;
 use super::join::PendingJoin;
@@ -147,11 +148,13 @@ impl PendingJoin<'_> {
 impl Subscribers {
     /// Answers [`ExtraRequest::Join`] for as many of the rooms as fit in a frame.
     pub(crate) async fn serve_joins(&self, reader: &Reader, subscriber: NodeId, rooms: &[RoomJoin]) -> Vec<Option<JoinedRoom>> {
+        // A confirmation that expires while other slots load still serves this request. Its rooms would otherwise cost one RPC each.
+        let arrived = Instant::now();
         let entries: Vec<PendingJoin<'_>> = rooms.iter().map(|request| self.start_join(request.room)).collect();
         let mut unready: BTreeMap<SlotId, Vec<&PendingJoin<'_>>> = BTreeMap::new();
         for pending in &entries {
             let slot = reader.slot(pending.room);
-            if !reader.is_ownership_confirmed(slot) || !pending.state().has_view {
+            if !reader.is_ownership_confirmed_for(slot, arrived) || !pending.state().has_view {
                 unready.entry(slot).or_default().push(pending);
             }
         }
@@ -163,7 +166,7 @@ impl Subscribers {
 
         let (mut response, mut bytes) = (Vec::with_capacity(rooms.len()), 0);
         for (pending, request) in entries.iter().zip(rooms) {
-            let joined = pending.serve(reader, subscriber, request).filter(|joined| weight(joined) <= FRAME_BYTES);
+            let joined = pending.serve(reader, subscriber, request, arrived).filter(|joined| weight(joined) <= FRAME_BYTES);
             bytes += joined.as_ref().map_or(0, weight);
             if bytes > FRAME_BYTES {
                 break;
@@ -185,8 +188,8 @@ async fn load_slot(reader: &Reader, slot: SlotId, joins: &[&PendingJoin<'_>]) ->
 }
 
 impl PendingJoin<'_> {
-    fn serve(&self, reader: &Reader, subscriber: NodeId, request: &RoomJoin) -> Option<JoinedRoom> {
-        if !reader.is_ownership_confirmed(reader.slot(self.room)) {
+    fn serve(&self, reader: &Reader, subscriber: NodeId, request: &RoomJoin, arrived: Instant) -> Option<JoinedRoom> {
+        if !reader.is_ownership_confirmed_for(reader.slot(self.room), arrived) {
             return None;
         }
         let (head, online, view) = self.with(|entry| {
