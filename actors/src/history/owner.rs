@@ -186,13 +186,15 @@ impl Reader {
     /// Like `is_ownership_confirmed`, for a request that arrived at `arrived`.
     pub(crate) fn is_ownership_confirmed_for(&self, slot: SlotId, arrived: Instant) -> bool {
         let grant = self.ring.placement(slot).grant;
-        let since = arrived.checked_sub(CONFIRMATION_TTL);
-        self.is_caught_up(slot) && (self.journal.is_none() || self.slot_tail(slot).is_confirmed(grant, since))
+        let tail = self.slot_tail(slot);
+        let is_confirmed = || tail.is_confirmed(grant, arrived.checked_sub(CONFIRMATION_TTL)) && !tail.is_superseded(grant);
+        self.is_caught_up(slot) && (self.journal.is_none() || is_confirmed())
     }
     /// Like `is_ownership_confirmed`, but asks the store if the confirmation has expired.
     pub(crate) async fn ensure_ownership_confirmed(&self, slot: SlotId) -> Result<bool, store::Error> {
-        Ok(self.is_ownership_confirmed(slot)
-            || self.is_caught_up(slot) && self.confirm_ownership(slot, Confirmation::Lately).await? && self.is_ownership_confirmed(slot))
+        let arrived = Instant::now();
+        let is_confirmed = || self.is_ownership_confirmed_for(slot, arrived);
+        Ok(is_confirmed() || self.is_caught_up(slot) && self.confirm_ownership(slot, Confirmation::Lately).await? && is_confirmed())
     }
 
     /// Asks the store whether this node still owns a slot, which may have been reassigned while the node was partitioned or paused. If so,

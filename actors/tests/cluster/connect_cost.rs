@@ -8,6 +8,7 @@ use schema::client::{Resume, RoomCommand, Show};
 use schema::peer::PeerMessage;
 use schema::server::Ready;
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId};
+use store::Journal;
 use store::op::Op;
 use store::sim::Fault;
 
@@ -193,25 +194,47 @@ async fn slot_that_hangs_does_not_hold_back_its_owners_other_rooms() {
     assert_eq!(entry.node.wait_for_owner(room).await, Ok(()), "a busy owner's rooms may still be read");
 }
 
-#[tokio::test(start_paused = true)]
-async fn confirmations_that_expire_during_the_request_cost_no_messages() {
-    let fixture = Fixture::new(TestCluster::new(3).await, 40).await;
-    let store = &fixture.cluster.store;
-    // Confirmations last 3 s. At the second connect, the first room's has expired and the others are about to.
-    fixture.cluster.node(2).post(fixture.bob, fixture.rooms[0], 1, "confirms the slot").await.unwrap();
+/// Ada reconnects when the first room's confirmation has expired, and the others expire while the store confirms it. `meanwhile` runs then.
+async fn reconnect_while_confirmations_expire(fixture: &Fixture, meanwhile: impl Future<Output = ()>) -> (Vec<ServerEvent>, usize) {
+    let (cluster, store) = (&fixture.cluster, &fixture.cluster.store);
+    cluster.node(2).post(fixture.bob, fixture.rooms[0], 1, "confirms the slot").await.unwrap();
     pass(Duration::from_secs(1)).await;
     fixture.connect(1, None).await;
+    // Confirmations last 3 s.
     pass(Duration::from_secs(3) - LATENCY).await;
-    store.set_faults(|op| if matches!(op, Op::Fence { .. }) { Fault::Slow } else { Fault::None });
+    let slow = cluster.node(2).node.reader().slot(fixture.rooms[0]);
+    store.set_faults(move |op| if matches!(op, Op::Fence { slot, .. } if *slot == slow) { Fault::Slow } else { Fault::None });
     let slow_store = async {
         pass(2 * LATENCY).await;
         assert_eq!(store.held().len(), 1);
+        meanwhile.await;
         store.set_faults(|_| Fault::None);
         store.release_all();
     };
-    let before = fixture.cluster.node(1).rpc_count();
-    let ((ready, ..), ()) = tokio::join!(fixture.connect(2, Some(1)), slow_store);
-    assert_eq!((ready.rooms.len(), fixture.cluster.node(1).rpc_count() - before), (40, OWNERS));
+    let before = cluster.node(1).rpc_count();
+    let ((ready, following, _), ()) = tokio::join!(fixture.connect(2, None), slow_store);
+    assert_eq!(ready.rooms.len(), fixture.rooms.len());
+    (following, cluster.node(1).rpc_count() - before)
+}
+
+#[tokio::test(start_paused = true)]
+async fn confirmations_that_expire_during_the_request_cost_no_messages() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 40).await;
+    assert_eq!(reconnect_while_confirmations_expire(&fixture, async {}).await, (Vec::new(), OWNERS));
+}
+
+#[tokio::test(start_paused = true)]
+async fn slot_that_is_superseded_during_the_request_is_not_served() {
+    let fixture = Fixture::new(TestCluster::new(3).await, 40).await;
+    let reader = fixture.cluster.node(2).node.reader();
+    let is_in_other_slot = |room: &RoomId| reader.owner(*room).is_none() && reader.slot(*room) != reader.slot(fixture.rooms[0]);
+    let lost = fixture.rooms.iter().copied().find(is_in_other_slot).unwrap();
+    let takeover = async {
+        fixture.cluster.store.fence(reader.slot(lost), 1 << 40).await.unwrap();
+        assert!(tokio::time::timeout(LATENCY, reader.view(lost)).await.is_err(), "the owner learns of the takeover");
+    };
+    let (following, _) = reconnect_while_confirmations_expire(&fixture, takeover).await;
+    assert!(following.iter().any(|frame| matches!(frame, ServerEvent::Behind(behind) if behind.room == lost)), "{following:?}");
 }
 
 #[tokio::test(start_paused = true)]

@@ -36,7 +36,12 @@ fn limits() -> Vec<(&'static str, Value)> {
         ("RoomLabels.labels EnsureRoom.labels", json!({ "maxItems": 16, "items": label })),
         (
             "FloatingReactions.counts",
-            json!({ "minProperties": 1, "maxProperties": 16, "additionalProperties": count, "description": "At most 100,000 in all." }),
+            json!({
+                "minProperties": 1,
+                "maxProperties": 16,
+                "additionalProperties": count,
+                "description": "The counts add up to at most 100,000.",
+            }),
         ),
         ("ClaimKeys.devices SendToDevices.messages", json!({ "maxItems": 250 })),
         ("QueryKeys.users ReadBatch.paths SetSidebarSections.sections", json!({ "maxItems": 100 })),
