@@ -52,13 +52,18 @@ notes() {
 }
 
 package() {
-    local out arch built
+    local out arch built optimised
     out=$(realpath --canonicalize-missing "$1") arch=$(dpkg --print-architecture)
     cd "$root"
     built=$(realpath --canonicalize-missing "${CARGO_TARGET_DIR:-target}/dist")
     [ -x "$built/hubbub" ] || fail "$built/hubbub is missing; run: cargo xtask dist"
     [ "$("$built/hubbub" --version)" = "hubbub $version" ] || fail "$built/hubbub is not version $version; rebuild it"
     [ -x "$built/hubbub-bench" ] || fail "$built/hubbub-bench is missing; run: cargo xtask dist"
+    # Any other build in the `dist` profile, such as that of `cargo xtask bench`, replaces the copy of this file.
+    optimised="${CARGO_TARGET_DIR:-target}/$(rustc --print host-tuple)/dist/hubbub"
+    if [ -e "$optimised" ] && ! cmp --silent "$optimised" "$built/hubbub"; then
+        fail "$built/hubbub is not the server that \`cargo xtask dist\` built; run that command again"
+    fi
     mkdir -p "$out"
     tar --create --gzip --owner=0 --group=0 --file "$out/$(archive_name "$arch")" -C "$built" hubbub hubbub-bench -C "$root" LICENSE
     # The profile decides what is stripped, so that the archive and the package hold the same binary.

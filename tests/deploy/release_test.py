@@ -120,6 +120,7 @@ class Scripts(unittest.TestCase):
     def test_package_archives_a_binary_of_the_current_version(self):
         self.stand_in("cargo")
         self.stand_in("dpkg", "echo arm64")
+        self.stand_in("rustc", "echo aarch64-unknown-linux-gnu")
         self.write("LICENSE", "text")
         self.fails("is missing", "release.sh", "package", "out")
         self.write("target/dist/hubbub", "#!/bin/sh\necho hubbub 1.2.1").chmod(0o755)
@@ -132,6 +133,19 @@ class Scripts(unittest.TestCase):
             self.assertEqual(archive.getnames(), ["hubbub", "hubbub-bench", "LICENSE"])
             self.assertEqual(archive.getmember("hubbub").mode, 0o755)
         self.assertIn("/out/hubbub_1.2.3_arm64.deb", self.calls())
+
+    def test_package_refuses_a_server_that_replaced_the_optimised_one(self):
+        self.stand_in("cargo")
+        self.stand_in("dpkg", "echo amd64")
+        self.write("LICENSE", "text")
+        for name in ["hubbub", "hubbub-bench"]:
+            self.write(f"target/dist/{name}", "#!/bin/sh\necho hubbub 1.2.3").chmod(0o755)
+        optimised = self.write("target/x86_64-unknown-linux-gnu/dist/hubbub", "#!/bin/sh\necho hubbub 1.2.3 # optimised")
+        self.stand_in("rustc", "echo x86_64-unknown-linux-gnu")
+        self.fails("is not the server that `cargo xtask dist` built", "release.sh", "package", "out")
+        self.assertFalse((self.root / "out").exists())
+        self.write("target/dist/hubbub", optimised.read_text())
+        self.passes("release.sh", "package", "out")
 
     def test_checksums_need_both_architectures_and_detect_damage(self):
         for name in ["hubbub-1.2.3-linux-amd64.tar.gz", "hubbub_1.2.3_amd64.deb", "hubbub-1.2.3-linux-arm64.tar.gz"]:
