@@ -49,7 +49,7 @@ fn run_offline(data: &Path, arguments: &[&str]) -> String {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_backup_under_load_has_all_earlier_messages_without_gaps() {
     let folder = tempfile::tempdir().unwrap();
-    let node = start_node(&folder.path().join("node")).await;
+    let node = start_node(&folder.path().join("node"), &[]).await;
     let should_stop = Arc::<AtomicBool>::default();
     let mut posters = Vec::new();
     for user in users::sign_up(node.target(), None, "person", POSTERS, &|_| {}).await.unwrap() {

@@ -24,8 +24,6 @@ struct StatementMeter {
     node: Process,
     author: Client,
     room: RoomId,
-    /// The seqs of the author's messages.
-    posted: Vec<u64>,
 }
 
 async fn statement_counts(node: &Process) -> [u64; 3] {
@@ -48,14 +46,32 @@ async fn settled_counts(node: &Process) -> [u64; 3] {
     }
 }
 
+async fn wait_until_zero(node: &Process, gauge: &str) {
+    while node.metric(gauge).await.unwrap() > 0.0 {
+        tokio::time::sleep(std::time::Duration::from_millis(50)).await; // poll
+    }
+}
+
 impl StatementMeter {
     /// Runs the action `RUNS` times and checks it against `budget`, which is in the order of `KINDS`. Background work only ever adds
     /// statements, so the cheapest run shows the action's own cost. Returns the cost of every run.
     async fn assert_cost<F: Future<Output = ()>>(&self, name: &str, budget: [u64; 3], action: impl Fn(u64) -> F) -> Vec<[u64; 3]> {
+        self.assert_prepared_cost(name, budget, async |n| n, action).await
+    }
+
+    /// Like `assert_cost`, but `prepare` first turns the run's number into the action's argument. Its statements are not counted.
+    async fn assert_prepared_cost<F: Future<Output = ()>>(
+        &self,
+        name: &str,
+        budget: [u64; 3],
+        prepare: impl AsyncFn(u64) -> u64,
+        action: impl Fn(u64) -> F,
+    ) -> Vec<[u64; 3]> {
         let mut runs: Vec<[u64; 3]> = Vec::new();
         for n in 0..RUNS {
+            let argument = prepare(n).await;
             let before = settled_counts(&self.node).await;
-            action(n).await;
+            action(argument).await;
             let after = statement_counts(&self.node).await;
             runs.push(std::array::from_fn(|kind| after[kind] - before[kind]));
         }
@@ -66,6 +82,23 @@ impl StatementMeter {
             "{name} costs {cost:?} of {KINDS:?}, and may cost {budget:?}"
         );
         runs
+    }
+
+    /// Checks each change to the message that `message` names. `lookup_reads` is what reading that message costs a feed consumer.
+    async fn assert_change_costs(&self, kind: &str, lookup_reads: u64, message: impl AsyncFn(u64) -> u64) {
+        let assert_reads = async |change: &str, reads: u64, command: fn(u64) -> RoomCommand| {
+            let name = format!("{change} {kind}");
+            self.assert_prepared_cost(&name, [1, 0, reads], &message, |target| self.submit(command(target))).await;
+        };
+        assert_reads("editing", lookup_reads, |target| RoomCommand::Edit { target, text: "edited".into() }).await;
+        assert_reads("reacting to", lookup_reads, |target| RoomCommand::React { target, emoji: "👍".into(), on: true }).await;
+        assert_reads("pinning", 0, |target| RoomCommand::Pin { target, on: true }).await;
+        // One more read finds the message's thread.
+        assert_reads("deleting", lookup_reads + 1, |target| RoomCommand::Delete { target, reason: None }).await;
+    }
+
+    async fn post(&self, n: u64) -> u64 {
+        self.author.post(self.room, format!("message {n}")).await.unwrap().unwrap()
     }
 
     async fn submit(&self, command: RoomCommand) {
@@ -80,10 +113,11 @@ async fn connect(target: Target, user: &TestUser) -> Client {
 }
 
 /// Starts a node with its own keyspace.
-async fn start_node(folder: &Path) -> Process {
+async fn start_node(folder: &Path, extra_keys: &[process::Key<'static>]) -> Process {
     let points = std::env::var("HUBBUB_CQL").expect("HUBBUB_CQL names a database, like 127.0.0.1:9042");
     let database = Database { contact_points: points.split(',').map(str::to_owned).collect(), processes: Vec::new() };
     let mut keys = process::unbounded_keys();
+    keys.extend_from_slice(extra_keys);
     keys.extend(database.prepare(Path::new(BINARY)).unwrap());
     Process::start(Path::new(BINARY), folder, &keys, None).await.unwrap()
 }
@@ -91,31 +125,30 @@ async fn start_node(folder: &Path) -> Process {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn user_actions_stay_within_their_statement_budgets() {
     let folder = tempfile::tempdir().unwrap();
-    let node = start_node(folder.path()).await;
+    // Canary messages would keep the journal's tail from emptying.
+    let node = start_node(folder.path(), &[("canary", "every_ms", "0".to_owned())]).await;
     let target = node.target();
     let users = users::sign_up(target, None, "person", 3, &|_| {}).await.unwrap();
     // Each feed consumer's start-up scan reads every slot once, which must not be counted below.
-    while node.metric("hubbub_feed_pending_scans").await.unwrap() > 0.0 {
-        tokio::time::sleep(std::time::Duration::from_millis(50)).await; // poll
-    }
+    wait_until_zero(&node, "hubbub_feed_pending_scans").await;
     let author = connect(target, &users[0]).await;
     let room = author.create_group("a room", users[1..].iter().map(|user| user.settings(target).user).collect()).await.unwrap();
-    let mut meter = StatementMeter { node, author, room, posted: Vec::new() };
+    let meter = StatementMeter { node, author, room };
+    let mut posted = Vec::new();
     for n in 0..RUNS {
-        meter.posted.push(meter.author.post(room, format!("message {n}")).await.unwrap().unwrap());
+        posted.push(meter.post(n).await);
     }
-    let meter = meter;
-    let seq = |n: u64| meter.posted[n as usize];
     let posts = meter
         .assert_cost("a message", [1, 0, 0], |n| meter.submit(RoomCommand::Post { text: format!("again {n}"), reply: None, origin: None }))
         .await;
     let at_budget = posts.iter().filter(|cost| **cost == [1, 0, 0]).count();
     assert!(at_budget * 2 >= posts.len(), "most posts cost more than one append: {posts:?}");
-    // The search indexer reads the original message.
-    meter.assert_cost("an edit", [1, 0, 1], |n| meter.submit(RoomCommand::Edit { target: seq(n), text: "edited".into() })).await;
-    meter.assert_cost("a reaction", [1, 0, 1], |n| meter.submit(RoomCommand::React { target: seq(n), emoji: "👍".into(), on: true })).await;
-    meter.assert_cost("a pin", [1, 0, 0], |n| meter.submit(RoomCommand::Pin { target: seq(n), on: true })).await;
-    meter.assert_cost("a deletion", [1, 0, 3], |n| meter.submit(RoomCommand::Delete { target: seq(n), reason: None })).await;
+    // A projected message takes one read for its row and one for the room's retention floor. A new one is still in the journal's tail.
+    wait_until_zero(&meter.node, "hubbub_actors_tail_bytes").await;
+    meter.assert_change_costs("a projected message", 2, async |n| posted[n as usize]).await;
+    meter.assert_change_costs("a new message", 0, async |n| meter.post(n).await).await;
+    // The remaining budgets must hold without the help of the tail.
+    wait_until_zero(&meter.node, "hubbub_actors_tail_bytes").await;
     let page = PageRequest { room, before: None, after: None, limit: Some(50) };
     // Only the first request reads the database.
     meter.assert_cost("a page", [0, 0, 0], async |_| drop(meter.author.page(page).await.unwrap())).await;
