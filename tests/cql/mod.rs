@@ -19,6 +19,8 @@ const BINARY: &str = env!("CARGO_BIN_EXE_hubbub");
 /// Runs of each action, so that the node's background work can be factored out.
 const RUNS: u64 = 10;
 const KINDS: [&str; 3] = ["conditional", "serial_read", "read"];
+/// Only ends a test that hangs.
+const GAUGE_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(300);
 
 struct StatementMeter {
     node: Process,
@@ -46,8 +48,10 @@ async fn settled_counts(node: &Process) -> [u64; 3] {
     }
 }
 
-async fn wait_until_zero(node: &Process, gauge: &str) {
-    while node.metric(gauge).await.unwrap() > 0.0 {
+async fn wait_for_gauge(node: &Process, gauge: &str, condition: fn(f64) -> bool) {
+    let started = std::time::Instant::now();
+    while !condition(node.metric(gauge).await.unwrap()) {
+        assert!(started.elapsed() < GAUGE_TIMEOUT, "timed out waiting for {gauge}");
         tokio::time::sleep(std::time::Duration::from_millis(50)).await; // poll
     }
 }
@@ -130,10 +134,12 @@ async fn user_actions_stay_within_their_statement_budgets() {
     let target = node.target();
     let users = users::sign_up(target, None, "person", 3, &|_| {}).await.unwrap();
     // Each feed consumer's start-up scan reads every slot once, which must not be counted below.
-    wait_until_zero(&node, "hubbub_feed_pending_scans").await;
+    wait_for_gauge(&node, "hubbub_feed_pending_scans", |scans| scans <= 0.0).await;
     let author = connect(target, &users[0]).await;
     let room = author.create_group("a room", users[1..].iter().map(|user| user.settings(target).user).collect()).await.unwrap();
     let meter = StatementMeter { node, author, room };
+    // The gauge is sampled once a second, so the wait for projection below could otherwise see its initial zero.
+    wait_for_gauge(&meter.node, "hubbub_actors_tail_bytes", |bytes| bytes > 0.0).await;
     let mut posted = Vec::new();
     for n in 0..RUNS {
         posted.push(meter.post(n).await);
@@ -144,11 +150,11 @@ async fn user_actions_stay_within_their_statement_budgets() {
     let at_budget = posts.iter().filter(|cost| **cost == [1, 0, 0]).count();
     assert!(at_budget * 2 >= posts.len(), "most posts cost more than one append: {posts:?}");
     // A projected message takes one read for its row and one for the room's retention floor. A new one is still in the journal's tail.
-    wait_until_zero(&meter.node, "hubbub_actors_tail_bytes").await;
+    wait_for_gauge(&meter.node, "hubbub_actors_tail_bytes", |bytes| bytes <= 0.0).await;
     meter.assert_change_costs("a projected message", 2, async |n| posted[n as usize]).await;
     meter.assert_change_costs("a new message", 0, async |n| meter.post(n).await).await;
     // The remaining budgets must hold without the help of the tail.
-    wait_until_zero(&meter.node, "hubbub_actors_tail_bytes").await;
+    wait_for_gauge(&meter.node, "hubbub_actors_tail_bytes", |bytes| bytes <= 0.0).await;
     let page = PageRequest { room, before: None, after: None, limit: Some(50) };
     // Only the first request reads the database.
     meter.assert_cost("a page", [0, 0, 0], async |_| drop(meter.author.page(page).await.unwrap())).await;
