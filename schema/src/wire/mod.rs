@@ -6,6 +6,8 @@ mod msgpack;
 mod named;
 mod page;
 
+use std::cell::Cell;
+
 use bytes::Bytes;
 use serde::{Serialize, de::DeserializeOwned};
 
@@ -21,10 +23,19 @@ pub const DEPTH_MAX: usize = 32;
 const INITIAL_CAPACITY: usize = 512;
 
 fn encode_with(write: impl FnOnce(&mut Vec<u8>)) -> Bytes {
-    let mut bytes = Vec::with_capacity(INITIAL_CAPACITY);
-    write(&mut bytes);
+    thread_local!(static BUFFER: Cell<Vec<u8>> = const { Cell::new(Vec::new()) });
+    // A nested call, or one during the thread's exit, gets a new buffer.
+    let mut buffer = BUFFER.try_with(Cell::take).unwrap_or_default();
+    buffer.reserve(INITIAL_CAPACITY);
+    write(&mut buffer);
+    if buffer.len() > INITIAL_CAPACITY {
+        return buffer.into();
+    }
     // Copy small values, so that a cached one does not retain the spare capacity.
-    if bytes.len() <= INITIAL_CAPACITY { Bytes::copy_from_slice(&bytes) } else { bytes.into() }
+    let bytes = Bytes::copy_from_slice(&buffer);
+    buffer.clear();
+    let _ = BUFFER.try_with(|cell| cell.set(buffer));
+    bytes
 }
 
 /// An encoding of the wire types. The client selects it by subprotocol.
@@ -82,6 +93,22 @@ impl Format {
         match self {
             Self::Json => from_json(bytes),
             Self::MessagePack => from_msgpack(bytes),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_encoding_contains_nothing_of_earlier_or_nested_ones() {
+        for length in [3, 0, INITIAL_CAPACITY, 1, INITIAL_CAPACITY + 1, 2] {
+            let encoded = encode_with(|outer| {
+                outer.resize(outer.len() + length, b'a');
+                assert_eq!(encode_with(|inner| inner.push(b'b')), "b");
+            });
+            assert_eq!(encoded, "a".repeat(length));
         }
     }
 }

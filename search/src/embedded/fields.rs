@@ -41,9 +41,10 @@ pub fn encode(document: &Document) -> TantivyDocument {
     let Position { at, room, seq } = document.position;
     let mut encoded = TantivyDocument::with_capacity(document.tokens.len() + OTHER_FIELDS_BYTES);
     encoded.add_text(TOKENS, &document.tokens);
-    for tag in [document_id(room, seq), tag('#', room), tag('@', document.author)] {
-        encoded.add_text(TAGS, tag);
-    }
+    let mut buffer = document_id(room, seq);
+    encoded.add_text(TAGS, &buffer);
+    encoded.add_text(TAGS, tag(&mut buffer, '#', room));
+    encoded.add_text(TAGS, tag(&mut buffer, '@', document.author));
     for has in &document.has {
         encoded.add_text(TAGS, has.name());
     }
@@ -54,11 +55,12 @@ pub fn encode(document: &Document) -> TantivyDocument {
     encoded
 }
 
-fn tag(kind: char, id: Uuid) -> String {
-    let mut tag = String::with_capacity(1 + Simple::LENGTH);
-    tag.push(kind);
-    tag.push_str(id.simple().encode_lower(&mut Uuid::encode_buffer()));
-    tag
+fn tag(buffer: &mut String, kind: char, id: Uuid) -> &str {
+    buffer.clear();
+    buffer.reserve(1 + Simple::LENGTH);
+    buffer.push(kind);
+    buffer.push_str(id.simple().encode_lower(&mut Uuid::encode_buffer()));
+    buffer
 }
 
 pub fn id_term(room: Uuid, seq: u64) -> Term {
@@ -66,11 +68,11 @@ pub fn id_term(room: Uuid, seq: u64) -> Term {
 }
 
 pub fn room_term(room: Uuid) -> Term {
-    Term::from_field_text(TAGS, &tag('#', room))
+    Term::from_field_text(TAGS, tag(&mut String::new(), '#', room))
 }
 
 pub fn author_term(author: Uuid) -> Term {
-    Term::from_field_text(TAGS, &tag('@', author))
+    Term::from_field_text(TAGS, tag(&mut String::new(), '@', author))
 }
 
 pub fn has_term(has: Has) -> Term {
