@@ -1,5 +1,6 @@
 //! Installs the last commit as a user would, and tests the result in a browser.
 
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -17,10 +18,16 @@ pub fn run() -> Result<Tally> {
 /// Installs the last commit of `repository` under `root`, and returns the path of the binary.
 fn install_head(cargo: impl Fn() -> Command, repository: &Path, root: &Path) -> Result<PathBuf> {
     let (target, url) = (root.join("target"), format!("file://{}", repository.display()));
+    let head = run::capture(Command::new("git").args(["rev-parse", "HEAD"]).current_dir(repository))?;
+    let stamp = root.join("commit");
     // Cargo ignores modification times in its git checkouts, so it would reuse the libraries of an earlier commit.
-    run::checked(cargo().args(["clean", "--release", "--workspace"]).current_dir(repository).env("CARGO_TARGET_DIR", &target))?;
+    if !fs::read_to_string(&stamp).is_ok_and(|commit| commit == head) {
+        run::checked(cargo().args(["clean", "--release", "--workspace"]).current_dir(repository).env("CARGO_TARGET_DIR", &target))?;
+        fs::create_dir_all(root)?;
+        fs::write(stamp, &head)?;
+    }
     let mut install = cargo();
-    install.args(["install", "--locked", "--force", "--git", &url, "hubbub", "--root"]).arg(root);
+    install.args(["install", "--locked", "--force", "--git", &url, "--rev", &head, "hubbub", "--root"]).arg(root);
     // `cargo install --git` does not read this checkout's `.cargo/config.toml`, which has set the last three for this process.
     for variable in ["HUBBUB_EMBED_WEB", "CFLAGS", "MAKEFLAGS", "JEMALLOC_SYS_WITH_MALLOC_CONF"] {
         install.env_remove(variable);
@@ -31,8 +38,6 @@ fn install_head(cargo: impl Fn() -> Command, repository: &Path, root: &Path) -> 
 
 #[cfg(test)]
 mod tests {
-    use std::fs;
-
     use super::*;
 
     const MANIFEST: &str = r#"
@@ -45,7 +50,7 @@ mod tests {
     "#;
 
     #[test]
-    fn a_second_install_rebuilds_a_changed_library() {
+    fn an_install_rebuilds_after_a_commit_and_only_then() {
         let temp = tempfile::tempdir().unwrap();
         let repository = temp.path().join("repository");
         let write = |path: &str, text: &str| {
@@ -63,12 +68,12 @@ mod tests {
             cargo.env("CARGO_HOME", temp.path().join("cargo"));
             cargo
         };
+        let install = || install_head(cargo, &repository, &temp.path().join("install")).unwrap();
         let commit_and_install = |text: &str| {
             write("library/src/lib.rs", &format!("pub const TEXT: &str = {text:?};"));
             git(&["add", "."]);
             git(&["commit", "-m", text]);
-            let binary = install_head(cargo, &repository, &temp.path().join("install")).unwrap();
-            run::capture(&mut Command::new(binary)).unwrap()
+            run::capture(&mut Command::new(install())).unwrap()
         };
         write("Cargo.toml", MANIFEST);
         write("src/main.rs", r#"fn main() { print!("{}", library::TEXT) }"#);
@@ -77,5 +82,8 @@ mod tests {
 
         assert_eq!(commit_and_install("first"), "first");
         assert_eq!(commit_and_install("second"), "second");
+        let built_at = |binary: PathBuf| binary.metadata().unwrap().modified().unwrap();
+        let before = built_at(temp.path().join("install/bin/hubbub"));
+        assert_eq!(built_at(install()), before);
     }
 }
