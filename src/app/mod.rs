@@ -9,7 +9,6 @@ mod dispatch;
 mod feature_level;
 pub mod file_transfer;
 pub mod memory;
-mod open_files;
 mod operators;
 pub(crate) mod probes;
 mod router;

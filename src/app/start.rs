@@ -25,7 +25,7 @@ use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
 use super::signup::{self, SignUpWarning};
 use super::wiring::{self, Wiring};
-use super::{Running, cluster, dispatch, feature_level, file_transfer, open_files, operators, router, usage};
+use super::{Running, cluster, dispatch, feature_level, file_transfer, operators, router, usage};
 use crate::admin::canary::Canary;
 use crate::admin::observe::{ClusterView, ObserverCell, Reporter};
 use crate::admin::plan::UsageSampler;
@@ -124,7 +124,7 @@ pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow
 
 /// Raises the limit on open files, so it must run before the store is opened.
 fn connection_budget(config: &Config) -> ConnectionBudget {
-    let files_max = open_files::raise_limit();
+    let files_max = rlimit::increase_nofile_limit(u64::MAX).unwrap_or_else(|_| getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX));
     let memory_bytes = (limit_bytes(&config.limits) / 100).saturating_mul(config.limits.memory_soft_percent.into());
     let budget = ConnectionBudget::new(files_max, memory_bytes);
     tracing::info!(files_max, websockets_max = budget.sockets_max, "connection budget");

@@ -38,7 +38,7 @@ pub struct Options {
 /// Runs until SIGTERM or Ctrl-C.
 pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
     crate::config::trial::refuse_sharing(&options.data_dir)?;
-    super::open_files::raise_limit();
+    rlimit::increase_nofile_limit(u64::MAX).ok();
     let mut terminate = signal(SignalKind::terminate())?;
     let mut interrupt = signal(SignalKind::interrupt())?;
     // The recorder must be installed before the certificate and the store create their metrics.

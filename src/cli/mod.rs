@@ -86,6 +86,8 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         output::print(&String::from_utf8_lossy(&script));
         return Ok(());
     }
+    // Many commands open a store, which can need more files than a shell allows by default.
+    rlimit::increase_nofile_limit(u64::MAX).ok();
     let (mut loaded, additions) = config::load_with_additions(cli.config.as_deref(), std::env::vars())?;
     // A restore decides for itself, and reads the live erasure ledger also when it repeats a trial.
     if !matches!(cli.command, Command::Restore(_)) {

@@ -59,6 +59,7 @@ fn main() {
 }
 
 fn config() -> EmbeddedConfig {
+    rlimit::increase_nofile_limit(u64::MAX).expect("the limit on open files is raised");
     EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() }
 }
 

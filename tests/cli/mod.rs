@@ -14,6 +14,7 @@ struct Workdir(TempDir);
 
 impl Workdir {
     fn new() -> Self {
+        loadtest::process::raise_open_files();
         Self(tempfile::tempdir().unwrap())
     }
     fn path(&self, name: &str) -> PathBuf {

@@ -13,7 +13,6 @@ use actors::{Command, Config, ConnectRequest, Node, Reply};
 use axum::Router;
 use hubbub::config::limits::Limits;
 use hubbub::edge::{Certificates, IoWorkers, Listener, Origins, WorkerEvent, WorkerMode};
-use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use schema::client::{ClientEvent, Hello, RequestHeader, RoomCommand};
 use schema::record::User;
 use schema::wire::Format;
@@ -52,11 +51,6 @@ const STABLE_SAMPLES: usize = 15;
 fn heap() -> usize {
     let stats = ALLOCATOR.stats();
     stats.bytes_allocated.saturating_sub(stats.bytes_deallocated)
-}
-
-fn raise_file_limit() {
-    let files = getrlimit(Resource::Nofile);
-    setrlimit(Resource::Nofile, Rlimit { current: files.maximum, maximum: files.maximum }).unwrap();
 }
 
 fn limits() -> Limits {
@@ -108,7 +102,7 @@ fn worker_needs_250_bytes_per_idle_connection_and_little_per_room() {
     if crate::ran_in_subprocess() {
         return;
     }
-    raise_file_limit();
+    loadtest::process::raise_open_files();
     let (one, twenty) = (measure_worker(1), measure_worker(20));
     println!("{one} bytes in one room, {twenty} in twenty");
     assert!(one <= WORKER_ONE_ROOM_BYTES_MAX, "{one} bytes in one room");
@@ -123,7 +117,7 @@ fn an_idle_connection_over_tls_keeps_its_keys_and_no_buffer() {
     if crate::ran_in_subprocess() {
         return;
     }
-    raise_file_limit();
+    loadtest::process::raise_open_files();
     let folder = tempfile::tempdir().unwrap();
     let trusted = crate::support::certificate::write_certificate(folder.path());
     let certificates = Certificates::load(folder.path().join("chain.pem"), folder.path().join("key.pem")).unwrap();
@@ -280,7 +274,7 @@ fn node_needs_under_half_a_kilobyte_per_idle_user() {
         return;
     }
     hubbub::admin::metrics::install().unwrap();
-    raise_file_limit();
+    loadtest::process::raise_open_files();
     let ((one, after_one), (twenty, after_twenty)) = (measure_node(1), measure_node(20));
     println!("{one} bytes in one room, {twenty} in twenty; {after_one} and {after_twenty} after disconnecting");
     assert!(after_one.max(after_twenty) <= DISCONNECTED_BYTES_MAX, "{after_one} and {after_twenty} bytes remain per disconnected user");

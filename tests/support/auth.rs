@@ -28,6 +28,7 @@ impl TestAuth {
     }
 
     pub async fn with(config: Config) -> Self {
+        loadtest::process::raise_open_files();
         let store = SimStore::default();
         let records: Arc<dyn Records> = Arc::new(store.clone());
         let ahead_ms = Arc::new(AtomicU64::new(0));

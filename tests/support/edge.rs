@@ -106,6 +106,7 @@ impl TestEdge {
     }
 
     pub fn start(limits: Limits, mode: WorkerMode, certificates: Option<Arc<Certificates>>) -> Self {
+        loadtest::process::raise_open_files();
         let (events_tx, events) = mpsc::channel();
         let prepared = IoWorkers::prepare(&limits, 1).unwrap();
         let queues = prepared.queues();

@@ -17,6 +17,7 @@ pub struct TestRouter {
 
 impl TestRouter {
     pub async fn start(auth: auth::Config, http: Config, directory: DirectoryScope) -> Self {
+        loadtest::process::raise_open_files();
         let store = Arc::new(SimStore::default());
         let auth = Auth::open(store.clone(), auth).await.unwrap();
         let config = actors::Config { slots: 4, ..actors::Config::default() };

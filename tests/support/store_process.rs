@@ -72,6 +72,7 @@ impl Drop for StoreProcess {
 }
 
 pub fn command(folder: &Path, listen: &str) -> Command {
+    loadtest::process::raise_open_files();
     let mut command = Command::new(BINARY);
     command.args(["store", "serve", "--listen", listen, "--data"]).arg(folder).stdin(Stdio::null()).env("HUBBUB_LOG_FORMAT", "json");
     command

@@ -74,6 +74,7 @@ impl TestNode {
     }
 
     pub(super) async fn start(cluster: ClusterContext, config: Config, store: SimStore) -> Self {
+        rlimit::increase_nofile_limit(u64::MAX).unwrap();
         let worker = Arc::new(FakeWorker::default());
         let woken = worker.clone();
         let queue = WorkerQueue::new(0, 64 << 20, move || woken.drain());

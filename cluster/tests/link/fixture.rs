@@ -87,6 +87,7 @@ impl EventLog {
 }
 
 pub fn listen<T: Transport>(transport: &Arc<T>, local_node: NodeId, limits: Limits) -> (Listener, EventLog) {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
     let (handler, events) = RecordingHandler::new();
     (Listener::listen(transport.clone(), local_node, limits, Arc::new(handler)), events)
 }
@@ -155,6 +156,7 @@ impl TestNet for Tcp {
     type Transport = TcpTransport;
 
     async fn new() -> Self {
+        rlimit::increase_nofile_limit(u64::MAX).unwrap();
         let authority = Authority::generate().unwrap();
         let bind = async |node| {
             let credentials = authority.issue(node).unwrap();

@@ -48,6 +48,7 @@ pub fn spec(name: &str) -> Spec {
 
 /// Uses a memory file system where there is one. These tests are not about disks, and five nodes that sync to one are slow.
 pub fn temp_dir() -> TempDir {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("failed to create a temporary directory")
 }
 

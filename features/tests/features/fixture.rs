@@ -36,6 +36,7 @@ pub struct Cluster {
 impl Cluster {
     /// The first node owns every slot.
     pub fn start(nodes: u64, connect: impl Fn() -> Store) -> Self {
+        rlimit::increase_nofile_limit(u64::MAX).unwrap();
         let table = Table::single_node(NodeId(0), 1, SLOTS);
         let start = |id| {
             let (runtime, ring) = (Runtime::new().unwrap(), Arc::new(Ring::new(NodeId(id), table.clone())));

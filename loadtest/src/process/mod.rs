@@ -19,7 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, ensure};
-use rustix::process::Signal;
+use rustix::process::{Resource, Signal, getrlimit};
 
 use crate::canary::Log;
 use crate::client::{Api, Target};
@@ -149,6 +149,7 @@ impl Process {
 
     /// Starts a subcommand that serves at the addresses in `launch`, and waits until it is ready. `folder` must exist.
     pub(crate) async fn launch(binary: &Path, folder: &Path, arguments: Vec<OsString>, launch: LaunchOptions) -> Result<Self, Error> {
+        raise_open_files();
         let log = Log::open(folder).map_err(io_error("the node's log"))?;
         let child = spawn(binary, &arguments, &launch, &log)?;
         let mut process = Self { binary: binary.to_owned(), folder: folder.to_owned(), arguments, launch, child, log };
@@ -363,11 +364,7 @@ pub fn pin(cpus: &[usize]) -> io::Result<()> {
 
 /// Raises the open-file limit of this process and its future children to the maximum, and returns it.
 pub fn raise_open_files() -> u64 {
-    use rustix::process::{Resource, getrlimit, setrlimit};
-    let mut limit = getrlimit(Resource::Nofile);
-    limit.current = limit.maximum;
-    setrlimit(Resource::Nofile, limit).ok();
-    getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX)
+    rlimit::increase_nofile_limit(u64::MAX).unwrap_or_else(|_| getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX))
 }
 
 /// Runs a command to its end and returns its standard output. If the command fails, the error is its standard error.

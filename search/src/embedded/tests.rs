@@ -10,6 +10,11 @@ use crate::{Document, Expression, index_terms};
 const ROOM: Uuid = Uuid::from_u128(1);
 const KEY: [u8; 32] = [7; 32];
 
+fn index_folder() -> tempfile::TempDir {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
+    tempfile::tempdir().unwrap()
+}
+
 /// Ten messages share each timestamp.
 fn put(seq: u64, author: u128, text: &str) -> Change {
     let position = Position { at: seq / 10, room: ROOM, seq };
@@ -31,7 +36,7 @@ fn find_all(index: &Embedded, text: &str) -> Vec<u64> {
 
 #[test]
 fn paging_is_exact_across_segments_merges_duplicates_and_equal_times() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let index = Embedded::new(folder.path().join("index"), None);
     for commit in 0..10 {
         let changes: Vec<Change> = (0..10).map(|row| put(row * 9 + commit % 9, 1, "red apple")).collect();
@@ -45,7 +50,7 @@ fn paging_is_exact_across_segments_merges_duplicates_and_equal_times() {
 
 #[test]
 fn documents_of_an_older_release_are_found_until_they_are_replaced() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let index = Embedded::new(folder.path().join("index"), None);
     let outdated = |seq, text| {
         let Change::Put(document) = put(seq, 1, text) else { unreachable!() };
@@ -63,7 +68,7 @@ fn documents_of_an_older_release_are_found_until_they_are_replaced() {
 
 #[test]
 fn documents_of_revision_2_answer_as_before_until_they_are_replaced() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let index = Embedded::new(folder.path().join("index"), None);
     let current = put(1, 1, "the invoices INC4711");
     let Change::Put(document) = put(1, 1, "") else { unreachable!() };
@@ -77,7 +82,7 @@ fn documents_of_revision_2_answer_as_before_until_they_are_replaced() {
 
 #[test]
 fn the_index_proposes_every_example() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let index = Embedded::new(folder.path().join("index"), None);
     let changes: Vec<Change> = (0..).zip(FOUND).map(|(seq, (_, text, _))| put(seq, 1, text)).collect();
     index.apply(&changes.iter().collect::<Vec<_>>()).unwrap();
@@ -88,7 +93,7 @@ fn the_index_proposes_every_example() {
 
 #[test]
 fn nested_conditions_agree_with_their_evaluation_in_memory() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let index = Embedded::new(folder.path().join("index"), None);
     let words = [(7, "plane"), (11, "red"), (13, "apples"), (17, "und plan"), (19, "->"), (2_100, "rare"), (5, "连接"), (3, "数据库")];
     let text = |seq: u64| words.map(|(every, word)| if seq.is_multiple_of(every) { word } else { "" }).join(" ");
@@ -112,7 +117,7 @@ fn nested_conditions_agree_with_their_evaluation_in_memory() {
 
 #[test]
 fn changes_of_one_commit_apply_in_order() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let index = Embedded::new(folder.path().join("index"), None);
     let Change::Put(edit) = put(1, 1, "new") else { unreachable!() };
     let edit = Change::Put(Document { version: 3, ..edit });
@@ -131,7 +136,7 @@ fn tags_have_the_stored_format() {
 #[test]
 fn erased_and_purged_terms_leave_the_files() {
     for key in [None, Some(KEY)] {
-        let folder = tempfile::tempdir().unwrap();
+        let folder = index_folder();
         let path = folder.path().join("index");
         let index = Embedded::new(path.clone(), key);
         let counts = || ["marker", "expired", "stays"].map(|word| count_terms(&path, key, word).unwrap());
@@ -149,7 +154,7 @@ fn erased_and_purged_terms_leave_the_files() {
 
 #[test]
 fn an_index_keeps_its_generation_until_the_key_changes() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = index_folder();
     let path = folder.path().join("index");
     let index = Embedded::new(path.clone(), Some(KEY));
     let generation = index.generation().unwrap();
@@ -163,7 +168,7 @@ fn an_index_keeps_its_generation_until_the_key_changes() {
 #[test]
 fn a_truncated_file_starts_a_new_generation() {
     for length in [0, 5, 40] {
-        let folder = tempfile::tempdir().unwrap();
+        let folder = index_folder();
         let path = folder.path().join("index");
         let index = Embedded::new(path.clone(), None);
         index.apply(&[&put(1, 1, "word")]).unwrap();
@@ -178,7 +183,7 @@ fn a_truncated_file_starts_a_new_generation() {
 #[test]
 fn encrypted_files_read_at_any_offset_and_reject_changes() {
     for length in [0, 1, CHUNK_BYTES - 1, CHUNK_BYTES, 3 * CHUNK_BYTES + 5] {
-        let (folder, name) = (tempfile::tempdir().unwrap(), Path::new("file"));
+        let (folder, name) = (index_folder(), Path::new("file"));
         let files = directory(folder.path(), Some(KEY)).unwrap();
         let content: Vec<u8> = (0..length).map(|offset| (offset % 251) as u8).collect();
         files.atomic_write(name, &content).unwrap();

@@ -14,6 +14,7 @@ const SLOT: SlotId = SlotId(4);
 const EPOCH: u64 = 1 << 16;
 
 fn open(folder: &Path) -> Result<Embedded, Error> {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
     Embedded::open(folder, EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() })
 }
 

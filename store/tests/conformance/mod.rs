@@ -18,6 +18,7 @@ struct OnDisk {
 }
 
 fn open(folder: &TempDir) -> Arc<Embedded> {
+    rlimit::increase_nofile_limit(u64::MAX).expect("the limit on open files is raised");
     let config = EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };
     Arc::new(Embedded::open(folder.path(), config).expect("the store opens"))
 }
@@ -70,6 +71,7 @@ fn block_on<T>(future: impl Future<Output = T>) -> T {
 
 impl<S: Subject> Served<S> {
     fn new(inner: S) -> Self {
+        rlimit::increase_nofile_limit(u64::MAX).expect("the limit on open files is raised");
         let mut served = Self { inner, process: None };
         served.start();
         served

@@ -27,6 +27,7 @@ pub static KEYSPACE: LazyLock<CqlConfig> = LazyLock::new(|| {
 static NEXT_SCOPE: AtomicU16 = AtomicU16::new(0);
 
 fn block_on<T>(future: impl Future<Output = T>) -> T {
+    rlimit::increase_nofile_limit(u64::MAX).expect("the limit on open files is raised");
     tokio::task::block_in_place(|| RUNTIME.block_on(future))
 }
 

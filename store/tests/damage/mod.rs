@@ -12,6 +12,7 @@ const SLOT: SlotId = SlotId(1);
 const BLOCKS: u64 = 60;
 
 fn open(folder: &Path) -> Result<Embedded, Error> {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
     // Small memtables put some rows in tables and some in fjall's log, and spread the blocks over several files.
     let config =
         EmbeddedConfig { cache_bytes: 8 << 20, memtable_bytes: 1 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };

@@ -21,6 +21,7 @@ const LARGE: usize = 20_000;
 
 /// The memtable size is also the size of a log file.
 fn config() -> EmbeddedConfig {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
     EmbeddedConfig { cache_bytes: 8 << 20, memtable_bytes: 64 << 10, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() }
 }
 

@@ -39,6 +39,7 @@ impl Process {
         Self::serve(Arc::default(), "127.0.0.1:0".parse().unwrap()).await
     }
     pub async fn serve(store: Arc<SimStore>, address: SocketAddr) -> Self {
+        rlimit::increase_nofile_limit(u64::MAX).unwrap();
         let listener = TcpListener::bind(address).await.unwrap();
         let server = Server::start(listener, store.clone(), ServerConfig::new(secret())).unwrap();
         Self { store, server }

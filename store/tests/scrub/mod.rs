@@ -19,6 +19,7 @@ const SLOT: SlotId = SlotId(3);
 const EPOCH: u64 = 1 << 16;
 
 fn config() -> EmbeddedConfig {
+    rlimit::increase_nofile_limit(u64::MAX).unwrap();
     EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() }
 }
 

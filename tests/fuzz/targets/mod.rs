@@ -99,6 +99,7 @@ fn from_hex(text: &[u8]) -> Vec<u8> {
 
 /// Creates a directory for one input of a decoder that reads files. It is in memory if the system has `/dev/shm`.
 fn folder() -> tempfile::TempDir {
+    loadtest::process::raise_open_files();
     tempfile::tempdir_in("/dev/shm").or_else(|_| tempfile::tempdir()).expect("a temporary directory")
 }
 
