@@ -3,6 +3,7 @@
 import json
 import os
 import re
+import shlex
 import shutil
 import socket
 import subprocess
@@ -24,7 +25,7 @@ DOCKER = f"""#!/bin/sh
 shift 3
 echo "$*" >> calls
 case $1 in
-exec | run) shift 4; exec {BINARY} "$@" ;;
+exec | run) shift 4; exec {shlex.quote(BINARY)} "$@" ;;
 esac
 """
 
@@ -56,7 +57,11 @@ class Systemd(WithServers):
         """The unit for the current user, with its files in the test's directory."""
         text = (SYSTEMD / name).read_text().replace("\nUser=hubbub", "")
         text = re.sub(r"/etc/hubbub|/etc(?=/default)|/var/lib", str(self.home), text)
-        return Unit(text.replace("/usr/bin/hubbub", BINARY))
+        # A link needs no quotes at any depth of a unit's command, whereas the binary's own path may contain spaces.
+        link = self.home / "binary"
+        if not link.exists():
+            link.symlink_to(BINARY)
+        return Unit(text.replace("/usr/bin/hubbub", str(link)))
 
     def configure(self, unit: str, text: str) -> None:
         (self.home / "hubbub.toml").touch()

@@ -1,6 +1,7 @@
 """Machines on one bridge, each with its own network and its own copy-on-write /etc, /usr and /var. Needs root."""
 
 import os
+import shlex
 import subprocess
 import sys
 import time
@@ -68,7 +69,8 @@ class Machine:
         subprocess.run(cable.split(), env=ENVIRONMENT, check=True)
         self.run(f"ip address add {address}/16 dev eth0\nip link set eth0 up")
         self.write("/usr/local/sbin/sudo", SUDO, 0o755)
-        self.write("/usr/local/sbin/systemctl", f'#!/bin/sh\nexec {sys.executable} {ROOT}/tests/deploy/units.py "$@"\n', 0o755)
+        systemctl = shlex.join([sys.executable, str(ROOT / "tests/deploy/units.py")])
+        self.write("/usr/local/sbin/systemctl", f'#!/bin/sh\nexec {systemctl} "$@"\n', 0o755)
 
     def path(self, name: str) -> Path:
         return Path(f"/proc/{self.holder.pid}/root", name.lstrip("/"))
@@ -83,7 +85,7 @@ class Machine:
 
     def run(self, script: str) -> str:
         """Runs a shell script as root in the repository, and returns its standard output."""
-        command = self.inside("bash", "--norc", "-eo", "pipefail", "-c", f"cd {ROOT}\n{script}")
+        command = self.inside("bash", "--norc", "-eo", "pipefail", "-c", f"cd {shlex.quote(str(ROOT))}\n{script}")
         done = subprocess.run(command, env=ENVIRONMENT, stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=TIMEOUT_S)
         assert done.returncode == 0, f"{self.name}: {script}\n{done.stdout}{done.stderr}{self.journal()[-3000:]}"
         return done.stdout
@@ -102,5 +104,5 @@ class Machine:
         for pattern, target, mode in [*assets, ["deploy/systemd/hubbub.service", "usr/lib/systemd/system/", "644"]]:
             for source in ROOT.glob(pattern) if pattern.startswith("deploy/") else []:
                 self.write(f"/{target}{source.name if target.endswith('/') else ''}", source.read_text(), int(mode, 8))
-        self.run(f"touch /usr/bin/hubbub\nmount --bind {binary} /usr/bin/hubbub")
+        self.run(f"touch /usr/bin/hubbub\nmount --bind {shlex.quote(str(binary))} /usr/bin/hubbub")
         self.run("systemd-sysusers hubbub.conf\nsystemctl start hubbub")
