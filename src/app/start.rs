@@ -11,6 +11,7 @@ use features::transfer::Transfers;
 use futures_util::FutureExt;
 use hubbub_edge::ConnectionBudget;
 use hubbub_http::Services;
+use rustix::process::{Resource, getrlimit};
 use store::ephemeral::Cache;
 use store::{Ephemeral, Records};
 use tokio::runtime::Handle;
