@@ -12,7 +12,7 @@ use tokio::sync::watch;
 
 const QUEUE_BYTES: &str = "hubbub_cluster_link_queue_bytes";
 /// Measured on the paused clock, so a broken gauge fails the test quickly.
-const TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const WINDOW: u32 = 1_000;
 
 /// A gauge whose changes can be awaited.

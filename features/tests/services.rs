@@ -2,6 +2,7 @@
 
 #[path = "features/failover.rs"]
 mod failover;
+#[allow(dead_code, reason = "the `features` tests use the rest")]
 #[path = "features/fixture.rs"]
 mod fixture;
 

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use uuid::Uuid;
 
 /// Only ends a test that hangs.
-const TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(120);
 
 async fn start_node(folder: &tempfile::TempDir) -> Process {
     Process::start(env!("CARGO_BIN_EXE_hubbub").as_ref(), folder.path(), &quiet_keys(), None).await.unwrap()

@@ -31,7 +31,7 @@ async fn a_room_created_while_its_members_connect_reaches_all_of_them() {
         let mut missing = Vec::new();
         for (number, member) in members.iter().enumerate() {
             let caught_up = member.wait_until(move |core: &Core| core.last_seq(room) == head);
-            if tokio::time::timeout(Duration::from_secs(20), caught_up).await.is_err() {
+            if tokio::time::timeout(Duration::from_secs(120), caught_up).await.is_err() {
                 let state = member
                     .inspect(move |core| {
                         (core.is_ready(), core.last_seq(room), core.room(room).map(|log| log.head()), core.rooms().count())

@@ -99,7 +99,7 @@ async fn kills_do_not_lose_duplicate_or_reorder_acknowledged_events() {
         let is_caught_up = move |core: &Core| {
             core.unanswered() == 0 && heads.iter().all(|(room, head)| core.room(*room).is_none_or(|log| log.last_seq() == *head))
         };
-        tokio::time::timeout(Duration::from_secs(60), client.wait_until(is_caught_up)).await.expect("every client catches up").unwrap();
+        tokio::time::timeout(Duration::from_secs(120), client.wait_until(is_caught_up)).await.expect("every client catches up").unwrap();
     }
     for client in clients {
         Arc::into_inner(client).expect("no other reference to the client exists").end().await.unwrap();

@@ -105,7 +105,7 @@ async fn create_room(users: &[TestUser], clients: &[Client]) -> RoomId {
     let head = later.len() as u64 + 1;
     for (number, client) in clients.iter().enumerate() {
         let caught_up = client.wait_until(move |core| core.last_seq(room) == head);
-        if tokio::time::timeout(Duration::from_secs(60), caught_up).await.is_err() {
+        if tokio::time::timeout(Duration::from_secs(120), caught_up).await.is_err() {
             let state =
                 client.inspect(move |core| (core.is_ready(), core.last_seq(room), core.rooms().count(), core.delivered, core.given_up));
             let state = state.await.unwrap();

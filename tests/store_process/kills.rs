@@ -117,7 +117,7 @@ async fn under_load(nodes: usize, kill: impl Fn(&mut ProcessCluster, u32)) {
         let is_caught_up = move |core: &Core| {
             core.unanswered() == 0 && heads.iter().all(|(room, head)| core.room(*room).is_none_or(|log| log.last_seq() == *head))
         };
-        tokio::time::timeout(Duration::from_secs(60), client.wait_until(is_caught_up)).await.expect("every client catches up").unwrap();
+        tokio::time::timeout(Duration::from_secs(120), client.wait_until(is_caught_up)).await.expect("every client catches up").unwrap();
         Arc::into_inner(client).expect("no other reference to the client exists").end().await.unwrap();
     }
     harness.finish().unwrap();

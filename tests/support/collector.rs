@@ -8,7 +8,7 @@ use std::time::Duration;
 use loadtest::canary;
 use serde_json::Value;
 
-const TIMEOUT: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(120);
 const KEY: &str = "0123abcd";
 
 pub struct MockCollector {

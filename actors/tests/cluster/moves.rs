@@ -30,7 +30,7 @@ async fn moved_room_continues_without_gaps_on_every_node() {
     assert_eq!(cluster.node(3).events(ada, room).await.len() as u64, head);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn handed_over_room_accepts_a_post_without_store_reads() {
     let cluster = TestCluster::new(2).await;
     let ada = cluster.user_owned_by(1);

@@ -11,7 +11,7 @@ use crate::support::{TestCluster, user};
 
 const POSTS: u64 = 20;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn post_costs_one_message_per_subscribed_node() {
     let cluster = TestCluster::new(3).await;
     for members in [10, 100, 200] {
@@ -24,7 +24,7 @@ async fn post_costs_one_message_per_subscribed_node() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[tokio::test(start_paused = true)]
 async fn node_without_members_receives_no_room_events() {
     let cluster = TestCluster::new(3).await;
     let users: Vec<_> = (0..30).map(user).collect();
@@ -73,6 +73,7 @@ async fn messages_for_posts(
     nodes: &[u64],
 ) -> BTreeMap<(&'static str, u64), u64> {
     let mut head = cluster.node(from).try_events(author, room).await.expect("a page").last().expect("an event").seq;
+    tokio::time::sleep(std::time::Duration::from_millis(1)).await; // poll: paused time advances once the set-up's tasks are idle
     cluster.nodes.iter().for_each(|node| drop(node.take_sent()));
     for n in 0..POSTS {
         head = cluster.node(from).post(author, room, head, &n.to_string()).await.expect("the post commits").seq;

@@ -24,7 +24,7 @@ fn command(room: RoomId, id: u32) -> Command {
     Command { user: user(1), order: header(room, 1), act: post("hi"), reply: Reply::Connection { connection: connection_id(0), id } }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn batched_requests_become_one_block_and_one_batch_after_their_responses() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
@@ -46,7 +46,7 @@ fn kind(queued: &WorkerCommand) -> String {
     }
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn rows_of_all_slots_are_projected_in_one_call() {
     let fixture = TestNode::new().await;
     let mut rooms = Vec::new();

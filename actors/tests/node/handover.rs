@@ -53,13 +53,13 @@ async fn take_over(watermark: Option<u64>, stored: u64) -> (u64, Option<u64>) {
     (watermark, reader.slot_tail(SLOT).head(ROOM, 1).0)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn handed_over_heads_are_used_unless_the_watermark_is_newer() {
     assert_eq!(take_over(None, 7).await, (7, Some(42)));
     assert_eq!(take_over(None, 8).await, (8, None), "block 8 may have had an event of the room");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn handed_over_watermark_is_used_instead_of_the_stored_one() {
     assert_eq!(take_over(Some(5), 6).await, (5, Some(42)));
 }

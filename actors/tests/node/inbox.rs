@@ -130,7 +130,7 @@ async fn a_page_tests_at_most_a_thousand_rooms_and_the_next_continues_there() {
     assert_eq!((page.len(), after, selection.0.into_inner()), (0, None, 200));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_repeated_page_reads_the_heads_of_no_other_rooms() {
     let fixture = TestNode::new().await;
     for _ in 0..100 {
@@ -250,7 +250,7 @@ async fn previews(node: &Node, user: UserId) -> Vec<(RoomState, AnnotatedMessage
     rows
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn unchanged_rooms_with_one_unread_mention_each_are_not_read_again() {
     let fixture = TestNode::new().await;
     for _ in 0..27 {

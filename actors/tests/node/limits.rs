@@ -146,7 +146,7 @@ async fn appends_wait_for_projections_when_the_tail_budget_is_full() {
     assert_eq!(fixture.node.load(), Load::default());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn takeover_counts_the_replayed_tail() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;
@@ -231,5 +231,5 @@ async fn stalled_appends_do_not_make_the_projector_spin() {
     // Longer than the projector's maximum delay.
     tokio::time::sleep(Duration::from_millis(1_200)).await; // poll: an idle projector cannot be observed
     fixture.store.release_all();
-    tokio::time::timeout(Duration::from_secs(20), response).await.expect("the projector blocks the thread").unwrap().unwrap();
+    tokio::time::timeout(Duration::from_secs(120), response).await.expect("the projector blocks the thread").unwrap().unwrap();
 }

@@ -43,7 +43,7 @@ async fn last_seq(node: &Node, user: UserId, room: RoomId) -> Result<u64, ErrorC
     node.history(user, last_page(room)).await.map(|page| page.to).map_err(|refused| refused.code)
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_thousand_readers_of_a_cold_page_cause_one_read_of_it() {
     let (node, counting, room) = start_with_history().await;
     let spawn_read = |n: u32| {
@@ -64,7 +64,7 @@ async fn a_thousand_readers_of_a_cold_page_cause_one_read_of_it() {
     assert_eq!((counting.reads(Table::RoomHeads), counting.reads(Table::Rooms)), (2, 2), "the view and the floor are read once each");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn shared_cache_serves_other_nodes_until_the_room_advances() {
     let (_, first, room) = start_with_history().await;
     let cache = Some(Arc::new(Cache::new(Arc::new(Memory::new()), &[7; 32])));
@@ -101,7 +101,7 @@ async fn cancelled_reader_leaves_the_read_to_the_next() {
     assert_eq!(second.await.unwrap(), Ok(2 * PAGE));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn cached_page_is_never_stale_or_served_to_a_removed_member() {
     let (node, counting, room) = start_with_history().await;
     counting.may_read.add_permits(1000);

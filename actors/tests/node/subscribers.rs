@@ -57,7 +57,7 @@ async fn user_removed_during_the_membership_check_is_not_subscribed() {
     );
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn join_skips_the_store_if_no_member_was_removed_since() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2), user(3)]).await;
@@ -119,7 +119,7 @@ async fn cancelled_join_leaves_no_entry() {
     assert!(subscribers.view(room).is_none(), "the room has no subscriber left");
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn quick_rejoin_finds_the_updated_view_without_a_store_read() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[]).await;

@@ -132,7 +132,7 @@ async fn closing_ends_subscriptions_before_the_next_event() {
     assert_eq!(fixture.subscribe(anonymous(room, 2)).await, Err(ErrorCode::NotFound));
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn a_thousand_subscriptions_to_a_cold_room_make_at_most_fifteen_reads_and_no_write() {
     let (fixture, room) = open_room(ANYONE).await;
     for head in 2..100 {

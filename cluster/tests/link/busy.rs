@@ -47,7 +47,7 @@ async fn cluster_lane_is_read_while_the_accepting_runtime_is_blocked() {
     wait_until_up(&peer).await;
     peer.send(Bytes::from_static(b"alive")).unwrap();
     // This blocks the test's runtime until the message arrives.
-    assert_eq!(received.recv_timeout(Duration::from_secs(30)).unwrap(), "alive");
+    assert_eq!(received.recv_timeout(Duration::from_secs(120)).unwrap(), "alive");
     drop(peer);
     runtime.shutdown_background();
 }

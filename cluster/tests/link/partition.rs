@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep};
 use crate::link::conformance::wait_until_up;
 use crate::link::fixture::{A, B, RecordingHandler, listen};
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn one_way_partition_is_detected_by_both_ends_and_heals() {
     let net = SimNet::default();
     let [a, b] = [(A, "a"), (B, "b")].map(|(node, address)| Arc::new(net.join(node, address)));

@@ -1,7 +1,6 @@
 //! What viewers can do besides following events: reports, attachments, floating reactions, names and tokens.
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use features::files::{Destination, Files, NewUpload, Settings, Storage, Variant};
 use features::integrations::Registry;
@@ -21,6 +20,7 @@ use schema::{ConnectionId, ErrorCode, FileId, RoomId, RoomKind, RoomSettings, Us
 use tempfile::TempDir;
 use tokio::task::JoinSet;
 
+use crate::fixture::DEADLINE;
 use crate::moderation::{create, run, submit, user};
 
 const ANONYMOUS: Viewer = Viewer { user: None, has_token: false };
@@ -222,7 +222,7 @@ fn revoking_a_key_refuses_its_tokens_and_closes_only_their_open_connections() {
         let task = tokio::spawn(holders.clone().close_revoked(move |connection| close.send(connection).unwrap()));
 
         keys.revoke(revoked).await.unwrap();
-        assert_eq!(tokio::time::timeout(Duration::from_secs(30), closed.recv()).await.unwrap(), Some(connection(1)));
+        assert_eq!(tokio::time::timeout(DEADLINE, closed.recv()).await.unwrap(), Some(connection(1)));
         task.abort();
         assert_eq!(closed.recv().await, None);
         assert_eq!(code(holders.check_issuer(Some(revoked)).await), Err(ErrorCode::Unauthenticated));

@@ -5,13 +5,16 @@ use std::time::{Duration, Instant};
 
 use actors::{ClusterContext, Config, Node};
 use cluster::{Kind, NodeId, Placement, Ring, Table, slot_of};
-use features::Host;
+use features::{Host, feed};
 use schema::client::RoomCommand;
 use schema::{Cmid, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Journal, Records};
 use tokio::runtime::Runtime;
 use uuid::Uuid;
 
+/// Only ends a test that hangs.
+pub const DEADLINE: Duration = Duration::from_secs(120);
+pub const NEVER: Duration = Duration::from_secs(3_600);
 const SLOTS: u16 = 4;
 const AUTHOR: UserId = UserId::from_bytes([1; 16]);
 
@@ -36,12 +39,21 @@ pub struct Cluster {
 impl Cluster {
     /// The first node owns every slot.
     pub fn start(nodes: u64, connect: impl Fn() -> Store) -> Self {
+        Self::with_config(nodes, &Config::default(), connect)
+    }
+
+    /// For tests that count store calls. The projector has no timer, so it runs only in `project` and `settle`.
+    pub fn with_manual_projection(nodes: u64, connect: impl Fn() -> Store) -> Self {
+        Self::with_config(nodes, &Config { project_every: (NEVER, NEVER), ..Config::default() }, connect)
+    }
+
+    fn with_config(nodes: u64, config: &Config, connect: impl Fn() -> Store) -> Self {
         rlimit::increase_nofile_limit(u64::MAX).unwrap();
         let table = Table::single_node(NodeId(0), 1, SLOTS);
         let start = |id| {
             let (runtime, ring) = (Runtime::new().unwrap(), Arc::new(Ring::new(NodeId(id), table.clone())));
             let (among, (journal, records)) = (ClusterContext { ring: ring.clone(), peers: Arc::default() }, connect());
-            let config = Config { slots: SLOTS, ..Config::default() };
+            let config = Config { slots: SLOTS, ..config.clone() };
             let node = runtime.block_on(Node::start_in_cluster(among, config, journal, records, Vec::new())).unwrap();
             Process { host: Host::new(node.clone()), ring, node, runtime }
         };
@@ -75,6 +87,14 @@ impl Cluster {
         self.nodes.iter().for_each(|process| process.runtime.block_on(process.node.flush()).unwrap());
     }
 
+    /// Waits until the feed consumer and the projector have handled every commit. The first node must own every slot.
+    pub fn settle(&self, consumer: &str) {
+        let Process { host, runtime, .. } = &self.nodes[0];
+        // A barrier's own timeout is shorter than `DEADLINE`.
+        until(&format!("`{consumer}` has caught up"), || runtime.block_on(feed::barrier(host, consumer)).is_ok());
+        self.project();
+    }
+
     pub fn create_room(&self, number: u8) -> RoomId {
         let room = RoomId::from_bytes([number; 16]);
         self.submit(room, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() });
@@ -92,10 +112,9 @@ impl Cluster {
     }
 }
 
-/// The deadline only ends a test that hangs.
 #[track_caller]
 pub fn until(what: &str, mut condition: impl FnMut() -> bool) {
-    let deadline = Instant::now() + Duration::from_secs(120);
+    let deadline = Instant::now() + DEADLINE;
     while !condition() {
         assert!(Instant::now() < deadline, "timed out waiting until {what}");
         std::thread::sleep(Duration::from_millis(10)); // poll

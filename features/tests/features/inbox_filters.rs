@@ -45,7 +45,7 @@ fn listed(node: &Process, labels: &str, hidden: bool, limit: usize) -> Vec<RoomI
 fn labels_select_each_room_once_and_an_unchanged_one_costs_at_most_two_reads() {
     let folder = tempfile::tempdir().unwrap();
     let counting = Counting::new(crate::embedded(&folder));
-    let cluster = Cluster::start(1, || counting.store());
+    let cluster = Cluster::with_manual_projection(1, || counting.store());
     let node = &cluster.nodes[0];
     let data = AppData::new(node.host.clone());
     let rooms: Vec<RoomId> = (1..=60).map(|number| cluster.create_room(number)).collect();

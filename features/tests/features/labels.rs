@@ -14,7 +14,7 @@ use crate::fixture::Cluster;
 fn names_and_room_data_are_read_again_only_after_a_change() {
     let folder = tempfile::tempdir().unwrap();
     let counting = Counting::new(crate::embedded(&folder));
-    let cluster = Cluster::start(1, || counting.store());
+    let cluster = Cluster::with_manual_projection(1, || counting.store());
     let node = &cluster.nodes[0];
     let (host, room) = (&node.host, chat::direct(node, user(1), user(2)));
     cluster.project();

@@ -3,7 +3,6 @@
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpListener;
 use std::sync::{Arc, mpsc};
-use std::time::Duration;
 
 use features::mail::{Letter, Mailer};
 use features::now_ms;
@@ -14,7 +13,7 @@ use schema::{SlotId, UserId};
 use store::{Expect, Range, RecordsExt, SimStore};
 use tokio::task::JoinSet;
 
-use crate::fixture::{Cluster, Process, store};
+use crate::fixture::{Cluster, DEADLINE, Process, store};
 use crate::notify::start_with_mailer;
 
 /// A mailer with one connection to a server that accepts everything, and the `RCPT` commands that the server receives.
@@ -84,7 +83,7 @@ fn queued_mail_is_encrypted_and_outlives_its_sender_but_not_its_link_or_account(
 
     let mut tasks = JoinSet::new();
     let notifier = start_with_mailer(node, Some(mailer), &mut tasks);
-    let next = || recipients.recv_timeout(Duration::from_secs(120)).unwrap();
+    let next = || recipients.recv_timeout(DEADLINE).unwrap();
     assert_eq!(next(), "RCPT TO:<current@canary.test>");
     let letter = Letter { subject: "Notice".into(), blocks: Vec::new(), unsubscribe: None };
     node.runtime.block_on(notifier.queue_notice(UserId::from_bytes([9; 16]), "last@canary.test", &letter)).unwrap();

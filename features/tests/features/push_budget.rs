@@ -9,7 +9,7 @@ use aws_lc_rs::agreement::{ECDH_P256, PrivateKey};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::notify::Notifier;
-use features::{feed, now_ms};
+use features::now_ms;
 use schema::client::RoomCommand;
 use schema::record::{JobMigration, Login, NOTIFY_WEEK_MS, OutcomeRow, Table};
 use schema::rest::{NotifyReason, PushStatus};
@@ -74,7 +74,7 @@ impl World {
     fn start() -> Self {
         let (folder, mut tasks) = (tempfile::tempdir().unwrap(), JoinSet::new());
         let counting = Counting::new(crate::embedded(&folder));
-        let cluster = Cluster::start(2, || counting.store());
+        let cluster = Cluster::with_manual_projection(2, || counting.store());
         let notifiers = cluster.nodes.iter().map(|node| crate::notify::start(node, &mut tasks)).collect();
         Self { notifiers, _tasks: tasks, cluster, counting, _folder: folder }
     }
@@ -137,7 +137,7 @@ fn a_prompt_push_costs_one_write_and_no_job() {
     world.subscribe(BOB, &service);
     let room = chat::direct(world.node(), ANN, BOB);
     world.push(BOB, room);
-    world.cluster.project();
+    world.cluster.settle("notify");
     let migration = || world.node().runtime.block_on(world.counting.inner.fetch::<JobMigration>(JobMigration::key_of())).unwrap();
     until("the job migration at start-up is done", || migration().is_some_and(|(state, _)| state.is_done));
     world.counting.take();
@@ -164,8 +164,7 @@ fn a_push_that_is_alone_in_its_room_stays_within_its_budget() {
         rooms.push((recipient, chat::direct(world.node(), ANN, recipient)));
     }
     let round = || {
-        world.node().runtime.block_on(feed::barrier(&world.node().host, "notify")).unwrap();
-        world.cluster.project();
+        world.cluster.settle("notify");
         world.counting.take();
         rooms.iter().for_each(|(recipient, room)| world.push(*recipient, *room));
         world.cluster.project();
@@ -173,7 +172,7 @@ fn a_push_that_is_alone_in_its_room_stays_within_its_budget() {
         // Whether the room itself is read depends on when it is projected, and cursors are stored on a timer.
         let recipient_tables = [Table::Statuses, Table::Logins, Table::Members];
         counts.reads.retain(|table| table.name().starts_with("Notify") || recipient_tables.contains(table));
-        // `project` can overlap the projector's own round, and both then write the message's rows.
+        // The message's own rows are not a cost of its push.
         let projected = [Table::RequestKeys, Table::History, Table::RoomHeads, Table::Watermarks];
         counts.writes.retain(|table| !table.name().ends_with("Cursors") && !projected.contains(table));
         counts
@@ -216,7 +215,7 @@ fn a_removed_member_gets_no_push() {
             world.cluster.project();
         }
         chat::post(node, ANN, room, &format!("<@{BOB}>"));
-        node.runtime.block_on(feed::barrier(&node.host, "notify")).unwrap();
+        world.cluster.settle("notify");
     }
     world.push(BOB, direct);
     assert_eq!(service.requests.load(SeqCst), 3);

@@ -16,11 +16,9 @@ use schema::{ErrorCode, EventBody, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
 use store::SimStore;
 
-use crate::fixture::{Cluster, Process, store, until};
+use crate::fixture::{Cluster, NEVER, Process, store, until};
 use crate::moderation::{create, submit, user};
 use crate::webhooks::outbound;
-
-const NEVER: Duration = Duration::from_secs(3_600);
 
 struct Scene {
     cluster: Cluster,

@@ -28,7 +28,7 @@ impl World {
     fn start() -> Self {
         let folder = tempfile::tempdir().unwrap();
         let counting = Counting::new(crate::embedded(&folder));
-        let cluster = Cluster::start(1, || counting.store());
+        let cluster = Cluster::with_manual_projection(1, || counting.store());
         let (node, threads) = (&cluster.nodes[0], Threads::new(cluster.nodes[0].host.clone()));
         node.runtime.spawn(feed::run(node.host.clone(), threads.clone(), feed::Limits::default()));
         Self { threads, cluster, counting, _folder: folder }
@@ -68,7 +68,7 @@ fn a_reply_costs_one_plain_write_per_follower() {
     let room = chat::group(world.node(), ANN, followers.clone());
     let root = chat::post(world.node(), ANN, room, "topic");
     followers.iter().for_each(|user| world.run(world.threads.follow(*user, room, root)));
-    world.cluster.project();
+    world.cluster.settle("threads");
     world.counting.take();
     world.reply(ANN, room, root);
     assert_eq!(world.counting.take().conditional, [Table::ThreadFollowers]);

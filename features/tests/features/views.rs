@@ -12,7 +12,7 @@ use crate::fixture::Cluster;
 fn a_cached_view_follows_events_in_the_tail_and_in_history() {
     let folder = tempfile::tempdir().unwrap();
     let counting = Counting::new(crate::embedded(&folder));
-    let cluster = Cluster::start(1, || counting.store());
+    let cluster = Cluster::with_manual_projection(1, || counting.store());
     let (node, users) = (&cluster.nodes[0], [user(2), user(3)]);
     let room = chat::group(node, user(1), users.to_vec());
     let state = || {

@@ -7,10 +7,10 @@ use std::sync::Arc;
 
 use cluster::Kind;
 use features::integrations::Registry;
+use features::now_ms;
 use features::outbound::{Outbound, Policy};
 use features::server_api::AppData;
 use features::webhooks::{AccountChange, Notices, Webhooks};
-use features::{feed, now_ms};
 use parking_lot::Mutex;
 use schema::level::FeatureLevel;
 use schema::record::{DisabledAccount, FeedCursor, WebhookLog, WebhookLogShard};
@@ -73,7 +73,7 @@ fn a_new_webhook_stores_cursors_only_for_active_rooms_that_it_covers() {
     let all = create(node, &webhooks, json!({ "url": endpoint().0 })).unwrap();
     node.runtime.spawn(webhooks.clone().run());
     let cursors = |id: IntegrationId| {
-        node.runtime.block_on(feed::barrier(&node.host, &format!("webhook:{id}"))).unwrap();
+        cluster.settle(&format!("webhook:{id}"));
         let key = |room: RoomId| FeedCursor::key_of(&format!("webhook:{id}"), node.ring.slot(Kind::Room, room.as_bytes()), room);
         Vec::from_iter(rooms.iter().copied().filter(|room| shared.with(|core| core.get(&key(*room))).is_some()))
     };

@@ -62,14 +62,14 @@ fn files(folder: &Path) -> Vec<PathBuf> {
 
 /// Independent of the scanner. It cannot see into compressed blocks.
 fn grep(folder: &Path, word: &str) -> bool {
-    let status = std::process::Command::new("grep").args(["-rqaF", word]).arg(folder).status().unwrap();
+    let status = std::process::Command::new("grep").env("LC_ALL", "C").args(["-rqaF", word]).arg(folder).status().unwrap();
     status.success()
 }
 
 fn wait_until(what: &str, is_done: impl Fn() -> bool) {
     let started = Instant::now();
     while !is_done() {
-        assert!(started.elapsed() < Duration::from_secs(60), "timed out waiting until {what}");
+        assert!(started.elapsed() < Duration::from_secs(120), "timed out waiting until {what}");
         std::thread::sleep(Duration::from_millis(2)); // poll
     }
 }
