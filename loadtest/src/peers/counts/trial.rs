@@ -27,6 +27,9 @@ const COMMIT_MARGIN: Duration = Duration::from_millis(500);
 /// A node checks once a second whether a commit is due.
 const COMMIT_DELAY_MAX: Duration = Duration::from_millis(1100);
 const QUIET_SAMPLE: Duration = Duration::from_millis(250);
+/// A node's capacity planner renders every metric this often, which takes thousands of allocations.
+const PLANNER_INTERVAL: Duration = Duration::from_secs(10);
+const PLANNER_MARGIN: Duration = Duration::from_secs(1);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Pace {
@@ -71,9 +74,10 @@ impl Trial<'_> {
         let folder = tempfile::tempdir()?;
         let mut meter = Meter::new(self.counts, folder.path())?;
         let testbed = &mut self.start(layout, folder.path(), &meter)?;
+        let started = Instant::now();
 
         if connect {
-            let (started, warm_up) = (Instant::now(), layout.connections() / 5);
+            let warm_up = layout.connections() / 5;
             meter.enable(testbed)?;
             testbed.join(warm_up)?;
             self.settle(testbed, started + STARTUP)?;
@@ -95,6 +99,10 @@ impl Trial<'_> {
         meter.enable(testbed)?;
         self.post(testbed, layout, &schedule::poisson(0, layout.rooms, rate, layout.rooms))?;
         let load = schedule::poisson(1, layout.rooms, rate, (rate * f64::from(self.options.seconds)).round() as usize);
+        if self.pace == Pace::Bursts && self.counts.contains(&Count::Allocations) {
+            let duration = Duration::from_secs(u64::from(self.options.seconds) + u64::from(self.options.settle));
+            sleep(delay_to_avoid_planner(started.elapsed(), duration));
+        }
         let counts = meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, layout, &load).map(|()| load.len()))?;
         report.add(workload, counts);
         Ok(())
@@ -155,6 +163,16 @@ impl Trial<'_> {
     }
 }
 
+/// How long to wait so that a measurement falls between two samples of the capacity planner, or starts after one if it is too long.
+fn delay_to_avoid_planner(uptime: Duration, duration: Duration) -> Duration {
+    let since_sample = Duration::from_secs_f64(uptime.as_secs_f64() % PLANNER_INTERVAL.as_secs_f64());
+    if since_sample + duration + PLANNER_MARGIN <= PLANNER_INTERVAL {
+        PLANNER_MARGIN.saturating_sub(since_sample)
+    } else {
+        PLANNER_INTERVAL + PLANNER_MARGIN - since_sample
+    }
+}
+
 /// Ignores the arrival times. Deliveries are read when the next burst is due, so that the harness does not interrupt the node.
 fn post_in_bursts(testbed: &mut Testbed, layout: Layout, load: &[schedule::Arrival]) -> Result<(), Error> {
     let (clients, adapter) = (&mut testbed.clients, testbed.running.adapter.as_mut());
@@ -193,4 +211,15 @@ pub fn idle(options: &Options, server: &Path, processors: usize) -> Result<Idle,
 
 fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
     tokio::runtime::Builder::new_current_thread().enable_all().build()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_measurement_waits_only_if_it_would_include_a_sample() {
+        let delay = |uptime| delay_to_avoid_planner(Duration::from_secs(uptime), Duration::from_secs(6)).as_secs();
+        assert_eq!([7, 10, 11, 13, 14].map(delay), [4, 1, 0, 0, 7]);
+    }
 }
