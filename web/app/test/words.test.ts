@@ -118,7 +118,7 @@ test('no sentence stands outside of the catalogues', () => {
   );
   const found = files.flatMap((path) => literals(path, readFileSync(new URL(path, source), 'utf8')).map((text) => `${path}: ${text}`));
   expect(found.filter((each) => !EXEMPT.has(each))).toEqual([]);
-}, 60_000);
+});
 
 test('what the search for sentences finds, and what it leaves', () => {
   const sentences = (text: string) => literals('a.tsx', text);

@@ -167,10 +167,10 @@ test('without a URL there is no assistant', async () => {
   expect(JSON.stringify(await ann.request('GET', '/v1/commands'))).not.toContain('summarize');
 });
 
-test('each question gets exactly one answer although a cluster node dies mid-stream', { timeout: 300_000 }, async () => {
+test('each question gets exactly one answer although a cluster node dies mid-stream', { tags: 'cluster' }, async () => {
   const cluster = await Group.start(3, { ...model.env, HUBBUB_ASSISTANT_CONCURRENCY: '64', HUBBUB_ASSISTANT_TIMEOUT_MS: '300000' });
   onTestFinished(() => cluster.stop());
-  await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length, 60_000).toBe(3);
+  await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length).toBe(3);
   const ben = await Asker.signUp(cluster.urls[2]!, 'Ben');
   // With this many rooms, the killed node owns at least one in all but one of a million runs.
   const rooms = await Promise.all(range(1, 36).map(() => ben.group()));
@@ -181,7 +181,7 @@ test('each question gets exactly one answer although a cluster node dies mid-str
   await eventually(async () => {
     started.push(...model.waiting.splice(0).map((call) => call.send('First')));
     return Promise.all(rooms.map(async (room) => (await ben.answers(room))[0]?.text));
-  }, 60_000).toEqual(rooms.map(() => 'First'));
+  }).toEqual(rooms.map(() => 'First'));
   await eventually(() => signals.join()).toContain('First');
 
   await cluster.kill(0);
@@ -190,7 +190,7 @@ test('each question gets exactly one answer although a cluster node dies mid-str
   await eventually(() => {
     for (const call of model.waiting.splice(0)) call.finish('Second attempt');
     return posted();
-  }, 120_000).toMatchObject(questions.map((question, index) => [{ question, outcome: 'complete', sources: [sources[index]] }]));
+  }).toMatchObject(questions.map((question, index) => [{ question, outcome: 'complete', sources: [sources[index]] }]));
   const texts = (await posted()).flat().map(({ text }) => text);
   expect(texts).toContain('Second attempt');
   expect(texts).toEqual(rooms.map(() => expect.stringMatching(/^(First|Second) attempt$/)));

@@ -1,4 +1,5 @@
 // The assistant's settings, answers, context and summaries, against a scripted model.
+// @module-tag quick
 
 import { ASSISTANT_USER, AssistantApi, mentioned, mentionsEveryone, type RoomState } from '@hubbub/sdk';
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest';
@@ -251,7 +252,7 @@ test('disabling its account turns it off everywhere', async () => {
   expect((await exchange(room, 'back')).outcome).toBe('complete');
 });
 
-test('the instructions of a direct room are part of a data export', async () => {
+test('the instructions of a direct room are part of a data export', { tags: 'extended' }, async () => {
   await admin.update(await admin.direct(), { instructions: 'Call me Captain.' });
   const archive = await unzip(await exportData(node.url, admin.person));
   expect(Object.values(archive).join()).toContain('Call me Captain.');

@@ -1,4 +1,5 @@
 // Typing, counts and receipts go where they are seen, and released clients keep what they had.
+// @module-tag quick
 
 import { randomUUID } from 'node:crypto';
 import { AudienceApi, liveSpan, messageOf, Client } from '@hubbub/sdk';

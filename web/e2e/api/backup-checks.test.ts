@@ -136,7 +136,7 @@ test('a file that is deleted during a backup fails neither it nor later backups,
   await eventually(() => existsSync(path('data/files', large.attachment.id))).toBe(false);
   expect(json('raced', 'restore -', await buffer(stdout))).toMatchObject({ files: 3 });
   expect(json('raced', 'backup later')).toMatchObject({ files: 3 });
-}, 120_000);
+});
 
 test('without its volume a node says so, and erases only once the operator accepts the loss', async () => {
   await node.kill();
@@ -151,8 +151,8 @@ test('without its volume a node says so, and erases only once the operator accep
 
   const { receipt } = await api.ask<{ receipt: string }>('DELETE', `/v1/admin/users/${user.id}`, admin);
   const stage = async () => (await api.ask<{ stage: string }>('GET', `/v1/erasures/${receipt}`, null)).stage;
-  await eventually(() => probe('/metrics'), 60_000).toMatch(/hubbub_jobs_failures_total\{queue="erasures"\} [1-9]/);
+  await eventually(() => probe('/metrics')).toMatch(/hubbub_jobs_failures_total\{queue="erasures"\} [1-9]/);
   expect(await stage()).not.toBe('done');
   json('data', 'store check-files --allow-missing');
-  await eventually(stage, 90_000).toBe('done');
-}, 240_000);
+  await eventually(stage).toBe('done');
+});

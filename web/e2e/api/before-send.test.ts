@@ -1,4 +1,5 @@
 // The before-send hook, and the order and exactly-once guarantees around it.
+// @module-tag quick
 
 import { uuidv7, type Act, type Landed, type SetBeforeSendHook } from '@hubbub/sdk';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
@@ -141,7 +142,7 @@ test("the SDK's outbox keeps its order through a hook failure and a rejection", 
   hook.respond = ({ data: { message } }) =>
     message.text === 'one' && failures-- > 0 ? { status: 500 } : message.text === 'two' ? REJECT : {};
   for (const text of ['one', 'two', 'three']) await ann.client.post(room, text);
-  await eventually(() => backend.texts(room), 30_000).toEqual(['one', 'three']);
+  await eventually(() => backend.texts(room)).toEqual(['one', 'three']);
 });
 
 test('after a crash the hook applies at once, and a retry still gets its seq', async () => {

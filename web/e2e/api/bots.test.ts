@@ -1,4 +1,5 @@
 // Bot accounts, incoming webhooks and slash commands.
+// @module-tag quick
 
 import { ApiKeysApi, BotsApi, CommandsApi, ModerationApi, ServerClient, type Bot } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

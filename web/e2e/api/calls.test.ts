@@ -1,4 +1,5 @@
 // The call API without media: ringing, limits, permissions, history and recovery.
+// @module-tag quick
 
 import { createHmac, randomUUID } from 'node:crypto';
 import type { CallState, CallTicket } from '@hubbub/sdk';
@@ -155,7 +156,7 @@ test('while LiveKit is down, four can still call and the rest are told; an unans
 
 test(
   'a call survives a restart, loses a crashed participant, and ends when its node and everybody crash',
-  { timeout: 120_000 },
+  { tags: 'extended' },
   async () => {
     await restart({ HUBBUB_CALLS_PARTICIPANT_TIMEOUT_S: '4', HUBBUB_CALLS_RING_S: '600' });
     const [room, abandoned] = [await group([ben, others[0]!]), await group([])];

@@ -21,7 +21,7 @@ function exportWithFile(directory: string) {
   return directory;
 }
 
-test('without file storage and OpenSearch, every node names what is off', async () => {
+test('without file storage and OpenSearch, every node names what is off', { tags: 'cluster' }, async () => {
   const group = await Group.start(2);
   onTestFinished(() => group.stop());
   const api = new Api(group.urls[0]!);
@@ -38,16 +38,16 @@ test('without file storage and OpenSearch, every node names what is off', async 
   const words = ['import', exportWithFile(join(group.directory, 'export')), '--json'];
   expect(() => group.command(0, words)).toThrow('nothing was imported');
   expect(JSON.parse(group.command(0, [...words, '--skip-bad']))).toMatchObject({ messages: 1, existing: 0, files: 0 });
-}, 120_000);
+});
 
-test('canary messages reach no webhook, and slots that wait for their move count as moving', async () => {
+test('canary messages reach no webhook, and slots that wait for their move count as moving', { tags: 'cluster' }, async () => {
   const group = await Group.start(2, { HUBBUB_OUTBOUND_ALLOW: '127.0.0.1', HUBBUB_CANARY_EVERY_MS: '1000' });
   const [api, receiver] = [new Api(group.urls[0]!), await Receiver.start()];
   onTestFinished(() => group.stop().finally(() => receiver.stop()));
   const admin = await api.person('Root');
   receiver.secret = (await api.ask<{ secret: string }>('POST', '/v1/webhooks', admin, { url: receiver.url })).secret;
   const stored = () => (JSON.parse(group.command(0, ['room', 'list', '--json'])) as { rooms: { at: number }[] }).rooms.map(({ at }) => at);
-  await eventually(() => Math.max(...stored()), 60_000).toBeGreaterThan(Date.now());
+  await eventually(() => Math.max(...stored())).toBeGreaterThan(Date.now());
   const room = await api.room(admin, 'group', {}, []);
   await eventually(() => receiver.seqs(room)).toContain(1);
   expect(receiver.attempts.filter(({ data }) => data.room !== room)).toEqual([]);
@@ -55,7 +55,7 @@ test('canary messages reach no webhook, and slots that wait for their move count
   group.command(0, ['cluster', 'rebalance', '--max-moves', '0']);
   group.command(0, ['cluster', 'drain', '1']);
   await eventually(async () => (await api.ask<{ moving: number[] }>('GET', '/v1/admin/cluster', admin)).moving.length).toBeGreaterThan(100);
-}, 120_000);
+});
 
 test('refused credentials and a dead mail server show in health, without a secret', async () => {
   const [port, closed, secret] = [await freePort(), await freePort(), 'canary-q7x'];

@@ -64,7 +64,7 @@ test('a photo has its preview at once, or after a restart and a retry, and membe
   await eventually(() => signals, WAIT_MS).toContain(file.attachment.id);
   expect(await ann.info(file.attachment.id)).toMatchObject(converted);
   expect(existsSync(join(node.dataDir, 'files', removed.attachment.id))).toBe(false);
-}, 240_000);
+});
 
 test('a video that ffmpeg always rejects is given up without failing the queue, and one rejection is retried', async () => {
   const fault = node.file('ffmpeg.fault', 'case "$*" in *libx264*) echo >> "$0.runs"; exit 1;; esac');
@@ -77,7 +77,7 @@ test('a video that ffmpeg always rejects is given up without failing the queue, 
   await eventually(() => readFileSync(runs).length, WAIT_MS).toBeGreaterThan(3);
   rmSync(fault);
   await eventually(async () => (await ann.info(id)).web_url, WAIT_MS).toBeDefined();
-}, 240_000);
+});
 
 test.each([
   ['aac', '-f adts', 'audio/aac'],

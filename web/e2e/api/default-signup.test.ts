@@ -33,28 +33,32 @@ function checkConfig(node: HubbubNode): string {
   return stderr;
 }
 
-test('after a key, every node refuses forwarded sign-ups, also with a code, until an administrator chooses a policy', async () => {
-  const group = await Group.start(2);
-  onTestFinished(() => group.stop());
-  await until(() => group.command(0, ['apikey', 'create']));
-  const admin = await Actor.signUp(group.urls[1]!, 'Ann');
-  group.command(0, ['user', 'promote', admin.name]);
-  const workspace = await admin.create('workspace');
-  const link = await admin.ask<{ code: string; invite: object }>(`POST /workspaces/${workspace}/invites`, {});
-  const invitation = await admin.ask<{ code: string }>('POST /invites', {});
-  expect(link.invite).toMatchObject({ allows_signup: false });
-  expect(await admin.ask('GET /server')).toMatchObject({ signup: 'open' });
-  expect(await admin.ask('GET /admin/settings')).toMatchObject({ signup: 'closed' });
+test(
+  'after a key, every node refuses forwarded sign-ups, also with a code, until an administrator chooses a policy',
+  { tags: 'cluster' },
+  async () => {
+    const group = await Group.start(2);
+    onTestFinished(() => group.stop());
+    await until(() => group.command(0, ['apikey', 'create']));
+    const admin = await Actor.signUp(group.urls[1]!, 'Ann');
+    group.command(0, ['user', 'promote', admin.name]);
+    const workspace = await admin.create('workspace');
+    const link = await admin.ask<{ code: string; invite: object }>(`POST /workspaces/${workspace}/invites`, {});
+    const invitation = await admin.ask<{ code: string }>('POST /invites', {});
+    expect(link.invite).toMatchObject({ allows_signup: false });
+    expect(await admin.ask('GET /server')).toMatchObject({ signup: 'open' });
+    expect(await admin.ask('GET /admin/settings')).toMatchObject({ signup: 'closed' });
 
-  for (const url of group.urls) {
-    for (const code of [undefined, link.code, invitation.code]) expect(await forwardSignUp(url, code)).toMatchObject(REFUSAL);
-    expect(await forward(url, '/server')).toMatchObject({ signup: 'closed', setup_required: false });
-    expect(await forward(url, '/invites/preview', { code: link.code })).toMatchObject({ allows_signup: false });
-  }
+    for (const url of group.urls) {
+      for (const code of [undefined, link.code, invitation.code]) expect(await forwardSignUp(url, code)).toMatchObject(REFUSAL);
+      expect(await forward(url, '/server')).toMatchObject({ signup: 'closed', setup_required: false });
+      expect(await forward(url, '/invites/preview', { code: link.code })).toMatchObject({ allows_signup: false });
+    }
 
-  await until(() => admin.ask('PATCH /admin/settings', { signup: 'open' }));
-  for (const url of group.urls) expect(await forwardSignUp(url)).toMatchObject(ACCEPTED);
-});
+    await until(() => admin.ask('PATCH /admin/settings', { signup: 'open' }));
+    for (const url of group.urls) expect(await forwardSignUp(url)).toMatchObject(ACCEPTED);
+  },
+);
 
 test('an issuer restricts sign-up although a command created the administrator first, until the setting opens it', async () => {
   const node = await HubbubNode.create([], { HUBBUB_JWT_ISSUER: 'shop', HUBBUB_JWT_SECRET: 'canary-q7x'.repeat(4) });

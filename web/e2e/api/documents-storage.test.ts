@@ -63,7 +63,7 @@ test('erasure removes a former member’s text everywhere, and deleting the chan
 
   await api.ask('DELETE', `/v1/rooms/${room}`, ann);
   await untilGone(node, CONTROL);
-}, 120_000);
+});
 
 test('room requests have their own rate limit', async () => {
   const { node, ann, room } = await start({ HUBBUB_LIMITS_USER_EVENTS_PER_MINUTE: '1', HUBBUB_LIMITS_USER_EVENTS_BURST: '10' });
@@ -71,14 +71,14 @@ test('room requests have their own rate limit', async () => {
   const burst = () =>
     Promise.all(Array.from({ length: 200 }, () => client.rpc(room, 'unknown', null).catch((error: RequestError) => error.code)));
   expect([...new Set(await burst())]).toEqual(['not_found']);
-  await eventually(burst, 45_000).toContain('rate_limited');
+  await eventually(burst).toContain('rate_limited');
   expect(await client.now(room, { post: { text: 'still allowed' } })).toMatchObject({ room });
 });
 
-test('three editors on three nodes, one offline for a while, converge after the owner is killed', { timeout: 240_000 }, async () => {
+test('three editors on three nodes, one offline for a while, converge after the owner is killed', { tags: 'cluster' }, async () => {
   const cluster = await Group.start(3);
   onTestFinished(() => cluster.stop());
-  await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length, 60_000).toBe(3);
+  await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length).toBe(3);
   // Ownership must not change between finding the owner and killing it.
   cluster.command(0, ['cluster', 'rebalance', '--at-once', '0']);
   const api = new Api(cluster.urls[0]!);
@@ -119,5 +119,5 @@ test('three editors on three nodes, one offline for a while, converge after the 
 
   const { text } = await until(() => documentsAs(urlsFrom(1)[0]!, users[0]!).text(room, info.id));
   expect(text.trim().split(' ').sort()).toEqual(words.sort());
-  await eventually(() => editors.map((each) => each.text.toJSON()), 60_000).toEqual([text, text, text]);
+  await eventually(() => editors.map((each) => each.text.toJSON())).toEqual([text, text, text]);
 });

@@ -1,4 +1,5 @@
 // Shared documents on one node: editing, versions, search, permissions and invalid input.
+// @module-tag quick
 
 import type { Client, DocumentInfo, RequestError } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -52,7 +53,7 @@ test('editors see text and cursors, and the room gains no event', async () => {
   expect(await response.text()).toBe('😀 one\ntwo');
 });
 
-test('random concurrent edits converge, also inside surrogate pairs', async () => {
+test('random concurrent edits converge, also inside surrogate pairs', { tags: 'extended' }, async () => {
   const [info, random] = [await create('start'), seeded(1)];
   const editors = [await open(ann, info), await open(ben, info), await open(ben, info)];
   for (let round = 0; round < 15; round++) {
@@ -70,7 +71,7 @@ test('random concurrent edits converge, also inside surrogate pairs', async () =
   expect(await as(ann).version(info.room, info.id, versions[0]!.revision)).toMatchObject({ text });
 });
 
-test('a large paste is compacted, and text beyond the limit is refused until it is removed', async () => {
+test('a large paste is compacted, and text beyond the limit is refused until it is removed', { tags: 'extended' }, async () => {
   const info = await create();
   const [first, second] = [await open(ann, info), await open(ben, info)];
   await append(first, 'größer '.repeat(70_000));
@@ -83,7 +84,7 @@ test('a large paste is compacted, and text beyond the limit is refused until it 
   await eventually(() => second.text.length).toBe(500_000);
 });
 
-test('a large deletion and a restore can both be undone', async () => {
+test('a large deletion and a restore can both be undone', { tags: 'extended' }, async () => {
   const info = await create('first');
   const { room, id } = info;
   const shared = await open(ben, info);
@@ -212,7 +213,7 @@ test('a malformed update is refused and changes nothing', async () => {
   expect(await as(ann).text(info.room, info.id)).toEqual({ revision: 1, text: 'hello' });
 });
 
-test('mutated updates never break a document', async () => {
+test('mutated updates never break a document', { tags: 'extended' }, async () => {
   const [info, client, random] = [await create(), await online(node.url, ann), seeded(Number(process.env.SEED ?? 1))];
   const watcher = await open(ben, info);
   await send(client, info, SYNC);

@@ -1,4 +1,5 @@
 // End-to-end encryption on three nodes. E2EE_RUNS sets the number of seeded runs, and E2EE_SEED the first seed.
+// @module-tag cluster
 
 import { ServerClient, uuidv7, type ClaimedKeys, type DeviceInbox } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -22,7 +23,7 @@ const serverAt = (node: number) => new ServerClient({ base: group.urls[node % 3]
 beforeAll(async () => {
   group = await Group.start(3, { HUBBUB_LIMITS_UNAUTHENTICATED_PER_ADDRESS_MAX: '1000' });
   apiKey = await until(() => group.command(0, ['apikey', 'create']).trim());
-}, 180_000);
+});
 afterAll(async () => {
   if (process.env.E2EE_RUNS) console.table(totals);
   await group?.stop();
@@ -48,7 +49,6 @@ test('across nodes each one-time key is claimed once, and an inbox has one order
 
 test.each(SEEDS.filter((_, index) => index % BATCH === 0))(
   'seeded runs from %i decrypt what each device is entitled to, and nothing else',
-  { timeout: 570_000 },
   async (first) => {
     const [victim, killAt] = [first % 3, 2 + ((first * 3) % 7)];
     const runs = SEEDS.filter((seed) => seed >= first && seed < first + BATCH).map(

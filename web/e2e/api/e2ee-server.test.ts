@@ -1,4 +1,5 @@
 // The server's side of end-to-end encryption, with opaque stand-ins for keys and ciphertext.
+// @module-tag quick
 
 import {
   SearchApi,
@@ -212,7 +213,7 @@ test('an identity is replaced only on request, and only the signer sees its sign
   expect((await keysOf(ann, ben)).master).toBe(signed('second'));
 });
 
-test('one sender cannot fill an inbox', async () => {
+test('one sender cannot fill an inbox', { tags: 'extended' }, async () => {
   const [to, data] = [await register(ben), 'x'.repeat(32 * 1024)];
   await refused(send(ann, to, `${data}x`), 'too_long');
   for (const _ of range(1, 128)) expect((await send(ann, to, data)).full).toEqual([]);

@@ -1,4 +1,5 @@
 // What becomes of edited-out text: an author's edit keeps it for members, and a key's edit removes it.
+// @module-tag quick
 
 import type { Page } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

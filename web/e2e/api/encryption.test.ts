@@ -1,4 +1,5 @@
 // Encryption at rest as an operator uses it: turn it on for existing data, rotate the key, restore a backup.
+// @module-tag quick
 
 import { randomBytes } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
@@ -74,13 +75,13 @@ test('a backup opens with the key of its time', () => {
   expect(node.command(['export', room])).toContain(`${marker} again`);
 });
 
-test('nodes share encrypted data through a store process that has no key', async ({ onTestFinished }) => {
+test('nodes share encrypted data through a store process that has no key', { tags: 'cluster' }, async ({ onTestFinished }) => {
   const cluster = await Group.start(2, { HUBBUB_ENCRYPTION_KEY: first });
   onTestFinished(() => cluster.stop());
   const one = new Api(cluster.urls[0]!);
   const ben = await one.person('Ben');
   const shared = await one.room(ben, 'group', { name: 'Shared' }, []);
   await one.post(ben, shared, marker);
-  await expect.poll(() => new Api(cluster.urls[1]!).texts(ben, shared), { timeout: 20_000 }).toEqual([marker]);
+  await expect.poll(() => new Api(cluster.urls[1]!).texts(ben, shared)).toEqual([marker]);
   expect(filesWithMarker(join(cluster.directory, 'data'))).toEqual([]);
 });

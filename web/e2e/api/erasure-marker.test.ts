@@ -20,7 +20,7 @@ const MARKERS: Record<Removal, Markers> = {
 };
 /** Tables with text that no request can put a marker into, each with the reason. */
 const EXEMPT: Record<string, string> = { UserSearch: 'written only while the cluster has nodes of feature level 1' };
-const SCANNING = { timeout: 50_000, interval: 2000 };
+const SCANNING = { interval: 2000 };
 
 const fates = declaredFates();
 const tablesWhere = (matches: (fate: Fate) => boolean) => fates.filter(matches).map(({ Table }) => Table);

@@ -37,7 +37,7 @@ test('the marker is found before erasure, not after it, and not after restoring 
   await expect(api.ask('GET', '/v1/me', user)).rejects.toThrow(/ 401 /);
   await untilFound(node, CONTROL);
   await untilGone(node, MARKER);
-}, 180_000);
+});
 
 test('with encryption, a scan without the key never finds the marker', async () => {
   node = await HubbubNode.start([], {

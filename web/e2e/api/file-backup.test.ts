@@ -1,4 +1,5 @@
 // Backups hold exactly the files that they have records of, and a restore costs a synced directory nothing.
+// @module-tag quick
 
 import { execFileSync } from 'node:child_process';
 import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
@@ -49,9 +50,9 @@ test('a restore brings back versions, and a sync brings back newer work', async 
   await local.sync();
   expect(Object.values(await ann.contents()).sort()).toEqual(['later', 'three', 'two']);
   expect(String(await ann.read((await ann.versions('note'))[1]!))).toBe('one');
-}, 120_000);
+});
 
-test('a cluster syncs through any node, and its store process refuses a backup without the files', async () => {
+test('a cluster syncs through any node, and its store process refuses a backup without the files', { tags: 'cluster' }, async () => {
   const shared = mkdtempSync(join(tmpdir(), 'hubbub-e2e-files-'));
   const group = await Group.start(2, { HUBBUB_FILES_DIR: shared });
   onTestFinished(() => group.stop().then(() => rmSync(shared, { recursive: true })));
@@ -67,9 +68,9 @@ test('a cluster syncs through any node, and its store process refuses a backup w
   for (const directory of directories) await directory.sync();
   expect(Object.values(directories[0]!.contents()).sort()).toEqual(['0', '1']);
   expect(directories[1]!.contents()).toEqual(directories[0]!.contents());
-}, 120_000);
+});
 
-test('a store process without the key warns, and verification with the key finds a lost file', async () => {
+test('a store process without the key warns, and verification with the key finds a lost file', { tags: 'extended' }, async () => {
   const key = { HUBBUB_ENCRYPTION_KEY: Buffer.alloc(32, 7).toString('base64') };
   const node = await HubbubNode.start([], { ...key });
   onTestFinished(() => node.stop());

@@ -46,10 +46,10 @@ test('after a crash, links and abandoned uploads expire and posted files stay', 
   expect(await ann.status('PATCH', `/v1/uploads/${await ann.create(room, 9)}`, 'half', { 'upload-offset': '0' })).toBe(204);
   await node.kill();
   await node.run();
-  await eventually(() => ann.json('GET', '/v1/me/storage'), 45_000).toMatchObject({ used_bytes: content.length });
+  await eventually(() => ann.json('GET', '/v1/me/storage')).toMatchObject({ used_bytes: content.length });
   expect(readdirSync(path('data', 'files'))).toEqual([...posted, 'hubbub-storage']);
   await expect(ann.download(url)).rejects.toThrow('expired');
-}, 120_000);
+});
 
 test('a store copy encrypts files, and a backup restores them', async () => {
   await node.kill();
@@ -83,7 +83,7 @@ test('a store copy encrypts files, and a backup restores them', async () => {
     expect((await ann.download(url)).equals(content)).toBe(true);
     expect((await ann.download(url, '65531-4300000')).equals(content.subarray(65_531, 4_300_001))).toBe(true);
   }
-}, 120_000);
+});
 
 test('a full disk fails the upload and leaves chat running', async () => {
   await expect(ann.upload(room, 'more.txt', 'more')).rejects.toThrow('no disk space');

@@ -152,14 +152,14 @@ test('watchers converge across a server crash, and stop when the directory disap
   a.write({ note: 'A' });
   b.write({ note: 'B' });
   await node.run();
-  for (const directory of [a, b]) await eventually(() => Object.values(directory.contents()).sort(), 45_000).toEqual(['A', 'B']);
+  for (const directory of [a, b]) await eventually(() => Object.values(directory.contents()).sort()).toEqual(['A', 'B']);
   expect(a.contents()).toEqual(b.contents());
   renameSync(a.root, `${a.root}-unmounted`);
   await expect(first.done()).rejects.toThrow('unmounted');
   second.child.kill('SIGTERM');
   await second.done();
   expect([existsSync(a.root), await a.remote.contents()]).toEqual([false, b.contents()]);
-}, 120_000);
+});
 
 test('temporary files and the patterns of the ignore file are skipped', async () => {
   const temporary = ['plan.md~', '#plan.md#', '~WRL0001.tmp', 'a.crdownload', 'a.part', '.Trash-1000/files/a', '.env', 'x/Icon\r'];

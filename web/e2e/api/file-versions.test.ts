@@ -1,4 +1,5 @@
 // A room's folder over REST: versions, permissions, and what removes them.
+// @module-tag quick
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
@@ -55,7 +56,7 @@ test('one of several concurrent writers wins, and the others keep their uploads'
   expect(Object.keys(await ann.contents())).toHaveLength(5);
 });
 
-test('a photo keeps its exact bytes', async () => {
+test('a photo keeps its exact bytes', { tags: 'extended' }, async () => {
   const [{ ann }, photo] = [await folders(), phonePhoto()];
   expect((await ann.read(await ann.put('photo.jpg', photo))).equals(photo)).toBe(true);
 });
@@ -117,7 +118,7 @@ test('purging frees a file once no version uses it', async () => {
   expect([await ann.ask('GET', ''), isStored(version), await ann.usedBytes()]).toEqual([{ files: [] }, false, before]);
 });
 
-test('a path keeps its latest 100 versions', async () => {
+test('a path keeps its latest 100 versions', { tags: 'extended' }, async () => {
   const { ann } = await folders();
   const oldest = await ann.put('a', 'oldest');
   const files = [await ann.uploadExact('even'), await ann.uploadExact('odd')];

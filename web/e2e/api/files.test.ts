@@ -1,4 +1,5 @@
 // Uploads, downloads and media processing over REST, with their permissions and hostile input.
+// @module-tag quick
 
 import { randomBytes } from 'node:crypto';
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
@@ -168,7 +169,7 @@ test('a file lives as long as a message of its owner in its own room', async () 
   expect([existsSync(directory(id)), await ann.status('GET', file.url)]).toEqual([false, 404]);
 });
 
-test('files go with messages that are deleted faster than the change feed reads them', async () => {
+test('files go with messages that are deleted faster than the change feed reads them', { tags: 'extended' }, async () => {
   const before = await used(ann);
   const files = await Promise.all(Array.from({ length: 10 }, () => ann.upload(room, 'oops.txt', 'oops')));
   await Promise.all(files.map(async (file) => api.ask('DELETE', `/v1/rooms/${room}/messages/${await ann.post(room, file)}`, annUser)));
@@ -191,7 +192,7 @@ test.each([
   ['png', () => png(64, 32), 32, 64, 32],
   ['webp', webp, 32, 64, 32],
   ['gif', () => gif(2), 1, 1, 1],
-])('a %s image keeps its orientation and loses its location', async (format, make, width, height, previewWidth) => {
+])('a %s image keeps its orientation and loses its location', { tags: 'extended' }, async (format, make, width, height, previewWidth) => {
   const file = await ann.upload(room, 'image', make());
   expect(file).toMatchObject({
     animated: format === 'gif',
@@ -202,11 +203,11 @@ test.each([
   expect([await measure(file.url), await measure(file.preview_url!)]).toEqual([width, previewWidth]);
 });
 
-test('a video gets a poster and a smaller web version, and a damaged one is served as it is', async () => {
+test('a video gets a poster and a smaller web version, and a damaged one is served as it is', { tags: 'extended' }, async () => {
   const content = video();
   const damaged = await ann.upload(room, 'cut.mov', content.subarray(0, 999));
   const { id } = (await ann.upload(room, 'clip.mov', content)).attachment;
-  await eventually(async () => (await ben.info(id)).web_url, 100_000).toBeDefined();
+  await eventually(async () => (await ben.info(id)).web_url).toBeDefined();
   const file = await ben.info(id);
   const web = await ben.download(file.web_url!);
   expect([file.attachment.width, web.includes('avc1'), web.includes('mp4a'), web.includes(LOCATION), web.length < content.length]).toEqual([
@@ -218,7 +219,7 @@ test('a video gets a poster and a smaller web version, and a damaged one is serv
   ]);
   expect((await ben.download(file.preview_url!)).includes('JFIF')).toBe(true);
   expect(await ben.download(damaged.url)).toHaveLength(999);
-}, 120_000);
+});
 
 test.each([
   ['logo.png', 'image/png', '<svg xmlns="http://www.w3.org/2000/svg" onload="alert(1)"/>'],
@@ -238,7 +239,7 @@ test.each([
   expect(await ann.status('PUT', '/v1/me/picture', content)).toBe(400);
 });
 
-test('image bombs, hostile names and multipart bodies are refused and leave nothing behind', async () => {
+test('image bombs, hostile names and multipart bodies are refused and leave nothing behind', { tags: 'extended' }, async () => {
   const state = async () => [await used(ann), readdirSync(join(node.dataDir, 'files')).length];
   const before = await state();
   await expect(ann.upload(room, 'a.png', png(50_000, 50_000))).rejects.toThrow(/413.*megapixels/);
@@ -251,7 +252,7 @@ test('image bombs, hostile names and multipart bodies are refused and leave noth
   expect((await ann.upload(room, 'large.png', png(15_000, 15_000))).preview_url).toBeUndefined();
 });
 
-test('pictures are cropped and replaced, and emoji names are unique', async () => {
+test('pictures are cropped and replaced, and emoji names are unique', { tags: 'extended' }, async () => {
   const pictures = (user: FileClient) => user.json<Pictures>('GET', `/v1/pictures?users=${annUser.id},${benUser.id}&rooms=${room}`);
   for (const path of ['me', `rooms/${room}`]) await ann.status('PUT', `/v1/${path}/picture`, png(600, 300));
   expect(await pictures(outsider)).toMatchObject({ users: [{ id: annUser.id }], rooms: [] });

@@ -1,4 +1,5 @@
 // What an import makes of each kind of content: it is converted, or counted with an example.
+// @module-tag quick
 
 import { createRequire } from 'node:module';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';

@@ -165,7 +165,5 @@ test('interleaved threads keep their roots and counts across batches', async () 
   const { room } = await importer.run(slackExport(range(0, 149).map((n) => ({ text: `${n}`, ...thread(rootOf(n)) }))));
   expect(rootsOf()).toEqual(range(0, 149).map((n) => rootOf(n)?.toString()));
   const summaries = () => api.ask<{ threads: { replies: number }[] }>('GET', `/v1/rooms/${room}/threads?from=1&to=1000`, lin);
-  await expect
-    .poll(async () => (await summaries()).threads.map(({ replies }) => replies), { timeout: 20_000 })
-    .toEqual(range(0, 14).flatMap(() => [3, 2, 2]));
+  await expect.poll(async () => (await summaries()).threads.map(({ replies }) => replies)).toEqual(range(0, 14).flatMap(() => [3, 2, 2]));
 });

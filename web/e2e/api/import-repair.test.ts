@@ -123,7 +123,7 @@ test('imported history is read and has its dates, but a rerun leaves live messag
   expect(await unread()).toEqual([1, 1]);
 });
 
-test('another node lists and cancels an import, and a rerun completes it', async () => {
+test('another node lists and cancels an import, and a rerun completes it', { tags: 'cluster' }, async () => {
   const group = await Group.start(2, { ...LOOPBACK_WEBHOOKS, HUBBUB_FILES_DIR: `${backend.node.directory}/shared` });
   onTestFinished(() => group.stop());
   const first = new Importer(group.urls[0]!, await new Api(group.urls[0]!).person('Root'));
@@ -140,7 +140,7 @@ test('another node lists and cancels an import, and a rerun completes it', async
   await expect(first.transfer.cancel(id!)).rejects.toMatchObject({ code: 'not_found' });
   expect(await first.run(file)).toMatchObject({ reactions: 1 });
   expect(first.messages).toMatchObject([{ edited: true }, { edited: false }]);
-}, 120_000);
+});
 
 test('one step invites all unclaimed authors, but no bot, deactivated, mapped or erased user', async () => {
   const users = range(0, 104).map((n) => ({

@@ -99,7 +99,7 @@ test('two imports at once and a crash leave each message once and in order', asy
       .then((response) => response.text())
       .catch(() => ''),
   );
-  await expect.poll(async () => (await roomNamed('crash')).ordinal, { timeout: 30_000, interval: 10 }).toBeGreaterThan(300);
+  await expect.poll(async () => (await roomNamed('crash')).ordinal, { interval: 10 }).toBeGreaterThan(300);
   await node.kill();
   await Promise.all(running);
   await node.run();
@@ -120,7 +120,7 @@ test('a matching name gives no account the history, with or without a password',
 test('the messages and name of an erased author do not come back', async () => {
   const { room, authors } = run(jsonLines([line('a', 'leaver')]), '--room', 'erased');
   await api.ask('DELETE', `/v1/admin/users/${authors[0]!.user}`, ann);
-  await expect.poll(() => api.texts(ann, room), { timeout: 40_000 }).toEqual([]);
+  await expect.poll(() => api.texts(ann, room)).toEqual([]);
   expect(run(jsonLines([line('a', 'leaver'), line('b', 'leaver')]), '--room', 'erased')).toMatchObject({
     messages: 0,
     skipped: { 'message of an erased account': 1 },

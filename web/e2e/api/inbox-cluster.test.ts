@@ -1,4 +1,5 @@
 // Changes of an inbox that are no events reach a user's devices on every node.
+// @module-tag cluster
 
 import { Client, InboxApi, ServerClient, watchInbox, type InboxRoom } from '@hubbub/sdk';
 import { onTestFinished, test } from 'vitest';
@@ -6,7 +7,7 @@ import { eventually } from '../src/browser';
 import { Group } from '../src/group';
 import { until } from '../src/notified';
 
-test('custom data, labels and hiding arrive live on each node', { timeout: 180_000 }, async () => {
+test('custom data, labels and hiding arrive live on each node', async () => {
   const group = await Group.start(2);
   onTestFinished(() => group.stop());
   const apiKey = await until(() => group.command(0, ['apikey', 'create']).trim());

@@ -1,4 +1,5 @@
 // The inbox, unread counts and transcripts over REST, for users and for API keys.
+// @module-tag quick
 
 import { InboxApi, trackUnread, unreadCount, type InboxPage, type Transcript } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 // Signing in with another system's JWT. Tokens are signed and verified with jose.
+// @module-tag quick
 
 import { Client, RequestError, type Devices, type Profile, type ServerInfo } from '@hubbub/sdk';
 import { createRemoteJWKSet, jwtVerify, SignJWT, UnsecuredJWT } from 'jose';

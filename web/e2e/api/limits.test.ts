@@ -44,7 +44,7 @@ test("a user's stalled archive downloads hold up only that user", async () => {
   expect(responses.map(({ status }) => status)).toEqual([200, 200, 503]);
   expect(await other.user.files.status('GET', `/v1/rooms/${other.room}/archive`)).toBe(200);
   for (const { body } of responses) await body!.cancel();
-  await expect.poll(() => user.files.status('GET', `/v1/rooms/${room}/archive`), { timeout: 20_000, interval: 1000 }).toBe(200);
+  await expect.poll(() => user.files.status('GET', `/v1/rooms/${room}/archive`), { interval: 1000 }).toBe(200);
 });
 
 test("64 simultaneous writes of one room's custom data all succeed", async () => {

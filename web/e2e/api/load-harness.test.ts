@@ -9,7 +9,7 @@ import { freePort, HubbubNode } from '../src/node';
 import { program } from '../src/program';
 
 const PRODUCT = ['thread', 'upload', 'search', 'inbox', 'server_post', 'view'];
-const EVENTUALLY = { timeout: 60_000, interval: 250 };
+const EVENTUALLY = { interval: 250 };
 
 async function start(env: Record<string, string> = {}): Promise<HubbubNode> {
   const node = await HubbubNode.start([], env);

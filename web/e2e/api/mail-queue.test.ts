@@ -41,14 +41,14 @@ test('every invitation arrives once, and each refusal is reported', async () => 
   expect(mailbox.commands.filter((command) => command.includes('<ann1@'))).toHaveLength(1);
   expect(await transfer.inviteAuthors({ send: true })).toMatchObject([{ username: 'ann1', error: expect.stringContaining('SMTP 550') }]);
   expect(logOf(node)).not.toMatch(/SMTP 432|corp\.test|reset#/);
-}, 120_000);
+});
 
 test('the route reports every invitation as sent at the rate of Microsoft 365', async () => {
   const { transfer, copies } = await setUp(6, '?per_minute=30');
   const invitations = await transfer.inviteAuthors({ send: true });
   expect(invitations.map(({ error }) => error)).toEqual(Array(6).fill(undefined));
   expect(copies()).toEqual(Array(6).fill(1));
-}, 120_000);
+});
 
 test('a password reset overtakes deferred invitations, which survive a crash', async () => {
   const { mailbox, node, admin, copies } = await setUp(6);
@@ -67,4 +67,4 @@ test('a password reset overtakes deferred invitations, which survive a crash', a
   mailbox.refuse = () => undefined;
   await node.run();
   await until(() => expect(copies()).not.toContain(0));
-}, 120_000);
+});

@@ -1,4 +1,5 @@
 // Rooms from strangers are requests, which neither notify nor reveal presence until they are accepted.
+// @module-tag quick
 
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -148,14 +149,14 @@ describe('with requests on', () => {
     expect(await requestsOf(me)).toEqual([]);
   });
 
-  test('one sender has at most 20 unanswered requests to a user', async () => {
+  test('one sender has at most 20 unanswered requests to a user', { tags: 'extended' }, async () => {
     const me = await newUser();
     for (let count = 0; count < 20; count++) await stranger.create('group', [me]);
     await expect(stranger.create('group', [me])).rejects.toThrow('too many unanswered requests');
     await admin.create('group', [me]);
   });
 
-  test("the channels of one workspace leave room for other people's requests", async () => {
+  test("the channels of one workspace leave room for other people's requests", { tags: 'extended' }, async () => {
     const [me, sender] = [await newUser(), await newUser()];
     const workspace = await sender.create('workspace', [me]);
     for (let count = 0; count < 100; count++) await sender.create('channel', [me], { workspace });

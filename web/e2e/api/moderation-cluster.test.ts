@@ -1,14 +1,15 @@
 // Moderation settings changed on one node apply to the rooms of every node.
+// @module-tag cluster
 
 import { expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
 import { Group } from '../src/group';
 import { caller, workspaceWithChannel } from '../src/moderation';
 
-test('rules and timeouts reach every node', { timeout: 180_000 }, async () => {
+test('rules and timeouts reach every node', async () => {
   const cluster = await Group.start(2);
   onTestFinished(() => cluster.stop());
-  const eventually = <T>(read: () => Promise<T> | T) => expect.poll(read, { timeout: 45_000, interval: 200 });
+  const eventually = <T>(read: () => Promise<T> | T) => expect.poll(read, { interval: 200 });
   const api = new Api(cluster.urls[0]!);
   const [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
   await eventually(() => cluster.status(0).match(/\b128\b/g)).toHaveLength(2);

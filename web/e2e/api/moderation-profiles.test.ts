@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { uuidv7, type AuditEntries, type MessageReport, type MessageReports, type ReportContext, type RoomRequests } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { eventually } from '../src/browser';
 import { png } from '../src/media';
 import { caller } from '../src/moderation';
 import { HubbubNode } from '../src/node';
@@ -12,7 +13,6 @@ import { appRoom, appUser, createKey, createTenant, outcome, RequestSocket, send
 
 let node: HubbubNode, admin: Actor, root: Actor;
 
-const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 30_000 });
 const tried = async (by: Actor, route: string, body?: object): Promise<string> => outcome(await send(by, route, body));
 const mod = (by: Actor) => caller(node.url, by.access).mod;
 const setPicture = (user: Actor): Promise<number> => user.files.status('PUT', '/v1/me/picture', png(32, 32));

@@ -1,8 +1,10 @@
 // Automatic moderation rules against a real node.
+// @module-tag quick
 
 import { uuidv7, type ModerationRule } from '@hubbub/sdk';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
+import { eventually } from '../src/browser';
 import { caller, outcome, overSocket, workspaceWithChannel, type Caller } from '../src/moderation';
 import { HubbubNode } from '../src/node';
 
@@ -11,7 +13,6 @@ let api: Api;
 let admin: Person & Caller, owner: typeof admin, ben: typeof admin, cat: typeof admin;
 let workspace: string, room: string;
 
-const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 30_000 });
 const user = (name: string) => api.person(name).then((person) => ({ ...person, ...caller(node.url, person.access) }));
 const apiKey = (scopes: string[]) =>
   api.ask<{ key: { id: string }; secret: string }>('POST', '/v1/admin/api-keys', admin, { name: 'backend', scopes });

@@ -1,8 +1,10 @@
 // Reports, sanctions, posting limits, blocks, the audit log and engagement against a real node.
+// @module-tag quick
 
 import { uuidv7 } from '@hubbub/sdk';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
+import { eventually } from '../src/browser';
 import { caller, outcome, overSocket, workspaceWithChannel, type Caller } from '../src/moderation';
 import { HubbubNode } from '../src/node';
 
@@ -11,7 +13,6 @@ let api: Api;
 let admin: Person & Caller, owner: typeof admin, ben: typeof admin, cat: typeof admin;
 let workspace: string, room: string;
 
-const eventually = <T>(read: () => Promise<T>) => expect.poll(read, { timeout: 30_000 });
 const user = (name: string) => api.person(name).then((person) => ({ ...person, ...caller(node.url, person.access) }));
 const apiKey = (scopes: string[]) =>
   api.ask<{ key: { id: string }; secret: string }>('POST', '/v1/admin/api-keys', admin, { name: 'backend', scopes });
@@ -234,7 +235,7 @@ test('slow mode and announcement-only mode exempt moderators', async () => {
   expect([(await ben.mod.postingStatus(room)).exempt, (await cat.mod.postingStatus(room)).exempt]).toEqual([false, true]);
 });
 
-test('bulk deletion continues past one step, and the audit log pages through it', async () => {
+test('bulk deletion continues past one step, and the audit log pages through it', { tags: 'extended' }, async () => {
   const old = await api.ask<{ seq: number; at: number }>('POST', `/v1/rooms/${room}/messages`, ben, { text: 'old' });
   await api.post(cat, room, 'innocent');
   for (let batch = 0; batch < 14; batch++) await Promise.all(Array.from({ length: 15 }, () => api.post(ben, room, 'spam')));
@@ -303,7 +304,7 @@ test('the audit log covers sockets, admin routes, API keys and the command line,
   expect(await code(admin.mod.auditLog('server', { cursor: 'x' }))).toBe('bad_request');
 });
 
-test('engagement counts each message and file once, skips imports and survives a restart', async () => {
+test('engagement counts each message and file once, skips imports and survives a restart', { tags: 'extended' }, async () => {
   const totals = async () =>
     (await admin.mod.engagement()).days.reduce((sum, day) => ({ messages: sum.messages + day.messages, media: sum.media + day.media }), {
       messages: 0,

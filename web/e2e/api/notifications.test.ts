@@ -1,4 +1,5 @@
 // Who is notified of what, through Web Push, and the reason that is given.
+// @module-tag quick
 
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
@@ -162,7 +163,7 @@ test.concurrent('presence stands in for attention reports, and selects the users
   await ends(await post(), 'skipped', 'do_not_disturb');
 });
 
-test.concurrent('a hanging service delays no other, and a retry checks access again', async ({ onTestFinished }) => {
+test.concurrent('a hanging service delays no other, and a retry checks access again', { tags: 'extended' }, async ({ onTestFinished }) => {
   const broken = await PushService.start();
   onTestFinished(() => broken.stop());
   broken.hangs = true;
@@ -179,7 +180,7 @@ test.concurrent('a hanging service delays no other, and a retry checks access ag
   await ends(stuck, 'skipped', 'no_access');
 });
 
-test.concurrent('Retry-After is honoured, a rejection is final, and a gone subscription is removed', async () => {
+test.concurrent('Retry-After is honoured, a rejection is final, and a gone subscription is removed', { tags: 'extended' }, async () => {
   const { ben, post, explain, ends } = await setUp();
   const { refusals, attempts } = ben.device;
   refusals.push({ status: 429, retryAfter: 5 });
@@ -315,7 +316,7 @@ test('a restart keeps the VAPID key and subscriptions, and repeats no push', asy
   await ends(before, 'sent', 'mention');
 });
 
-test.concurrent("406 is throttling, and a refusal keeps the service's code but not its text", async () => {
+test.concurrent("406 is throttling, and a refusal keeps the service's code but not its text", { tags: 'extended' }, async () => {
   const { ben, post, ends } = await setUp();
   ben.device.refusals.push({ status: 406, retryAfter: 1 });
   await ends(await post(), 'sent', 'mention');

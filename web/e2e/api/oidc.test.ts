@@ -1,4 +1,5 @@
 // Single sign-on against oidc-provider.
+// @module-tag quick
 
 import { Client, SecurityApi, type OidcFlow, type OidcGrant, type ServerInfo } from '@hubbub/sdk';
 import { SignJWT } from 'jose';
@@ -83,7 +84,7 @@ test('an account is linked only by its owner, never by name or address', async (
   expect((await signIn('robert@acme.test')).user).not.toBe(bob.id);
 });
 
-test('any node finishes a flow, and nodes agree on a new user', async () => {
+test('any node finishes a flow, and nodes agree on a new user', { tags: 'cluster' }, async () => {
   const secret = 's'.repeat(32);
   const cluster = await Group.start(2, { ...provider.env, HUBBUB_JWT_ISSUER: 'shop', HUBBUB_JWT_SECRET: secret });
   onTestFinished(() => cluster.stop());
@@ -97,7 +98,7 @@ test('any node finishes a flow, and nodes agree on a new user', async () => {
     const [first, second] = await Promise.all(cluster.urls.map((base) => new Client({ base, getToken: () => token }).rest.me()));
     expect(second).toMatchObject({ id: first!.id, name: sub });
   }
-}, 120_000);
+});
 
 test('single sign-on can be the only way in, for known users and a public client', async () => {
   const [carl, known] = [await new Api(node.url).person('Carl'), await signIn('known@acme.test')];

@@ -1,4 +1,5 @@
 // Viewers of open rooms over the socket, mostly through the SDK's `RoomViewer`.
+// @module-tag quick
 
 import { randomUUID } from 'node:crypto';
 import { ServerClient, uuidv7, type RoomAccess, type RoomAccessSettings } from '@hubbub/sdk';
@@ -175,26 +176,30 @@ test('narrowing the policy ends the subscriptions that it no longer admits', asy
   await eventually(() => signedIn.state).toBe('closed');
 });
 
-test('a short gap is resumed; a long one is fetched, or skipped on request; older pages reach the start', async () => {
-  const { room, post, postMany } = await openRoom();
-  const start = await post('start');
-  const [complete, skipping] = [await view({ room }), await view({ room, skipAhead: true })];
-  const skips: unknown[] = [];
-  skipping.on('skipped', (gap) => skips.push(gap));
-  const missed = async (count: number) => {
-    for (const viewer of [complete, skipping]) viewer.stop();
-    const head = await postMany(count);
-    for (const viewer of [complete, skipping]) viewer.start();
-    for (const viewer of [complete, skipping]) await eventually(() => viewer.messages.at(-1)?.seq).toBe(head);
-    return head;
-  };
-  const [short, long] = [await missed(5), await missed(520)];
-  expect(complete.seqs).toEqual(range(start + 1, long));
-  expect(complete.messages).toHaveLength(200);
-  expect([skipping.seqs, skips]).toEqual([range(start + 1, short), [{ from: short + 1, to: long }]]);
-  while (skipping.hasOlder) await skipping.loadOlder();
-  expect(skipping.messages.map(({ seq }) => seq)).toEqual(range(start, long));
-});
+test(
+  'a short gap is resumed; a long one is fetched, or skipped on request; older pages reach the start',
+  { tags: 'extended' },
+  async () => {
+    const { room, post, postMany } = await openRoom();
+    const start = await post('start');
+    const [complete, skipping] = [await view({ room }), await view({ room, skipAhead: true })];
+    const skips: unknown[] = [];
+    skipping.on('skipped', (gap) => skips.push(gap));
+    const missed = async (count: number) => {
+      for (const viewer of [complete, skipping]) viewer.stop();
+      const head = await postMany(count);
+      for (const viewer of [complete, skipping]) viewer.start();
+      for (const viewer of [complete, skipping]) await eventually(() => viewer.messages.at(-1)?.seq).toBe(head);
+      return head;
+    };
+    const [short, long] = [await missed(5), await missed(520)];
+    expect(complete.seqs).toEqual(range(start + 1, long));
+    expect(complete.messages).toHaveLength(200);
+    expect([skipping.seqs, skips]).toEqual([range(start + 1, short), [{ from: short + 1, to: long }]]);
+    while (skipping.hasOlder) await skipping.loadOlder();
+    expect(skipping.messages.map(({ seq }) => seq)).toEqual(range(start, long));
+  },
+);
 
 test('an anonymous connection only reads, and viewers get no typing, signals or receipts from members', async () => {
   const { room, host, post } = await openRoom();
@@ -234,7 +239,7 @@ test('a refused first subscribe closes the connection, and a member who subscrib
   await eventually(() => member.seqs).toEqual(posted);
 });
 
-test('anonymous connections and requests are limited per address, and signed-in ones are not', async () => {
+test('anonymous connections and requests are limited per address, and signed-in ones are not', { tags: 'extended' }, async () => {
   const limited = await Backend.start({ HUBBUB_LIMITS_ANONYMOUS_PER_ADDRESS_MAX: '2', HUBBUB_LIMITS_ANONYMOUS_REQUESTS_PER_MINUTE: '16' });
   onTestFinished(() => limited.stop());
   const { room } = await openRoom(OPEN, limited.server);
@@ -252,32 +257,36 @@ test('anonymous connections and requests are limited per address, and signed-in 
   expect(new Set(await pages(user))).toEqual(new Set(['history']));
 });
 
-test('on three nodes viewers are counted together, move when their node shuts down, and all lose a closed room', async () => {
-  const cluster = await Group.start(3);
-  onTestFinished(() => cluster.stop());
-  const { urls } = cluster;
-  const server = new ServerClient({ base: urls, apiKey: cluster.command(0, ['apikey', 'create']).trim(), retries: 10 });
-  const { room, post } = await openRoom(OPEN, server);
-  const start = await post('start');
-  const { getToken } = await account('Ada', server);
-  // Makes each viewer start at its first address.
-  const random = vi.spyOn(Math, 'random').mockReturnValue(0.999);
-  onTestFinished(() => random.mockRestore());
-  const writer = await view({ url: urls.toReversed(), room, getToken });
-  const viewers = [writer, ...(await Promise.all(range(0, 2).map((n) => view({ url: [...urls.slice(n), ...urls.slice(0, n)], room }))))];
-  for (const viewer of viewers) await eventually(() => viewer.viewers).toBe(4);
+test(
+  'on three nodes viewers are counted together, move when their node shuts down, and all lose a closed room',
+  { tags: 'cluster' },
+  async () => {
+    const cluster = await Group.start(3);
+    onTestFinished(() => cluster.stop());
+    const { urls } = cluster;
+    const server = new ServerClient({ base: urls, apiKey: cluster.command(0, ['apikey', 'create']).trim(), retries: 10 });
+    const { room, post } = await openRoom(OPEN, server);
+    const start = await post('start');
+    const { getToken } = await account('Ada', server);
+    // Makes each viewer start at its first address.
+    const random = vi.spyOn(Math, 'random').mockReturnValue(0.999);
+    onTestFinished(() => random.mockRestore());
+    const writer = await view({ url: urls.toReversed(), room, getToken });
+    const viewers = [writer, ...(await Promise.all(range(0, 2).map((n) => view({ url: [...urls.slice(n), ...urls.slice(0, n)], room }))))];
+    for (const viewer of viewers) await eventually(() => viewer.viewers).toBe(4);
 
-  const texts = range(1, 20).map(String);
-  const stopped = cluster.end(2);
-  for (const text of texts) await writer.post(text);
-  await stopped;
-  const head = await writer.post('end');
-  const expected = ['Host: start', ...[...texts, 'end'].map((text) => `Ada: ${text}`)];
-  for (const viewer of viewers) await eventually(() => viewer.lines(), 60_000).toEqual(expected);
-  for (const viewer of viewers) expect(viewer.seqs).toEqual(range(start + 1, head));
-  await server.setAccess(room, { viewers: 'closed' });
-  for (const viewer of viewers) await eventually(() => viewer.state).toBe('closed');
-});
+    const texts = range(1, 20).map(String);
+    const stopped = cluster.end(2);
+    for (const text of texts) await writer.post(text);
+    await stopped;
+    const head = await writer.post('end');
+    const expected = ['Host: start', ...[...texts, 'end'].map((text) => `Ada: ${text}`)];
+    for (const viewer of viewers) await eventually(() => viewer.lines()).toEqual(expected);
+    for (const viewer of viewers) expect(viewer.seqs).toEqual(range(start + 1, head));
+    await server.setAccess(room, { viewers: 'closed' });
+    for (const viewer of viewers) await eventually(() => viewer.state).toBe('closed');
+  },
+);
 
 test('floating reactions are summed for viewers, and add no event', async () => {
   const { room } = await openRoom();
@@ -418,12 +427,12 @@ test('the backend counts viewers, and revoking a key ends the subscriptions of i
   await eventually(() => backend.server.viewerCount(room)).toBe(1);
 });
 
-test('viewers who wait get in when the room opens', async () => {
+test('viewers who wait get in when the room opens', { tags: 'extended' }, async () => {
   const { room, post } = await openRoom({ viewers: 'closed' });
   const { getToken } = await account('Ada');
   const viewers = [await viewTotals({ room, wait: true }), await viewTotals({ room, wait: true, getToken })];
   expect(viewers.map(({ state }) => state)).toEqual(['waiting', 'waiting']);
   await post('doors open');
   await backend.server.setAccess(room, OPEN);
-  for (const viewer of viewers) await eventually(() => viewer.lines(), 30_000).toEqual(['Host: doors open']);
+  for (const viewer of viewers) await eventually(() => viewer.lines()).toEqual(['Host: doors open']);
 });

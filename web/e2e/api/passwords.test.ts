@@ -1,4 +1,5 @@
 // Two-factor authentication and imported hashes. Codes come from otpauth, and hashes from bcryptjs.
+// @module-tag quick
 
 import { Client, SecurityApi, TotpSetupApi, type PasswordResetCode } from '@hubbub/sdk';
 import { hashSync } from 'bcryptjs';

@@ -1,4 +1,5 @@
 // Profile signals, statuses, outsiders, groups, joins by link, built-in commands and names in the audit log.
+// @module-tag quick
 
 import { isLinkJoin, PeopleApi, type AuditEntries, type Event } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

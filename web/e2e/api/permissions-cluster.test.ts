@@ -1,4 +1,5 @@
 // Consent, password limits, profile signals, groups and the sign-up policy on two nodes without Redis.
+// @module-tag cluster
 
 import type { OpenedGroup } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -49,7 +49,7 @@ const toHdr = (transfer: string) =>
 
 async function converted(content: Buffer): Promise<[Buffer, Buffer]> {
   const { id } = (await withTools.upload(withTools.room, 'media', content)).attachment;
-  await eventually(async () => (await withTools.info(id)).web_url, 100_000).toBeDefined();
+  await eventually(async () => (await withTools.info(id)).web_url).toBeDefined();
   const file = await withTools.info(id);
   return [await withTools.download(file.preview_url!), await withTools.download(file.web_url!)];
 }
@@ -103,14 +103,14 @@ test('a 108-megapixel JPEG gets a preview without any tool', async () => {
   const file = await withoutTools.upload(withoutTools.room, 'large.jpg', generate('jpg', 'color=0xC81E1E:size=12000x9000 -frames:v 1'));
   expect(file.attachment).toMatchObject({ width: 12_000, height: 9000 });
   expectRed(await withoutTools.download(file.preview_url!));
-}, 120_000);
+});
 
 test('a JPEG that declares two sizes cannot exceed the pixel limit of a web version', async () => {
   const secondSizeThenDamage = Buffer.from('ffc0000b0800012ee001011100ffe1ffff', 'hex');
   const image = runTool('vips', ['black', '.jpg', '4000', '4000']);
   const file = await withTools.upload(withTools.room, 'damaged.jpg', Buffer.concat([image.subarray(0, -2), secondSizeThenDamage]));
   expect(file.web_url).toBeUndefined();
-}, 120_000);
+});
 
 test.each([
   ['Each allocation takes 0.0025 seconds', true],
@@ -135,7 +135,7 @@ test.each([
   ['HLG AVIF', 'avif', `-frames:v 1 ${AV1} ${toHdr('arib-std-b67')}`],
   ['PQ video', 'mp4', `-t 0.4 ${toHdr('smpte2084')}`],
   ['HLG video', 'mov', `-t 0.4 ${toHdr('arib-std-b67')}`],
-])('the preview and web version of %s keep its colours', { timeout: 120_000 }, async (_, extension, options) => {
+])('the preview and web version of %s keep its colours', async (_, extension, options) => {
   if (options.startsWith('-frames')) needs('vips');
   const [preview, web] = await converted(generate(extension, `${RED} ${options}`));
   [preview, web].forEach(expectRed);
@@ -145,4 +145,4 @@ test.each([
 test('a poster skips a black opening, and a black video still has one', async () => {
   expectRed((await converted(generate('mp4', `${RED} -t 7 -vf fade=in:st=3:d=1`)))[0]);
   expect((await converted(generate('mp4', 'color=black:size=128x64 -t 0.2')))[0].includes('JFIF')).toBe(true);
-}, 120_000);
+});

@@ -1,4 +1,5 @@
 // Data export and account erasure: content, permissions, handover and crashes.
+// @module-tag quick
 
 import { randomBytes } from 'node:crypto';
 import { fetchErasureReceipt, uuidv7, type ErasureReceipt, type ErasureReceipts, type Page } from '@hubbub/sdk';
@@ -28,7 +29,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.stop());
 
-test("an export has the user's data, also from a room they left, and nobody else's", async () => {
+test("an export has the user's data, also from a room they left, and nobody else's", { tags: 'extended' }, async () => {
   const ann = await api.person('Ann');
   const room = await api.room(ben, 'group', { name: 'Book club' }, [ann]);
   const messages = `/v1/rooms/${room}/messages`;
@@ -138,7 +139,7 @@ test('the command line needs --yes, and leaves a former name with its new holder
   expect(JSON.stringify(await api.ask('GET', `/v1/admin/erasures?cursor=${first.cursor}`, admin))).not.toContain(leaver.id);
 });
 
-test('an erasure continues after a crash and deletes each message once', async () => {
+test('an erasure continues after a crash and deletes each message once', { tags: 'extended' }, async () => {
   const writer = await api.person('Writer');
   const room = await api.room(ben, 'group', {}, [writer]);
   await postMany(node.url, writer, room, 300);
@@ -151,4 +152,4 @@ test('an erasure continues after a crash and deletes each message once', async (
   expect(await untilErased(node.url, erasure)).toMatchObject({ messages: 300 });
   expect(await head()).toBe(seq + 300 + 1);
   expect(JSON.parse(node.command(['export', room]))).toMatchObject({ text: 'stays' });
-}, 120_000);
+});

@@ -1,4 +1,5 @@
 // An operator's reset suspends what an intruder left behind, until the user confirms it.
+// @module-tag quick
 
 import { randomUUID } from 'node:crypto';
 import { Client, SecurityApi, type AccountCredential, type DataExport, type ScheduledMessages } from '@hubbub/sdk';
@@ -107,7 +108,7 @@ test('the user can remove suspended items, and only those', async () => {
   expect((await signInAs(subject)).user).not.toBe(user.id);
 });
 
-test('a suspended message is not posted when it is due, until its author sends it', async () => {
+test('a suspended message is not posted when it is due, until its author sends it', { tags: 'extended' }, async () => {
   const user = await Actor.signUp(node.url, 'Ann');
   const [room, id, at] = [await user.create('group'), randomUUID(), Date.now() + 6_000];
   await user.ask(`PUT /me/scheduled/${id}`, { room, at, text: 'planted' });

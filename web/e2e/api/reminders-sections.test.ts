@@ -1,4 +1,5 @@
 // Reminders, sidebar sections, and what else the sidebar and timeline ask for: running calls and announced documents.
+// @module-tag quick
 
 import { SYSTEM_USER, uuidv7, type SidebarSection } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

@@ -1,4 +1,5 @@
 // Resume tokens on a raw WebSocket. The Rust tests of `Auth` cover their lifetimes.
+// @module-tag quick
 
 import { NIL } from '@hubbub/sdk';
 import { SignJWT } from 'jose';

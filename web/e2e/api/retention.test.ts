@@ -1,4 +1,5 @@
 // Retention, disappearing messages and the purge of deleted channels.
+// @module-tag quick
 
 import { contiguousSeq, unreadOf, uuidv7, type Page, type RoomState } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -79,7 +80,7 @@ test('a workspace limit covers existing, archived and new channels, and a channe
   await expect(set(workspace, { disappear_after_s: 5 })).rejects.toThrow(/not allowed for workspaces/);
 });
 
-test('unread counts, resume and state hashes stay correct, and a retry does not bring a message back', async () => {
+test('unread counts, resume and state hashes stay correct, and a retry does not bring a message back', { tags: 'extended' }, async () => {
   const room = await api.room(ann, 'group', {}, [ben]);
   const clients = [await connect(node.url, ben), await connect(node.url, ben)] as const;
   const loaded = () => clients.map((client) => client.rooms.all.get(room)!);
@@ -127,7 +128,7 @@ test('unread counts, resume and state hashes stay correct, and a retry does not 
   } finally {
     for (const client of clients) client.connection.stop();
   }
-}, 120_000);
+});
 
 test('owners set the maximum age, moderators the timer, and members can read both', async () => {
   const room = await api.room(ann, 'group', {}, [ben]);

@@ -1,4 +1,5 @@
 // Room types over REST and the WebSocket: what they refuse, what the client is told, and whom they belong to.
+// @module-tag quick
 
 import { randomUUID } from 'node:crypto';
 import { ServerClient, type PostingStatus, type RoomDetails, type RoomRight } from '@hubbub/sdk';
@@ -20,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => node.stop());
 
-test("a tenant's customer cannot delete, upload, create documents, call or leave, and the agent can", async () => {
+test("a tenant's customer cannot delete, upload, create documents, call or leave, and the agent can", { tags: 'extended' }, async () => {
   const { key } = await createTenant(node, root, 'shop');
   const [customer, agent] = [await appUser(key, 'customer'), await appUser(key, 'agent')];
   await serverOf(key).putRoomType('ticket', { member: { deny: DENIED } });

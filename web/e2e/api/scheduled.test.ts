@@ -1,4 +1,5 @@
 // Scheduled messages: editing, refusals, attachments, and exactly one post across a node kill.
+// @module-tag quick
 
 import { uuidv7, type Attachment } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -135,7 +136,7 @@ test.concurrent('bad input is refused when it is scheduled', async () => {
   await refuses(large, 'quota_exceeded');
 });
 
-test('every message is posted once and in order although a node is killed while sending', { timeout: 300_000 }, async () => {
+test('every message is posted once and in order although a node is killed while sending', { tags: 'cluster' }, async () => {
   const [cluster, gate] = [await Group.start(3, LOOPBACK), await Receiver.start()];
   onTestFinished(() => cluster.stop().finally(() => gate.stop()));
   await until(() => expect(cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)).toHaveLength(3));

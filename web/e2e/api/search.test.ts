@@ -1,4 +1,5 @@
 // Search with the encrypted built-in index, and in a cluster without an index.
+// @module-tag quick
 
 import { execFileSync } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
@@ -41,7 +42,7 @@ describe('built-in index', () => {
 
   searchSuite('embedded', () => [node.url], settled);
 
-  test('older history is backfilled into encrypted files, with its original dates', async () => {
+  test('older history is backfilled into encrypted files, with its original dates', { tags: 'extended' }, async () => {
     await restart(() => (node.env.HUBBUB_SEARCH_INDEX = 'false'));
     expect(existsSync(index())).toBe(false);
     const lines = Array.from({ length: 300 }, (_, n) =>
@@ -62,7 +63,7 @@ describe('built-in index', () => {
     expect(readdirSync(index()).filter((name) => /index_format_version|schema/.test(readFileSync(index(name), 'latin1')))).toEqual([]);
   });
 
-  test('a damaged index is rebuilt, and so is one that an administrator discards', async () => {
+  test('a damaged index is rebuilt, and so is one that an administrator discards', { tags: 'extended' }, async () => {
     await restart(() =>
       readdirSync(index())
         .filter((name) => name.endsWith('.idx'))
@@ -76,7 +77,7 @@ describe('built-in index', () => {
     await soon(() => count('ledger')).toBe(300);
   });
 
-  test('a message is searchable before it is written to the index, and again after a crash', async () => {
+  test('a message is searchable before it is written to the index, and again after a crash', { tags: 'extended' }, async () => {
     await restart(() => (node.env.HUBBUB_SEARCH_COMMIT_MS = '3600000'));
     const api = new Api(node.url);
     await api.post(reader, await api.room(reader, 'group', {}, []), 'unwritten words');
@@ -88,7 +89,7 @@ describe('built-in index', () => {
   });
 });
 
-test('the index of release 0.2.0 is kept, and gains word forms in the background', async () => {
+test('the index of release 0.2.0 is kept, and gains word forms in the background', { tags: 'extended' }, async () => {
   const node = await HubbubNode.create([], { HUBBUB_SEARCH_COMMIT_MS: '0' });
   onTestFinished(() => node.stop());
   execFileSync('tar', ['-xzf', join(import.meta.dirname, '../../../tests/release/a2615025/embedded.tar.gz'), '-C', node.directory]);
@@ -103,7 +104,7 @@ test('the index of release 0.2.0 is kept, and gains word forms in the background
   expect(generation()).toBe(released);
 });
 
-describe('cluster without an index', () => {
+describe('cluster without an index', { tags: 'cluster' }, () => {
   let group: Group, files: string;
   beforeAll(async () => {
     files = mkdtempSync(join(tmpdir(), 'hubbub-files-'));

@@ -1,4 +1,5 @@
 // API keys, users, rooms and posts of the server API.
+// @module-tag quick
 
 import { randomUUID } from 'node:crypto';
 import { rmSync } from 'node:fs';
@@ -194,7 +195,7 @@ test('members change in bulk, each on their own, and a repeat adds no events', a
   expect((await server.members(id)).members).toEqual([{ user: ben.id, role: 'moderator' }]);
 });
 
-test('a batch keeps its order around bad messages and survives a crash, and its retry posts nothing', async () => {
+test('a batch keeps its order around bad messages and survives a crash, and its retry posts nothing', { tags: 'extended' }, async () => {
   const users = [await backend.user(), await backend.user()];
   const room = await backend.room(...users);
   const messages = range(0, 299).map((n) => ({ room, user: users[Math.floor(n / 25) % 2]!.id, text: n % 150 === 3 ? '' : `m${n}` }));
@@ -212,7 +213,7 @@ test('a batch keeps its order around bad messages and survives a crash, and its 
   await expect(server.postBatch([{ ...messages[0]!, text: 'x'.repeat(4 << 20) }])).rejects.toMatchObject({ code: 'too_long' });
 });
 
-test('a backup restores keys, external ids and custom data; each key has its own rate limit', async () => {
+test('a backup restores keys, external ids and custom data; each key has its own rate limit', { tags: 'extended' }, async () => {
   const { node } = backend;
   const room = await server.ensureRoom({ external_id: 'kept', custom: { n: 1 } });
   const other = await keys.create({ name: 'other', scopes: ['bots'] });

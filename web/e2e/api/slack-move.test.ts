@@ -142,7 +142,7 @@ test("a tenant's user cannot claim an account, and the link stays valid", async 
   expect(await new PublicApi(node.url).previewClaim(code)).toMatchObject({ name: 'ann' });
 });
 
-test('on two nodes, a link admits one of a provider, a JWT and a password', async () => {
+test('on two nodes, a link admits one of a provider, a JWT and a password', { tags: 'cluster' }, async () => {
   const secret = 's'.repeat(32);
   const cluster = await Group.start(2, { ...provider.env, HUBBUB_JWT_ISSUER: 'shop', HUBBUB_JWT_SECRET: secret });
   onTestFinished(() => cluster.stop());

@@ -1,4 +1,5 @@
 // Messages that bots stream, and clicks on their buttons.
+// @module-tag quick
 
 import { ModerationApi, type ButtonClick, type MessageStream, type StreamStatus } from '@hubbub/sdk';
 import { clickButton, onButtonClick, openStream, watchStreams, withButtons } from '@hubbub/sdk/bots';

@@ -118,7 +118,6 @@ function requestOf(
 
 test.each(['user', 'key', 'key as its user', 'key as the other user', 'key in the other workspace'])(
   "no route shows or changes another tenant's data for a %s",
-  { timeout: 120_000 },
   async (caller) => {
     const headers = {
       'key as its user': { 'hubbub-user': ann.id },
@@ -169,7 +168,7 @@ test('searches and lists stay inside the tenant', async () => {
   expect(await keyB.read('/server/rooms')).toContain(rooms[0]);
 });
 
-test("no WebSocket request shows or changes another tenant's data", { timeout: 120_000 }, async () => {
+test("no WebSocket request shows or changes another tenant's data", async () => {
   const asyncapi = readDocument('asyncapi');
   const [before, socket, victim] = [await victimState(), await RequestSocket.open(ann), await RequestSocket.open(bob)];
   const accepted = new Set<string>();

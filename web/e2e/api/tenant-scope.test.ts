@@ -119,7 +119,7 @@ test('deleting the workspace suspends the tenant for good, and keeps its groups'
   await expect(server.resumeTenant(workspace)).rejects.toThrow('cannot be resumed');
 });
 
-test("erasing a tenant removes its keys, rooms and users, and nobody else's", { timeout: 120_000 }, async () => {
+test("erasing a tenant removes its keys, rooms and users, and nobody else's", async () => {
   const { workspace, key, ann, staff, ticket, direct } = await shop('erased');
   for (const author of [ann, staff]) for (const room of [ticket, direct]) await author.post(room);
   expect(await key.status(`DELETE /server/tenants/${workspace}`)).toBe(403);

@@ -1,4 +1,5 @@
 // Tenants: keys that are limited to a workspace, the workspace claim, and contacts.
+// @module-tag quick
 
 import { uuidv7 } from '@hubbub/sdk';
 import { SignJWT } from 'jose';
@@ -157,7 +158,7 @@ test('an invitation can follow the creation of its room without waiting for it',
   expect(await Promise.all(requests)).toEqual(['ok', 'ok']);
 });
 
-test("a mention does not reveal the name of another tenant's user", async () => {
+test("a mention does not reveal the name of another tenant's user", { tags: 'extended' }, async () => {
   const [author, reader] = [await appUser(a.key, 'author'), await appUser(a.key, 'reader')];
   const named = [await appUser(a.key, 'near', { display: 'Colleague' }), await appUser(b.key, 'far', { display: 'Stranger' })];
   const [room, text] = [await author.create('group', [reader]), [reader, ...named].map(({ id }) => `<@${id}>`).join(' ')];

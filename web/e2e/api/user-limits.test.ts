@@ -87,7 +87,7 @@ test('slow mode, a timeout and a ban keep the code `forbidden` and differ in `re
   expect(outcome(await send(user, `POST /rooms/${room}/messages`, { text: 'again' }))).toBe('banned');
 });
 
-test('sanctions follow the external identity through erasure, until they are lifted', { timeout: 120_000 }, async () => {
+test('sanctions follow the external identity through erasure, until they are lifted', async () => {
   const names = ['troll', 'outcast', 'pardoned', 'innocent'];
   const [troll, outcast, pardoned, innocent] = (await Promise.all(names.map((name) => appUser(key, name)))) as [Actor, Actor, Actor, Actor];
   const [visited, unvisited] = [await appWorkspace(key, 'visited', [troll, pardoned]), await appWorkspace(key, 'unvisited')];

@@ -1,4 +1,5 @@
 // Webhooks and API keys in a cluster.
+// @module-tag cluster
 
 import { ServerClient, type CreatedApiKey } from '@hubbub/sdk';
 import { expect, onTestFinished, test } from 'vitest';
@@ -7,10 +8,10 @@ import { eventually } from '../src/browser';
 import { Group } from '../src/group';
 import { Receiver } from '../src/receiver';
 
-test('the receiver gets every event in order although it was down and a node was killed', { timeout: 300_000 }, async () => {
+test('the receiver gets every event in order although it was down and a node was killed', async () => {
   const [cluster, receiver] = [await Group.start(3, LOOPBACK_WEBHOOKS), await Receiver.start()];
   onTestFinished(() => cluster.stop().finally(() => receiver.stop()));
-  await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length, 60_000).toBe(3);
+  await eventually(() => cluster.command(0, ['--json', 'cluster', 'status']).match(/"votes":true/g)?.length).toBe(3);
   const { key, secret: apiKey } = JSON.parse(cluster.command(1, ['--json', 'apikey', 'create'])) as CreatedApiKey;
   const server = new ServerClient({ base: cluster.urls, apiKey, retries: 10 });
   const { id: user } = await server.upsertUser({ external_id: 'ann' });
@@ -20,13 +21,13 @@ test('the receiver gets every event in order although it was down and a node was
     Promise.all(range(from, to).map(async (n) => (await server.ensureRoom({ external_id: `room-${n}`, members: [user] })).id));
   const post = (rooms: string[], round: string) => {
     const messages = rooms.flatMap((room) => range(1, 5).map((n) => ({ room, user, text: `${round} ${n}` })));
-    return eventually(async () => (await server.postBatch(messages, round)).failed, 90_000).toBe(0);
+    return eventually(async () => (await server.postBatch(messages, round)).failed).toBe(0);
   };
   const firstDeliveries = (rooms: string[]) => rooms.map((room) => [...new Set(receiver.seqs(room))]);
 
   const early = await create(1, 12);
   await post(early, 'healthy');
-  await eventually(() => firstDeliveries(early), 60_000).toEqual(early.map(() => range(1, 6)));
+  await eventually(() => firstDeliveries(early)).toEqual(early.map(() => range(1, 6)));
 
   receiver.setDown(true);
   // These rooms have no stored cursor, and no event after the takeover that would draw attention to them.
@@ -37,12 +38,9 @@ test('the receiver gets every event in order although it was down and a node was
   await post(early, 'taken over');
 
   receiver.setDown(false);
-  await eventually(() => firstDeliveries([...early, ...late]), 120_000).toEqual([
-    ...early.map(() => range(1, 21)),
-    ...late.map(() => range(1, 6)),
-  ]);
+  await eventually(() => firstDeliveries([...early, ...late])).toEqual([...early.map(() => range(1, 21)), ...late.map(() => range(1, 6))]);
   for (const room of early) expect((await server.room(room)).head).toBe(21);
 
   cluster.command(1, ['apikey', 'revoke', key.id]);
-  await eventually(() => new ServerClient({ base: cluster.urls[2]!, apiKey }).user(user).then(String, String), 45_000).toContain('revoked');
+  await eventually(() => new ServerClient({ base: cluster.urls[2]!, apiKey }).user(user).then(String, String)).toContain('revoked');
 });

@@ -57,7 +57,7 @@ test('an outage makes no dead letters', async () => {
   await post(room, 'outage');
   await eventually(() => idsOf('outage').length).toBeGreaterThan(3);
   receiver.respond = () => ({});
-  await eventually(() => receiver.seqs(room), 30_000).toEqual([2]);
+  await eventually(() => receiver.seqs(room)).toEqual([2]);
   expect(await status()).toMatchObject({ dead_letters: 0 });
 });
 
@@ -91,4 +91,4 @@ test('after a restore old events keep their ids and new ones get new ids, and a 
   expect(signingKey(JSON.parse(node.command(['token', backend.admin.name, '--json'])).access)).not.toBe(signingKey(backend.admin.access));
   expect(node.command(['cluster', 'status'])).toContain('note: trial');
   expect(() => node.command(['store', 'serve', '--data', path('trial')])).toThrow('is a trial copy');
-}, 120_000);
+});

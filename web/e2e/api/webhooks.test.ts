@@ -1,4 +1,5 @@
 // Outgoing webhooks on one node.
+// @module-tag quick
 
 import type { CreateWebhook, ServerClient, WebhookEventType } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -104,7 +105,7 @@ test('a failing event holds back only its own room and endpoint, and is logged w
   );
   expect(receiver.seqs(stuck)).toEqual([1, 2, 3]);
   receiver.respond = () => ({});
-  await eventually(() => receiver.seqs(stuck), 30_000).toEqual(range(1, 10));
+  await eventually(() => receiver.seqs(stuck)).toEqual(range(1, 10));
   expect(JSON.stringify(await server.webhooks.deliveries(id))).not.toContain('canary');
 });
 
@@ -125,7 +126,7 @@ test('earlier and imported messages are not sent, and a replay starts at any seq
   let failures = 1;
   receiver.respond = ({ data }) => (data.seq === 4 && failures-- > 0 ? { status: 503 } : {});
   await server.webhooks.replay(id, { room, from: 3, to: 5 });
-  await eventually(() => receiver.accepted.map(({ data }) => data.seq), 30_000).toEqual([7, 3, 4, 5]);
+  await eventually(() => receiver.accepted.map(({ data }) => data.seq)).toEqual([7, 3, 4, 5]);
   expect(receiver.accepted[1]).toMatchObject({ id: `evt_${room}_3`, type: 'message.erased', data: { body: 'erased', replay: true } });
   await expect(server.webhooks.replay(id, { room, from: 8 })).rejects.toThrow('must not exceed 7');
 });

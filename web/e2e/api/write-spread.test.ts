@@ -12,6 +12,7 @@ import { LOOPBACK, notificationsOf, until } from '../src/notified';
 import { postFile } from '../src/privacy';
 import { PushService } from '../src/push-service';
 import { Receiver } from '../src/receiver';
+import { settle } from '../src/settle';
 import { Actor } from './support/actor';
 import { laterOf, tomorrow } from './support/later';
 import { StoreTap, type Writes } from './support/store-tap';
@@ -79,14 +80,6 @@ async function useEverything(user: Actor, other: Actor): Promise<void> {
   await user.ask(`PUT /me/blocks/${admin.id}`);
 }
 
-/** Waits until the feed consumers and the projections have written everything. */
-async function settle(): Promise<void> {
-  await until(async () => {
-    const metrics = await (await fetch(`${node.admin}/metrics`)).text();
-    expect(metrics.match(/^hubbub_(feed_lag_seconds|feed_pending_scans|actors_tail_bytes)\S* (?!0$).*/gm)).toBeNull();
-  });
-}
-
 beforeAll(async () => {
   tap = await StoreTap.start();
   node = await HubbubNode.start([], { ...tap.env, ...ISSUER, ...LOOPBACK });
@@ -98,7 +91,7 @@ afterAll(async () => {
   await tap?.stop();
 });
 
-test('the writes of every table spread over many partitions', { timeout: 600_000 }, async () => {
+test('the writes of every table spread over many partitions', async () => {
   const [service, receiver] = [await PushService.start(), await Receiver.start()];
   onTestFinished(() => [service, receiver].forEach((each) => each.stop()));
   receiver.secret = (await admin.ask<{ secret: string }>('POST /webhooks', { url: receiver.url })).secret;
@@ -112,7 +105,7 @@ test('the writes of every table spread over many partitions', { timeout: 600_000
   await pooled(USERS, 16, (index) => useEverything(users[index]!, users[(index + 1) % USERS]!));
   await until(() => expect(devices.filter(({ attempts }) => attempts.length === 0)).toHaveLength(0));
   await pooled(USERS, 16, (index) => users[index]!.ask('POST /auth/logout', { refresh: accounts[index]!.refresh }));
-  await settle();
+  await settle(node);
 
   const expected = [
     'History',

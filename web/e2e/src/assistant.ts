@@ -9,7 +9,7 @@ import type { HubbubNode } from './node';
 import { connect } from './privacy';
 
 export const MENTION = `<@${ASSISTANT_USER}>`;
-const WAIT = { timeout: 120_000, interval: 50 };
+const WAIT = { interval: 50 };
 
 type Posted = PostedAnswer & { message: Message };
 

@@ -2,6 +2,7 @@
 
 import type { Browser, BrowserContext, BrowserContextOptions, Locator, Page, Request } from 'playwright-core';
 import { expect, onTestFailed } from 'vitest';
+import { WAIT_MS } from '../../deadlines';
 import type { Person } from './api';
 
 const PROGRAMS = ['/usr/bin/chromium', '/usr/bin/chromium-browser', '/usr/bin/google-chrome'];
@@ -32,7 +33,7 @@ export class Tab {
   readonly strangers: string[] = [];
 
   private constructor(readonly context: BrowserContext, readonly page: Page, readonly url: string) {
-    context.setDefaultTimeout(30_000);
+    context.setDefaultTimeout(WAIT_MS);
     page.on('console', (message) => { if ((message.type() === 'error' || message.type() === 'warning') && message.text() !== WORKER_BLOCKED) this.complaints.push(message.text()); });
     page.on('pageerror', (error) => this.complaints.push(String(error)));
     if (process.env.FRAMES) {
@@ -121,4 +122,4 @@ export class Tab {
 export const pathsOf = (request: Request): string => (request.url().endsWith('/v1/batch') ? request.postData()! : request.url());
 
 /** Looks again until it holds. The only way these tests wait. */
-export const eventually = <T>(look: () => Promise<T> | T, timeout = 30_000) => expect.poll(look, { timeout, interval: 50 });
+export const eventually = <T>(look: () => Promise<T> | T, timeout = WAIT_MS) => expect.poll(look, { timeout, interval: 50 });

@@ -5,6 +5,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { connect } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { WAIT_MS } from '../../deadlines';
+import { currentPart } from './current-part';
 import { freePort } from './node';
 import { Program, program } from './program';
 
@@ -15,6 +17,7 @@ export class Group {
   private constructor(readonly directory: string, private readonly store: Program) {}
 
   static async start(count: number, env: Record<string, string> = {}): Promise<Group> {
+    if ((currentPart() ?? 'cluster') !== 'cluster') throw new Error("an API test that starts a cluster needs { tags: 'cluster' }");
     const directory = mkdtempSync(join(tmpdir(), 'hubbub-e2e-group-'));
     const [port, ports] = [await freePort(), await Promise.all(Array.from({ length: count }, freePort))];
     const data = join(directory, 'data');
@@ -72,7 +75,7 @@ class Member {
   }
 
   command(words: string[]): string {
-    return execFileSync(program(), words, { encoding: 'utf8', timeout: 30_000, env: { ...process.env, ...this.env } });
+    return execFileSync(program(), words, { encoding: 'utf8', timeout: WAIT_MS, env: { ...process.env, ...this.env } });
   }
 
   /** Lets one more in. */

@@ -4,11 +4,12 @@ import { Client, messageOf, RequestError, uuidv7, type Event, type OutgoingMessa
 import { Encryption } from '@hubbub/sdk/e2ee';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { expect } from 'vitest';
+import { WAIT_MS } from '../../deadlines';
 import { until } from './notified';
 
 /** Repeats a request while the cluster recovers. */
 export async function retrying<T>(request: () => Promise<T>): Promise<T> {
-  for (const deadline = Date.now() + 90_000; ; await sleep(200)) {
+  for (const deadline = Date.now() + WAIT_MS; ; await sleep(200)) {
     try {
       return await request();
     } catch (error) {

@@ -4,13 +4,11 @@ import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
+import { WAIT_MS } from '../../deadlines';
 import { freePort } from './ports';
 import { Program, program } from './program';
 
 export { freePort };
-
-/** Ends a command that hangs, which would block its test's own timeout. An import can get a tenth of a core beside other suites. */
-const COMMAND_TIMEOUT_MS = 120_000;
 
 export class HubbubNode {
   readonly url: string;
@@ -55,7 +53,7 @@ export class HubbubNode {
 
   /** A command of the operator, to the running node. */
   command(words: string[], input = ''): string {
-    return execFileSync(program(), [...words, '--config', this.config], { input, encoding: 'utf8', timeout: COMMAND_TIMEOUT_MS, env: { ...process.env, ...this.env } });
+    return execFileSync(program(), [...words, '--config', this.config], { input, encoding: 'utf8', timeout: WAIT_MS, env: { ...process.env, ...this.env } });
   }
 
   /** A file of the operator's, beside the node's data. */

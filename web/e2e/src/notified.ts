@@ -14,7 +14,7 @@ export const notificationsOf = (url: string, person: Person | null): Notificatio
   new NotificationsApi((path, options) => ask(url, path, person?.access ?? null, options));
 
 /** Retries an assertion. Unlike `expect.poll`, it also works in hooks and concurrent tests. */
-export const until = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 100 });
+export const until = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { interval: 100 });
 
 export async function subscribed(url: string, service: PushService, display: string): Promise<Notified> {
   const person = await new Api(url).person(display);

@@ -2,9 +2,10 @@
 
 import { Client, fetchErasureReceipt, uuidv7, type Attachment, type DataExport, type ErasureReceipt } from '@hubbub/sdk';
 import { expect } from 'vitest';
+import { WAIT_MS } from '../../deadlines';
 import { Api, type Person } from './api';
 
-export const PATIENT = { timeout: 50_000, interval: 200 };
+export const PATIENT = { timeout: WAIT_MS, interval: 200 };
 
 export async function untilErased(url: string, { receipt }: ErasureReceipt): Promise<ErasureReceipt> {
   await expect.poll(() => fetchErasureReceipt(url, receipt), PATIENT).toMatchObject({ stage: 'done' });

@@ -2,10 +2,10 @@
 
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { openSync, readFileSync } from 'node:fs';
+import { closeSync, openSync, readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
+import { WAIT_MS } from '../../deadlines';
 
-const START_MS = 40_000;
 /** In every password here, and in no log: as in loadtest/src/canary.rs. */
 const CANARY = 'canary-q7x';
 
@@ -21,7 +21,8 @@ export class Program {
   async run(answers: () => Promise<boolean>): Promise<void> {
     const log = openSync(this.log, 'a');
     this.child = spawn(program(), this.words, { stdio: ['ignore', log, log], env: { ...process.env, HUBBUB_OUTBOUND_ALLOW_PUBLIC: 'false', ...this.env } });
-    const until = Date.now() + START_MS;
+    closeSync(log);
+    const until = Date.now() + WAIT_MS;
     while (!(await answers())) {
       if (this.child.exitCode !== null || Date.now() > until) {
         this.child.kill('SIGKILL');

@@ -21,8 +21,8 @@ export function searchSuite(backend: SearchBackend, urls: () => string[], settle
     for (const text of Object.values(TEXTS)) await api.post(ben, room, text);
   });
 
-  test('words, phrases, prefixes, scripts and identifiers', { timeout: 180_000 }, async () => {
-    await soon(() => search.search('in:dev-ops', { limit: 200 }), 120_000).toMatchObject({
+  test('words, phrases, prefixes, scripts and identifiers', async () => {
+    await soon(() => search.search('in:dev-ops', { limit: 200 })).toMatchObject({
       backend,
       messages: { length: Object.keys(TEXTS).length },
     });

@@ -3,6 +3,7 @@
 import { randomUUID } from 'node:crypto';
 import { SearchApi, ThreadsApi, type Ask, type SearchBackend, type SearchHit, type SearchOptions } from '@hubbub/sdk';
 import { expect, vi } from 'vitest';
+import { WAIT_MS } from '../../deadlines';
 import { ask } from '../../sdk/src/rest';
 import { Api, type Person } from './api';
 import { runCommand } from './command';
@@ -15,7 +16,7 @@ const askAs =
 export const searchAs = (url: string, user: Person | null): SearchApi => new SearchApi(askAs(url, user));
 export const threadsAs = (url: string, user: Person | null): ThreadsApi => new ThreadsApi(askAs(url, user));
 
-export const soon = <T>(read: () => T, timeout: number = 40_000): ReturnType<typeof expect.poll<T>> =>
+export const soon = <T>(read: () => T, timeout: number = WAIT_MS): ReturnType<typeof expect.poll<T>> =>
   expect.poll(read, { timeout, interval: 100 });
 
 /** With `backend`, a fallback to a scan fails the test. */
@@ -58,5 +59,5 @@ export async function untilBalanced(api: Api, admin: Person): Promise<void> {
     const { moving, owners } = await api.ask<{ moving: number[]; owners: number[] }>('GET', '/v1/admin/cluster', admin);
     return moving.length === 0 && new Set(owners).size > 1;
   };
-  await vi.waitUntil(isBalanced, { timeout: 120_000, interval: 200 });
+  await vi.waitUntil(isBalanced, { interval: 200 });
 }

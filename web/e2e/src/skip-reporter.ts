@@ -1,10 +1,15 @@
 // Prints why each test was skipped, which Vitest's default reporter omits. xtask/src/test/tally.rs reads these lines.
 
 import type { Reporter } from 'vitest/node';
+import { isPart, partOf } from './parts.ts';
 
 export const skipReporter: Reporter = {
   onTestCaseResult(test) {
     const result = test.result();
-    if (result.state === 'skipped' && result.note) console.log(`SKIP (${result.note}) ${test.module.relativeModuleId}: ${test.fullName}`);
+    const { mode } = test.project.config;
+    if (result.state !== 'skipped') return;
+    // Vitest also reports the tests of other parts as skipped.
+    const note = result.note ?? (isPart(mode) && partOf(test.tags) === mode ? 'not run' : undefined);
+    if (note) console.log(`SKIP (${note}) ${test.module.relativeModuleId}: ${test.fullName}`);
   },
 };

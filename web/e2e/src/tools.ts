@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { delimiter, join } from 'node:path';
 import { beforeAll, beforeEach, TestRunner } from 'vitest';
+import { currentPart } from './current-part';
 
 type Tool = 'exiftool' | 'ffmpeg' | 'ffprobe' | 'openssl' | 'python3' | 'vips';
 
@@ -12,6 +13,7 @@ const isInstalled = (tool: Tool): boolean =>
 
 /** Skips the running test if a tool is missing. The test must not be concurrent. */
 export function needs(...tools: Tool[]): void {
+  if (currentPart() === 'quick') throw new Error(`a quick test cannot use ${tools.join(' or ')}; give it { tags: 'extended' }`);
   const missing = tools.find((tool) => !isInstalled(tool));
   if (!missing) return;
   TestRunner.getCurrentTest()?.context.skip(`needs ${missing}`);

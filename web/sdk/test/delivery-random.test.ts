@@ -106,15 +106,13 @@ async function forAll(extra: Action[], check: (seqs: number[], starts: number[],
 }
 
 const exactly = (seqs: number[], [start]: number[], head: number): void => expect(seqs).toEqual(start ? range(start, head) : []);
-const SLOW = { timeout: 120_000 };
 
-test('every event after the start or the join arrives once and in order', SLOW, () => forAll(['promote'], exactly));
+test('every event after the start or the join arrives once and in order', () => forAll(['promote'], exactly));
 
-test('a new client continues from saved positions', SLOW, () => forAll(['restart'], exactly));
+test('a new client continues from saved positions', () => forAll(['restart'], exactly));
 
-test('with removals, nothing repeats or predates the first join, and the current membership is complete', SLOW, () =>
+test('with removals, nothing repeats or predates the first join, and the current membership is complete', () =>
   forAll(['remove', 'add', 'promote'], (seqs, starts, head, isMember) => {
     expect(seqs).toEqual([...new Set(seqs)].filter((seq) => seq >= starts[0]!).sort((a, b) => a - b));
     expect(seqs.filter((seq) => isMember && seq >= starts.at(-1)!)).toEqual(isMember ? range(starts.at(-1)!, head) : []);
-  }),
-);
+  }));

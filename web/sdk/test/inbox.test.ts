@@ -70,7 +70,7 @@ test('a room that is marked as unread counts at least one message', async () => 
   expect(countOf(client)).toBe(1);
 });
 
-test('a client in 50,000 rooms misses nothing across a reconnect', { timeout: 60_000 }, async () => {
+test('a client in 50,000 rooms misses nothing across a reconnect', async () => {
   const rooms = range(1, 50_000).map((number) => `room-${number}`);
   for (const room of rooms) server.create(room);
   const { seqs } = await listen(server);
@@ -82,7 +82,7 @@ test('a client in 50,000 rooms misses nothing across a reconnect', { timeout: 60
   expect(seqs).toEqual({ 'room-50000': [2], 'room-25001': [2] });
 });
 
-test('more rooms than the request queue holds can fall behind at once', { timeout: 60_000 }, async () => {
+test('more rooms than the request queue holds can fall behind at once', async () => {
   const rooms = range(1, 1_500).map((number) => `room-${number}`);
   for (const room of rooms) server.create(room);
   await tracked();

@@ -45,7 +45,7 @@ test('paging passes a run of events that are not messages', async () => {
   expect(list.current.messages[0]).toMatchObject({ text: '2', pinned: true });
 });
 
-test('paging ends when the log is full, and keeps the newest messages', { timeout: 60_000 }, async () => {
+test('paging ends when the log is full, and keeps the newest messages', async () => {
   const { server, list } = await openRoom(LOG_EVENTS_MAX + 100);
   await step(() => server.client.rooms.load(ROOM, { before: LOG_EVENTS_MAX + 50, limit: LOG_EVENTS_MAX - 60 }));
   expect(list.current.hasOlder).toBe(true);
@@ -120,7 +120,7 @@ test('a gap is filled without the list ever shrinking, and the marker does not p
   expect(Math.min(...list.results.slice(before).map(({ messages }) => messages.length))).toBeGreaterThanOrEqual(10);
 });
 
-test('after a very long gap the list restarts at the newest page, and paging finds current messages', { timeout: 60_000 }, async () => {
+test('after a very long gap the list restarts at the newest page, and paging finds current messages', async () => {
   const { server, list } = await openRoom(10);
   server.store({ delete: { target: 2 } });
   server.storeMessages(1_100);

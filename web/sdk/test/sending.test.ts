@@ -78,7 +78,7 @@ test('refused, oversized and discarded entries reject, and block nothing', async
   expect(outcomes).toMatchObject([{ code: 'forbidden' }, { code: 'too_long' }, { seq: 2 }, { code: 'not_found' }]);
 });
 
-test('a full outbox keeps its failed entries, and accepts a new one after a discard', { timeout: 60_000 }, async () => {
+test('a full outbox keeps its failed entries, and accepts a new one after a discard', async () => {
   const outbox = new MemoryOutbox();
   const error = { code: 'forbidden', message: '' };
   for (const at of range(1, OUTBOX_MAX)) {

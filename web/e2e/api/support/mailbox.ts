@@ -50,7 +50,7 @@ export class Mailbox {
   /** Asks to change the user's address, and returns the code in the verification link. */
   async requestAddress(user: Actor, address: string): Promise<string> {
     await user.ask('PUT /email', { address, proof: { password: user.password } });
-    return vi.waitUntil(() => this.code(address, 'verify'), { timeout: 50_000 });
+    return vi.waitUntil(() => this.code(address, 'verify'));
   }
 
   /** The code in the first link to that page that the address has received. */

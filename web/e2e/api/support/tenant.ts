@@ -4,6 +4,7 @@ import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
 import { uuidv7 } from '@hubbub/sdk';
 import { expect, onTestFinished } from 'vitest';
+import { WAIT_MS } from '../../../deadlines';
 import type { HubbubNode } from '../../src/node';
 import { until } from '../../src/notified';
 import { Actor } from './actor';
@@ -84,7 +85,7 @@ export class RequestSocket {
     const id = ++this.lastId;
     const response = () => this.received.find((frame) => Object.values(frame)[0]?.id === id);
     this.tell(name, { ...fields, id });
-    while (!response()) await once(this.socket, 'message', { signal: AbortSignal.timeout(20_000) });
+    while (!response()) await once(this.socket, 'message', { signal: AbortSignal.timeout(WAIT_MS) });
     const error = response()!.error;
     return error?.reason ?? error?.code ?? 'ok';
   }

@@ -1,9 +1,9 @@
 // A node on Cassandra whose statements are counted by the proxy.
 
-import { vi } from 'vitest';
 import { ISSUER } from '../../src/exchange';
 import { HubbubNode } from '../../src/node';
 import { LOOPBACK } from '../../src/notified';
+import { settle } from '../../src/settle';
 import { ScyllaProxy } from './proxy';
 import { Cassandra, type Env } from './server';
 
@@ -36,13 +36,9 @@ export class CountedNode {
   }
 
   /** Waits until the feed consumers and the projections have caught up. */
-  async settle(): Promise<void> {
-    const check = async (): Promise<void> => {
-      const metrics = await (await fetch(`${this.node.admin}/metrics`)).text();
-      const busy = /^hubbub_(feed_lag_seconds|feed_pending_scans|actors_tail_bytes)\S* (?!0$).*/m.exec(metrics);
-      if (busy) throw new Error(`the node is still busy: ${busy[0]}`);
-    };
-    await vi.waitFor(check, { timeout: 120_000, interval: 200 });
+  settle(): Promise<void> {
+    // A longer wait would add the statements of timers to a count.
+    return settle(this.node, 1);
   }
 
   /** Counts the statements of `work` and of the background work that follows it. */
