@@ -1,8 +1,8 @@
-// Follows the manual's tutorials against the built server (HUBBUB_BIN).
+// Follows the README and the manual's tutorials against the built server (HUBBUB_BIN).
 
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { commandsOf, run } from './shell.mjs';
+import { commandsOf, fromCheckout, run } from './shell.mjs';
 
 // Spelled out so that the defaults move to free ports too.
 const DEFAULT_PORTS = 'export HUBBUB_LISTEN_HTTP=127.0.0.1:8080 HUBBUB_LISTEN_ADMIN=127.0.0.1:9090';
@@ -10,6 +10,11 @@ const THREE_ACTIVE = `until [ "$(hubbub cluster status | grep -c ' active .*127.
 
 test('a failing command fails the guide', async () => {
   await assert.rejects(run(['hubbub no-such-command', 'true']), /no-such-command/);
+});
+
+test('README: the program receives its message and exits', async () => {
+  const outputOf = await run([DEFAULT_PORTS, ...commandsOf('../README.md')], fromCheckout);
+  assert.match(outputOf('first.mjs'), /^Received: Hello$/m);
 });
 
 test('getting started: serve, add users, back up and restore', async () => {

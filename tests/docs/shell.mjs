@@ -59,16 +59,42 @@ async function execute(script, options) {
   return { code, output };
 }
 
+/** Lays out what `cargo xtask up` leaves in a checkout, with the server under test. The space in its name checks the page's quoting. */
+function builtCheckout(directory) {
+  const checkout = join(directory, 'a checkout');
+  mkdirSync(join(checkout, 'target/debug'), { recursive: true });
+  symlinkSync(BINARY, join(checkout, 'target/debug/hubbub'));
+  symlinkSync(join(ROOT, 'web'), join(checkout, 'web'));
+  return checkout;
+}
+
+/** The environment of a reader who has installed `hubbub`. */
+function installed(directory) {
+  symlinkSync(BINARY, join(directory, 'hubbub'));
+  return { PATH: `${directory}:${process.env.PATH}` };
+}
+
+/** The environment of a reader who has only built a checkout. npm keeps this user's registry and cache. */
+export function fromCheckout(directory) {
+  assert.ok(existsSync(join(ROOT, 'web/node_modules')), 'web/node_modules does not exist: run `npm ci` in web');
+  const inherited = Object.entries(process.env).filter(([name]) => !/^(HUBBUB_|INIT_CWD$)/.test(name));
+  return {
+    ...Object.fromEntries(inherited),
+    CHECKOUT: builtCheckout(directory),
+    npm_config_prefer_offline: 'true',
+    npm_config_audit: 'false',
+  };
+}
+
 /** Fails if any command fails. Returns a function that gives the output of the last block containing some text. */
-export async function run(blocks) {
+export async function run(blocks, environment = installed) {
   assert.ok(existsSync(BINARY), `${BINARY} does not exist: build it, or set HUBBUB_BIN`);
   const directory = mkdtempSync(join(tmpdir(), 'hubbub-docs-'));
   try {
     const cwd = join(directory, 'empty');
     mkdirSync(cwd);
-    symlinkSync(BINARY, join(directory, 'hubbub'));
     const script = await withFreePorts(blocks.join(`\necho '${SEPARATOR}'\n`));
-    const { code, output } = await execute(script, { cwd, env: { PATH: `${directory}:${process.env.PATH}` } });
+    const { code, output } = await execute(script, { cwd, env: environment(directory) });
     const logs = readdirSync(cwd)
       .filter((name) => name.endsWith('.log'))
       .map((name) => `${name}:\n${readFileSync(join(cwd, name), 'utf8').slice(-2000)}`);
