@@ -1,4 +1,5 @@
 // Pages on other origins can call every documented route.
+// @module-tag quick
 
 import { Client } from '@hubbub/sdk';
 import { randomUUID } from 'node:crypto';

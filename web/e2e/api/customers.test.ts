@@ -1,4 +1,5 @@
 // Customers: users who are denied the directory, and a tenant's users outside its workspace.
+// @module-tag quick
 
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
@@ -128,7 +129,7 @@ test('a user outside the workspace adds no event to it, and is a contact of its 
   }
 });
 
-test('a mention does not reveal the name of a customer who is not in the room', async () => {
+test('a mention does not reveal the name of a customer who is not in the room', { tags: 'extended' }, async () => {
   const named = [
     await appUser(key, 'm1', { ...FREE, display: 'Colleague' }),
     await appUser(key, 'm2', { display: 'Denied' }),

@@ -1,4 +1,5 @@
 // Slack-style payloads arrive whole: blocks, attachments, long text and bursts.
+// @module-tag quick
 
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';

@@ -1,4 +1,5 @@
 // Searching a room's members by name, and asking which users are members.
+// @module-tag quick
 
 import type { Members } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';

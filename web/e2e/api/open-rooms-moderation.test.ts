@@ -1,4 +1,5 @@
 // Moderation, privacy and the assistant for signed-in viewers, who post in an open room without being members.
+// @module-tag quick
 
 import { strFromU8, unzipSync } from 'fflate';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';

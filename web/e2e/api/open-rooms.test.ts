@@ -352,27 +352,31 @@ test('a viewer that gets totals still delivers every message of a long gap', asy
   await eventually(() => viewer.seqs).toEqual(range(start + 1, head));
 });
 
-test("a viewer gets the room's custom data, signals and floating reactions, reports, and is told when the budget is spent", async () => {
-  const { room, post } = await openRoom({ ...OPEN, show_custom: true, budget: { messages_per_second: 1, bytes_per_second: 1_000 } });
-  const [{ server }, seq] = [backend, await post('report me')];
-  const viewer = await viewTotals({ room, getToken: (await account('Ada')).getToken });
-  const received: unknown[] = [];
-  viewer.on('signal', (signal) => received.push(signal));
-  viewer.on('floatingReactions', (counts) => received.push(counts));
-  await server.setRoomCustom(room, { score: '1:0' });
-  await eventually(() => viewer.custom).toEqual({ score: '1:0' });
-  await server.signalRoom(room, { kind: 'app.goal', data: '7' });
-  await eventually(() => received).toEqual([{ kind: 'app.goal', data: '7' }]);
-  await Promise.all([viewer.sendFloatingReaction('🎉'), viewer.sendFloatingReaction('🎉')]);
-  await eventually(() => received.at(-1)).toEqual({ '🎉': 2 });
-  await server.sendFloatingReactions(room, { counts: { '👍': 250 } });
-  await eventually(() => received.at(-1)).toEqual({ '👍': 250 });
+test(
+  "a viewer gets the room's custom data, signals and floating reactions, reports, and is told when the budget is spent",
+  { tags: 'extended' },
+  async () => {
+    const { room, post } = await openRoom({ ...OPEN, show_custom: true, budget: { messages_per_second: 1, bytes_per_second: 1_000 } });
+    const [{ server }, seq] = [backend, await post('report me')];
+    const viewer = await viewTotals({ room, getToken: (await account('Ada')).getToken });
+    const received: unknown[] = [];
+    viewer.on('signal', (signal) => received.push(signal));
+    viewer.on('floatingReactions', (counts) => received.push(counts));
+    await server.setRoomCustom(room, { score: '1:0' });
+    await eventually(() => viewer.custom).toEqual({ score: '1:0' });
+    await server.signalRoom(room, { kind: 'app.goal', data: '7' });
+    await eventually(() => received).toEqual([{ kind: 'app.goal', data: '7' }]);
+    await Promise.all([viewer.sendFloatingReaction('🎉'), viewer.sendFloatingReaction('🎉')]);
+    await eventually(() => received.at(-1)).toEqual({ '🎉': 2 });
+    await server.sendFloatingReactions(room, { counts: { '👍': 250 } });
+    await eventually(() => received.at(-1)).toEqual({ '👍': 250 });
 
-  await viewer.report(seq, 'spam');
-  expect(await new Actor(url, backend.admin).read('/reports')).toContain(room);
-  await viewer.post('first');
-  await expect(viewer.post('second')).rejects.toMatchObject({ reason: 'over_budget', retryAfterMs: expect.any(Number) });
-});
+    await viewer.report(seq, 'spam');
+    expect(await new Actor(url, backend.admin).read('/reports')).toContain(room);
+    await viewer.post('first');
+    await expect(viewer.post('second')).rejects.toMatchObject({ reason: 'over_budget', retryAfterMs: expect.any(Number) });
+  },
+);
 
 test('each kind of viewer downloads an attachment while the room shows them', async () => {
   const [{ server }, { room, host }, { getToken }] = [backend, await openRoom(), await account('Ada')];

@@ -97,7 +97,7 @@ test.concurrent('a disabled author posts nothing', async () => {
   expect(await admin.texts(room)).toEqual([]);
 });
 
-test.concurrent("a thread reply's file outlasts the upload expiry, unless the message is cancelled", async () => {
+test.concurrent("a thread reply's file outlasts the upload expiry, unless the message is cancelled", { tags: 'extended' }, async () => {
   const { ann, room, later, listIs } = await setUp();
   const thread = { root: await admin.post(room) };
   const schedule = async (name: string) => {

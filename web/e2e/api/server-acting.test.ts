@@ -1,4 +1,5 @@
 // An API key that acts as a user through the `Hubbub-User` header.
+// @module-tag quick
 
 import { readFileSync } from 'node:fs';
 import { ASSISTANT_USER, ext, ServerClient, SYSTEM_USER, type Pictures } from '@hubbub/sdk';

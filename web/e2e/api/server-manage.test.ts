@@ -1,4 +1,5 @@
 // What a backend manages with its key: lists, room settings, messages, pictures and signals, by ids and by external ids.
+// @module-tag quick
 
 import { ext, messageOf, ServerClient, SYSTEM_USER, type Page, type Pictures } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -67,38 +68,42 @@ test('a room without an owner is renamed, pictured, archived and deleted, and th
   expect(log).toMatchObject({ entries: [{ actor: { api_key: expect.any(String) }, targets: { room: id } }] });
 });
 
-test('authors and the key edit custom data; older clients get placeholders, and a deletion erases every version', async () => {
-  const [ann, ben] = [await backend.user(), await backend.user()];
-  const room = await backend.room(ann, ben);
-  const { seq } = await server.post({ room, user: ann.id, text: '40?', custom: { offer: 'secret-open' } });
-  const path = `/v1/rooms/${room}/messages`;
-  const patch = (user: typeof ann, body: object, key?: string) => user.client.auth.ask(`${path}/${seq}`, { method: 'PATCH', body, key });
-  const both = { text: '35?', custom: { offer: 'secret-lowered' } };
-  expect(await patch(ann, both, 'once')).toEqual(await patch(ann, both, 'once'));
-  await expect(patch(ben, { custom: {} })).rejects.toMatchObject({ code: 'forbidden' });
-  await expect(patch(ann, {})).rejects.toMatchObject({ code: 'bad_request' });
-  expect((await server.editMessage(room, seq, { text: 'Sold', custom: { offer: 'secret-accepted' } })).seq).toBe(seq + 4);
-  expect((await server.transcript(room)).messages).toMatchObject([{ user: ann.id, text: 'Sold', custom: { offer: 'secret-accepted' } }]);
+test(
+  'authors and the key edit custom data; older clients get placeholders, and a deletion erases every version',
+  { tags: 'extended' },
+  async () => {
+    const [ann, ben] = [await backend.user(), await backend.user()];
+    const room = await backend.room(ann, ben);
+    const { seq } = await server.post({ room, user: ann.id, text: '40?', custom: { offer: 'secret-open' } });
+    const path = `/v1/rooms/${room}/messages`;
+    const patch = (user: typeof ann, body: object, key?: string) => user.client.auth.ask(`${path}/${seq}`, { method: 'PATCH', body, key });
+    const both = { text: '35?', custom: { offer: 'secret-lowered' } };
+    expect(await patch(ann, both, 'once')).toEqual(await patch(ann, both, 'once'));
+    await expect(patch(ben, { custom: {} })).rejects.toMatchObject({ code: 'forbidden' });
+    await expect(patch(ann, {})).rejects.toMatchObject({ code: 'bad_request' });
+    expect((await server.editMessage(room, seq, { text: 'Sold', custom: { offer: 'secret-accepted' } })).seq).toBe(seq + 4);
+    expect((await server.transcript(room)).messages).toMatchObject([{ user: ann.id, text: 'Sold', custom: { offer: 'secret-accepted' } }]);
 
-  const page = (query: Record<string, string | number>) => ben.client.auth.ask<Page>(path, { query });
-  const edit = { edit: { target: seq, text: 'Sold' } };
-  const marks = (await page({ compact: 'true', level: 4 })).marks.map(({ body }) => body);
-  expect(marks).toEqual([edit, { edit_custom: { target: seq, custom: { offer: 'secret-accepted' } } }]);
-  expect((await page({ after: seq + 2, level: 3 })).events.map(({ body }) => body)).toEqual([edit, 'erased']);
+    const page = (query: Record<string, string | number>) => ben.client.auth.ask<Page>(path, { query });
+    const edit = { edit: { target: seq, text: 'Sold' } };
+    const marks = (await page({ compact: 'true', level: 4 })).marks.map(({ body }) => body);
+    expect(marks).toEqual([edit, { edit_custom: { target: seq, custom: { offer: 'secret-accepted' } } }]);
+    expect((await page({ after: seq + 2, level: 3 })).events.map(({ body }) => body)).toEqual([edit, 'erased']);
 
-  const person = { ...backend.admin, access: await ann.client.auth.access() };
-  const own = JSON.parse((await unzip(await exportData(backend.node.url, person)))['messages.json']!);
-  expect(own).toMatchObject([{ custom: { offer: 'secret-lowered' }, earlier_custom: [{ offer: 'secret-open' }] }]);
-  const archive = await unzip(`${backend.node.url}/v1/rooms/${room}/archive`, { authorization: `Bearer ${person.access}` });
-  expect(
-    Object.values(archive)
-      .join()
-      .match(/secret-\w+/g),
-  ).toEqual(['secret-accepted']);
+    const person = { ...backend.admin, access: await ann.client.auth.access() };
+    const own = JSON.parse((await unzip(await exportData(backend.node.url, person)))['messages.json']!);
+    expect(own).toMatchObject([{ custom: { offer: 'secret-lowered' }, earlier_custom: [{ offer: 'secret-open' }] }]);
+    const archive = await unzip(`${backend.node.url}/v1/rooms/${room}/archive`, { authorization: `Bearer ${person.access}` });
+    expect(
+      Object.values(archive)
+        .join()
+        .match(/secret-\w+/g),
+    ).toEqual(['secret-accepted']);
 
-  await server.deleteMessage(room, seq);
-  expect(JSON.stringify([await server.history(room), await page({ compact: 'true', level: 4 })])).not.toContain('secret');
-});
+    await server.deleteMessage(room, seq);
+    expect(JSON.stringify([await server.history(room), await page({ compact: 'true', level: 4 })])).not.toContain('secret');
+  },
+);
 
 test('system messages and signals reach members, and cannot pose as those of the server', async () => {
   const ann = await backend.connectedUser();

@@ -1,4 +1,5 @@
 // What an application denies its users, the reasons of refusals, and sanctions that outlast an erasure.
+// @module-tag quick
 
 import { appendFileSync } from 'node:fs';
 import { Client, uuidv7, type ErasureReceipt } from '@hubbub/sdk';

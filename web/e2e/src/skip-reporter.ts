@@ -6,7 +6,7 @@ import { isPart, partOf } from './parts.ts';
 export const skipReporter: Reporter = {
   onTestCaseResult(test) {
     const result = test.result();
-    const { mode } = test.project.config;
+    const { mode } = test.project.vite.config;
     if (result.state !== 'skipped') return;
     // Vitest also reports the tests of other parts as skipped.
     const note = result.note ?? (isPart(mode) && partOf(test.tags) === mode ? 'not run' : undefined);
