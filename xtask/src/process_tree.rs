@@ -1,19 +1,14 @@
 //! Finds and kills a process with all its descendants. A hanging test is a grandchild of the command that runs it.
 
 use std::collections::HashMap;
-use std::fs;
 
 use rustix::process::{Pid, Signal, kill_process};
 
 /// Returns the PIDs of a process and its descendants, the process first. Orphans are not included.
 pub fn pids(root: u32) -> Vec<u32> {
     let mut children: HashMap<u32, Vec<u32>> = HashMap::new();
-    for entry in fs::read_dir("/proc").into_iter().flatten().flatten() {
-        let Some(id) = entry.file_name().to_str().and_then(|name| name.parse().ok()) else { continue };
-        // The name in parentheses may contain anything. The state and the parent follow it (proc_pid_stat(5)).
-        let stat = fs::read_to_string(entry.path().join("stat")).unwrap_or_default();
-        let parent = stat.rsplit_once(')').and_then(|(_, rest)| rest.split_whitespace().nth(1)?.parse().ok());
-        parent.into_iter().for_each(|parent: u32| children.entry(parent).or_default().push(id));
+    for (id, parent) in parents() {
+        children.entry(parent).or_default().push(id);
     }
     let mut tree = vec![root];
     let mut next = 0;
@@ -22,6 +17,29 @@ pub fn pids(root: u32) -> Vec<u32> {
         next += 1;
     }
     tree
+}
+
+/// Lists the PID of every process with that of its parent.
+#[cfg(target_os = "linux")]
+fn parents() -> Vec<(u32, u32)> {
+    let read = |entry: std::fs::DirEntry| {
+        let id = entry.file_name().to_str()?.parse().ok()?;
+        // The name in parentheses may contain anything. The state and the parent follow it (proc_pid_stat(5)).
+        let stat = std::fs::read_to_string(entry.path().join("stat")).ok()?;
+        let parent = stat.rsplit_once(')')?.1.split_whitespace().nth(1)?.parse().ok()?;
+        Some((id, parent))
+    };
+    std::fs::read_dir("/proc").into_iter().flatten().flatten().filter_map(read).collect()
+}
+
+#[cfg(not(target_os = "linux"))]
+fn parents() -> Vec<(u32, u32)> {
+    let Ok(output) = std::process::Command::new("ps").args(["-A", "-o", "pid=", "-o", "ppid="]).output() else { return Vec::new() };
+    let parse = |line: &str| {
+        let (id, parent) = line.trim().split_once(' ')?;
+        Some((id.parse().ok()?, parent.trim().parse().ok()?))
+    };
+    String::from_utf8_lossy(&output.stdout).lines().filter_map(parse).collect()
 }
 
 pub fn kill(root: u32) {
@@ -35,6 +53,7 @@ pub fn kill(root: u32) {
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
     use std::process::Command;
 
     use super::*;

@@ -9,6 +9,7 @@ use super::{Error, Membership};
 /// One for disk writes, which run one transaction at a time, and one for DNS lookups.
 const BLOCKING_THREADS: usize = 2;
 /// The thread's niceness. It does little work, but late heartbeats get the node marked down, and its slots then overload other nodes.
+#[cfg(target_os = "linux")]
 const NICE: i32 = -10;
 
 impl Membership {

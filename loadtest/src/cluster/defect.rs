@@ -4,7 +4,7 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
-use rustix::process::{Pid, Resource, Rlimit, getrlimit, prlimit};
+use rustix::process::{Pid, Resource, Rlimit, getrlimit};
 use tokio::process::Command;
 
 use super::fault::CLOCK_FILE;
@@ -111,12 +111,12 @@ impl LocalCluster {
     async fn fail_raft_write(&self, node: &Member) -> Result<()> {
         let pid = node.handle.process().await?.pid();
         let target = Pid::from_raw(pid.cast_signed()).context("invalid process ID")?;
-        let usual = prlimit(Some(target), Resource::Fsize, Rlimit { current: Some(0), ..getrlimit(Resource::Fsize) })?;
+        let usual = replace_file_size_limit(target, Rlimit { current: Some(0), ..getrlimit(Resource::Fsize) })?;
         // Creating a token commits a Raft entry.
         self.join_token(&self.other_than(node)?).await?;
         if !exits_within(pid, DISK_FAULT_TIME).await {
             // This fails if the node has just exited.
-            prlimit(Some(target), Resource::Fsize, usual).ok();
+            replace_file_size_limit(target, usual).ok();
         }
         ensure!(exits_within(pid, EXIT_TIMEOUT).await, "the node still runs after a failed Raft write");
         Ok(())
@@ -141,6 +141,16 @@ impl LocalCluster {
             _ => Err(error.context("the clone was not refused")),
         }
     }
+}
+
+#[cfg(target_os = "linux")]
+fn replace_file_size_limit(pid: Pid, limit: Rlimit) -> Result<Rlimit> {
+    Ok(rustix::process::prlimit(Some(pid), Resource::Fsize, limit)?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn replace_file_size_limit(_: Pid, _: Rlimit) -> Result<Rlimit> {
+    Err(process::requires_linux("a disk fault").into())
 }
 
 async fn exits_within(pid: u32, timeout: Duration) -> bool {

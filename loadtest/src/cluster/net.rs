@@ -4,15 +4,11 @@
 //! The namespaces are deleted on drop. Those that a killed process left behind are deleted when the next network is created.
 
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::io::{self, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
-use std::os::fd::AsFd;
 use std::process::{Command, Stdio};
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicU32, Ordering};
-
-use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
 
 pub use crate::deprecated::cluster_net::*;
 
@@ -137,9 +133,19 @@ impl Net {
     }
 }
 
+#[cfg(target_os = "linux")]
 fn enter_namespace(name: &str) -> io::Result<()> {
-    let file = File::open(format!("/run/netns/{name}"))?;
+    use std::os::fd::AsFd;
+
+    use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
+
+    let file = std::fs::File::open(format!("/run/netns/{name}"))?;
     Ok(move_into_link_name_space(file.as_fd(), Some(LinkNameSpaceType::Network))?)
+}
+
+#[cfg(not(target_os = "linux"))]
+fn enter_namespace(_: &str) -> io::Result<()> {
+    Err(crate::process::requires_linux("a network namespace"))
 }
 
 fn rule(from: Ipv4Addr, percent: u32) -> String {
@@ -161,6 +167,9 @@ impl Drop for Net {
 
 /// Checks that namespaces can be created here. The error says what is missing and how to install it.
 pub fn check_prerequisites() -> Result<(), Error> {
+    if !cfg!(target_os = "linux") {
+        return Err(Error("network namespaces require Linux".into()));
+    }
     if !rustix::process::geteuid().is_root() {
         return Err(Error("network namespaces require root; run as root, or in a container with --privileged".into()));
     }

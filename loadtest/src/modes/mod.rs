@@ -134,13 +134,24 @@ fn command() -> Command {
 }
 
 pub fn main() -> ExitCode {
-    match Arguments::from_arg_matches(&command().get_matches()).map_err(anyhow::Error::from).and_then(dispatch) {
+    match parse_arguments().and_then(dispatch) {
         Ok(code) => code.into(),
         Err(error) => {
             eprintln!("hubbub-bench: {error:#}");
             judge::RED.into()
         }
     }
+}
+
+fn parse_arguments() -> Result<Arguments> {
+    let matches = command().get_matches();
+    // The benchmarks pin processes to cores, read `/proc` and connect from many loopback addresses.
+    if !cfg!(target_os = "linux")
+        && let Some(name) = matches.subcommand_name().filter(|name| BENCHMARKS.contains(name))
+    {
+        anyhow::bail!("the benchmark `{name}` requires Linux; on this system, use `quick`, `run` or `capacity`");
+    }
+    Ok(Arguments::from_arg_matches(&matches)?)
 }
 
 fn dispatch(arguments: Arguments) -> Result<u8> {

@@ -1,15 +1,20 @@
 //! A high-resolution timer for a poll loop. epoll's own timeout is in whole milliseconds, which would send posts in bursts.
 
 use std::io;
+#[cfg(target_os = "linux")]
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
-use mio::unix::SourceFd;
-use mio::{Interest, Registry, Token};
+#[cfg(target_os = "linux")]
+use mio::{Interest, unix::SourceFd};
+use mio::{Registry, Token};
+#[cfg(target_os = "linux")]
 use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime};
 
+#[cfg(target_os = "linux")]
 pub struct Timer(OwnedFd);
 
+#[cfg(target_os = "linux")]
 impl Timer {
     pub fn register(registry: &Registry, token: Token) -> io::Result<Self> {
         let fd = timerfd_create(TimerfdClockId::Monotonic, TimerfdFlags::CLOEXEC | TimerfdFlags::NONBLOCK)?;
@@ -23,5 +28,19 @@ impl Timer {
         let it_value = Timespec::try_from(delay.max(Duration::from_nanos(1))).map_err(io::Error::other)?;
         timerfd_settime(&self.0, TimerfdTimerFlags::empty(), &Itimerspec { it_interval: Timespec::default(), it_value })?;
         Ok(())
+    }
+}
+
+#[cfg(not(target_os = "linux"))]
+pub struct Timer;
+
+#[cfg(not(target_os = "linux"))]
+impl Timer {
+    pub fn register(_: &Registry, _: Token) -> io::Result<Self> {
+        Ok(Self)
+    }
+
+    pub fn set(&self, _: Duration) -> io::Result<()> {
+        Err(crate::process::requires_linux("a high-resolution timer"))
     }
 }

@@ -350,16 +350,33 @@ pub fn set_process_group(command: &mut Command) {
 }
 
 /// The CPUs that this thread may run on.
+#[cfg(target_os = "linux")]
 pub(crate) fn allowed_cpus() -> io::Result<Vec<usize>> {
     let allowed = rustix::thread::sched_getaffinity(None)?;
     Ok((0..rustix::thread::CpuSet::MAX_CPU).filter(|cpu| allowed.is_set(*cpu)).collect())
 }
 
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn allowed_cpus() -> io::Result<Vec<usize>> {
+    Err(requires_linux("CPU affinity"))
+}
+
 /// Pins this thread, and the threads that it spawns afterwards, to `cpus`.
+#[cfg(target_os = "linux")]
 pub fn pin(cpus: &[usize]) -> io::Result<()> {
     let mut set = rustix::thread::CpuSet::new();
     cpus.iter().for_each(|cpu| set.set(*cpu));
     Ok(rustix::thread::sched_setaffinity(None, &set)?)
+}
+
+#[cfg(not(target_os = "linux"))]
+pub fn pin(_cpus: &[usize]) -> io::Result<()> {
+    Err(requires_linux("CPU affinity"))
+}
+
+#[cfg(not(target_os = "linux"))]
+pub(crate) fn requires_linux(what: &str) -> io::Error {
+    io::Error::new(io::ErrorKind::Unsupported, format!("{what} requires Linux"))
 }
 
 /// Raises the open-file limit of this process and its future children to the maximum, and returns it.

@@ -2,6 +2,7 @@
 
 use std::fs;
 use std::io;
+use std::process::Command;
 
 use rustix::process::{Pid, Signal, kill_process};
 
@@ -33,12 +34,18 @@ impl Drop for Paused {
 
 /// Whether the process exists and is not a zombie.
 pub fn is_alive(pid: u32) -> bool {
+    if !cfg!(target_os = "linux") {
+        return ps_column(pid, "state", |state| state.chars().next()).is_ok_and(|state| state != 'Z');
+    }
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     stat.rsplit_once(") ").is_some_and(|(_, state)| !state.starts_with(['Z', 'X']))
 }
 
 /// Returns the user and system CPU time of all threads of a process, in microseconds. The kernel's resolution is 10 ms.
 pub fn cpu_us(pid: u32) -> Result<u64, Error> {
+    if !cfg!(target_os = "linux") {
+        return ps_column(pid, "time", parse_time_us);
+    }
     let path = format!("/proc/{pid}/stat");
     let stat = fs::read_to_string(&path).map_err(io_error(path))?;
     let after_name = stat.rsplit_once(')').map_or("", |(_, rest)| rest);
@@ -47,10 +54,41 @@ pub fn cpu_us(pid: u32) -> Result<u64, Error> {
 }
 
 /// Returns a process's private memory in bytes. Socket buffers belong to the kernel and are not included.
+/// Systems other than Linux report resident memory instead.
 pub fn private_bytes(pid: u32) -> Result<u64, Error> {
+    if !cfg!(target_os = "linux") {
+        return ps_column(pid, "rss", |kilobytes| Some(kilobytes.parse::<u64>().ok()? * 1024));
+    }
     let path = format!("/proc/{pid}/smaps_rollup");
     let rollup = fs::read_to_string(&path).map_err(io_error(path))?;
     let private = rollup.lines().filter(|line| line.starts_with("Private_Dirty:") || line.starts_with("Private_Clean:"));
     let kilobytes: u64 = private.filter_map(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok()).sum();
     Ok(kilobytes * 1024)
+}
+
+/// Reads a process's attribute on a system without `/proc`.
+fn ps_column<T>(pid: u32, column: &str, parse: fn(&str) -> Option<T>) -> Result<T, Error> {
+    let mut ps = Command::new("ps");
+    ps.args(["-o", &format!("{column}="), "-p", &pid.to_string()]).env("LC_ALL", "C");
+    let output = ps.output().map_err(io_error("ps"))?;
+    let value = parse(String::from_utf8_lossy(&output.stdout).trim());
+    value.ok_or_else(|| io_error(format!("process {pid}"))(io::ErrorKind::NotFound.into()))
+}
+
+/// Parses `[hours:]minutes:seconds[.fraction]`.
+fn parse_time_us(text: &str) -> Option<u64> {
+    let seconds = text.split(':').try_fold(0.0_f64, |total, part| Some(total * 60.0 + part.parse::<f64>().ok()?))?;
+    Some((seconds * 1e6).round() as u64)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cpu_times_of_ps_are_parsed() {
+        assert_eq!(parse_time_us("61:02.03"), Some(3_662_030_000));
+        assert_eq!(parse_time_us("01:01:02"), Some(3_662_000_000));
+        assert_eq!(parse_time_us(""), None);
+    }
 }

@@ -81,6 +81,21 @@ pub(super) fn write_faults(folder: &std::path::Path, scenario: &Scenario, report
     recorder.finish()
 }
 
+#[cfg(target_os = "macos")]
+pub(crate) fn machine() -> Machine {
+    let read = |key: &str| {
+        let output = std::process::Command::new("sysctl").args(["-n", key]).output();
+        output.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned()).unwrap_or_default()
+    };
+    Machine {
+        processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u32),
+        model: read("machdep.cpu.brand_string"),
+        system: format!("macOS {}", read("kern.osproductversion")),
+        memory_bytes: read("hw.memsize").parse().unwrap_or(0),
+    }
+}
+
+#[cfg(not(target_os = "macos"))]
 pub(crate) fn machine() -> Machine {
     let read = |path: &str| std::fs::read_to_string(path).unwrap_or_default();
     let value = |text: &str, key: &str| {

@@ -5,6 +5,10 @@ use std::path::{Path, PathBuf};
 
 /// Returns the minimum of the machine's memory and the limits of the process's cgroups, or `None` if they cannot be read.
 pub fn limit_bytes() -> Option<u64> {
+    if cfg!(target_os = "macos") {
+        let output = std::process::Command::new("/usr/sbin/sysctl").args(["-n", "hw.memsize"]).output().ok()?;
+        return parse_limit(&String::from_utf8_lossy(&output.stdout));
+    }
     let groups = read_to_string("/proc/self/cgroup").unwrap_or_default();
     let cgroup_limits = limit_files(&groups).into_iter().filter_map(|file| parse_limit(&read_to_string(file).ok()?));
     let machine_limit = read_to_string("/proc/meminfo").ok().and_then(|text| parse_total(&text));
@@ -13,6 +17,9 @@ pub fn limit_bytes() -> Option<u64> {
 
 /// Returns the process's resident memory.
 pub fn used_bytes() -> Option<u64> {
+    if !cfg!(target_os = "linux") {
+        return metrics_process::collector::collect().resident_memory_bytes;
+    }
     resident_pages(&read_to_string("/proc/self/statm").ok()?).map(|pages| pages * rustix::param::page_size() as u64)
 }
 

@@ -133,7 +133,10 @@ impl Tables {
 /// Limits this thread and those it spawns to about a third of a normal CPU share. No request waits for them until they are far behind.
 pub fn lower_priority() {
     const NICE: i32 = 5;
-    if let Err(error) = rustix::process::nice(NICE) {
+    // On other systems, the call would lower the priority of the whole process.
+    if cfg!(target_os = "linux")
+        && let Err(error) = rustix::process::nice(NICE)
+    {
         tracing::warn!(%error, "cannot lower the priority of the store's background threads");
     }
 }

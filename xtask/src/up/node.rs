@@ -60,6 +60,12 @@ impl Node {
             .env("HUBBUB_NODE_DRAIN_MS", DRAIN_MS)
             .env("HUBBUB_LISTEN_HTTP", format!("127.0.0.1:{port}"))
             .env("HUBBUB_LISTEN_ADMIN", format!("127.0.0.1:{admin}"));
+        if !cfg!(target_os = "linux") {
+            // Other systems have one loopback address, which all users of `hubbub-bench` then share.
+            command.env("HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST", "100000");
+            command.env("HUBBUB_LIMITS_CONNECTIONS_PER_ADDRESS_MAX", "10000");
+            command.env("HUBBUB_LIMITS_UNAUTHENTICATED_PER_ADDRESS_MAX", "10000");
+        }
         if is_first_start {
             command.env("HUBBUB_LIMITS_USER_EVENTS_BURST", "1000");
         }

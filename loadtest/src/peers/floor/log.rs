@@ -5,8 +5,6 @@ use std::io;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
 
-use rustix::fs::{OFlags, fcntl_setfl};
-
 /// Direct I/O requires this alignment of memory, offsets and lengths.
 const BLOCK_BYTES: usize = 4096;
 const BATCH_BYTES: usize = 1 << 20;
@@ -25,7 +23,8 @@ impl Log {
     pub fn create(path: &Path) -> io::Result<Self> {
         let file = File::create(path)?;
         // A file system without direct I/O uses the page cache.
-        fcntl_setfl(&file, OFlags::DIRECT).ok();
+        #[cfg(target_os = "linux")]
+        rustix::fs::fcntl_setfl(&file, rustix::fs::OFlags::DIRECT).ok();
         let memory = vec![0_u8; BATCH_BYTES + BLOCK_BYTES];
         let start = memory.as_ptr().align_offset(BLOCK_BYTES);
         for offset in (0..FILE_BYTES).step_by(BATCH_BYTES) {

@@ -18,6 +18,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Callers wait for these retries and receive their error. Connecting then starts over.
 const CONNECT_RETRIES: usize = 1;
 /// How long sent data may stay unacknowledged. It detects a host that vanished without closing the connection.
+#[cfg(target_os = "linux")]
 const TCP_USER_TIMEOUT: Duration = Duration::from_secs(5);
 
 pub struct RedisClient {
@@ -107,7 +108,10 @@ fn node(url: &str, password: &str) -> Result<ConnectionInfo, RedisError> {
 }
 
 fn tcp() -> TcpSettings {
-    TcpSettings::default().set_nodelay(true).set_user_timeout(TCP_USER_TIMEOUT)
+    let settings = TcpSettings::default();
+    #[cfg(target_os = "linux")]
+    let settings = settings.set_user_timeout(TCP_USER_TIMEOUT);
+    settings.set_nodelay(true)
 }
 
 fn read_certificates(authority: &Path) -> Result<TlsCertificates, Error> {
