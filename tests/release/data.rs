@@ -56,3 +56,13 @@ async fn a_released_ledger_erases_a_user_who_was_deleted_after_the_backup() {
         fixture.replay(&node, "ledger").await;
     }
 }
+
+/// `web/e2e/api/release-services.test.ts` checks the fixture's other jobs.
+#[tokio::test]
+async fn a_released_job_finishes_erasing_a_tenant() {
+    for release in &RELEASES[3..] {
+        let fixture = Fixture::unpack(release, "jobs");
+        let node = fixture.start().await;
+        fixture.replay(&node, "jobs").await;
+    }
+}

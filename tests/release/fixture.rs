@@ -22,7 +22,7 @@ use self::checks::{Check, Replayer, is_subset, totp};
 
 pub const BINARY: &str = env!("CARGO_BIN_EXE_hubbub");
 /// The directories in `tests/release`, oldest first.
-pub const RELEASES: &[&str] = &["f27fe53", "a2615025", "c6a075ac"];
+pub const RELEASES: &[&str] = &["f27fe53", "a2615025", "c6a075ac", "21e59790"];
 const PASSWORD: &str = "release fixture password";
 
 #[derive(Deserialize)]
@@ -112,7 +112,7 @@ impl Fixture {
             let caller = if is_accused { Some("api-key") } else { check.caller.as_deref() };
             let bearer = caller.map(|caller| bearers[caller].as_str());
             if let Err(error) = replayer.replay(check, bearer).await {
-                panic!("{}: {error}\n{}", self.archive.display(), self.log());
+                panic!("{}: {error}\n{}", self.archive.display(), node.log_tail());
             }
         }
     }

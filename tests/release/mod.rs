@@ -6,3 +6,4 @@ mod interface;
 mod layers;
 mod openapi;
 mod repair;
+mod shared_store;

@@ -4,9 +4,10 @@ import argparse
 import tempfile
 from pathlib import Path
 
-from recorder import data, interface, ledger, load
+from recorder import cluster, data, halt, interface, jobs, ledger, load
 
-PARTS = ["interface", "embedded", "encrypted", "cql", "ledger", "load"]
+SCENARIOS = {"ledger": ledger.record, "jobs": jobs.record, "halted": halt.record, "cluster": cluster.record}
+PARTS = ["interface", "embedded", "encrypted", "cql", *SCENARIOS, "load"]
 
 
 def main() -> None:
@@ -25,8 +26,8 @@ def main() -> None:
         with tempfile.TemporaryDirectory() as work:
             if part == "interface":
                 interface.record(binary, bench, source, output)
-            elif part == "ledger":
-                ledger.record(binary, output, Path(work))
+            elif part in SCENARIOS:
+                SCENARIOS[part](binary, output, Path(work))
             elif part == "load":
                 load.record(binary, bench, output, Path(work))
             else:

@@ -65,11 +65,19 @@ def add_notifications(s: Session, mocks: Mocks) -> None:
     s.create("renamed", "group", "watched", ["ben"])
     s.call("renamed", "PATCH", f"/v1/notifications/rooms/{s.rooms['watched']}", {"level": "all"})
     s.call("ada", "PUT", "/v1/push/attention", {"active": True})
-    mocks.smtp.texts.clear()
-    s.call("ben", "PUT", "/v1/email", {"address": "ben@example.org", "proof": {"password": PASSWORD}})
-    link = wait_for("the verification e-mail", lambda: re.findall(r"https://\S+", "".join(mocks.smtp.texts)))[0]
-    s.call(None, "POST", "/v1/email/verify", {"code": re.split("[#=/]", link)[-1]})
+    verify_address(s, mocks, "ben")
     s.post("ada", s.room("general"), f"<@{s.users['ben']}> the launch is near")
+
+
+def request_address(s: Session, name: str) -> None:
+    s.call(name, "PUT", "/v1/email", {"address": f"{name}@example.org", "proof": {"password": PASSWORD}})
+
+
+def verify_address(s: Session, mocks: Mocks, name: str) -> None:
+    mocks.smtp.texts.clear()
+    request_address(s, name)
+    code = wait_for("the verification e-mail", lambda: re.findall(r"verify#(\S+)", "".join(mocks.smtp.texts)))[0]
+    s.call(None, "POST", "/v1/email/verify", {"code": code})
 
 
 def check(s: Session, c: Checks) -> None:

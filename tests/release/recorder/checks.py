@@ -45,10 +45,13 @@ class Checks:
         actual, raw = self.session.send(caller, method, path, body)
         response = stable(decode(raw), VOLATILE.union(omit))
         if status >= 400:
-            response = {key: value for key, value in response.items() if key == "code"}
+            response = {key: value for key, value in response.items() if key in ("code", "reason")}
         if actual != status or contains not in json.dumps(response, ensure_ascii=False):
             raise AssertionError(f"{method} {path}: expected {status} with {contains!r}, got {actual} {raw!r}")
         self.recorded.append({"caller": caller, "method": method, "path": path, "body": body, "status": status, "response": response})
+
+    def forbidden(self, caller: str | None, method: str, path: str, body: object, reason: str = "forbidden") -> None:
+        self.request(caller, method, path, body, reason, status=403)
 
     def download(self, caller: str, path: str, pointer: str, starts_with: bytes) -> None:
         """Follows the signed link at the JSON pointer in the response, and records the hash of the file."""

@@ -2,6 +2,7 @@
 
 import re
 import struct
+from collections.abc import Iterator
 from pathlib import Path
 
 from .session import LEVEL, Session
@@ -18,20 +19,24 @@ END_OF_ROWS = b"\xff" * 4
 TOMBSTONE_OFFSET = 4
 
 
-def used_tables(backup: Path) -> set[int]:
-    """Returns the numbers of the tables with a live row. `store/src/embedded/backup.rs` defines the format."""
-    used = set()
+def live_rows(backup: Path) -> Iterator[tuple[bytes, bytes]]:
+    """Yields keys, which start with their table's number, and values. `store/src/embedded/backup.rs` defines the format."""
     with (backup / "records").open("rb") as rows:
         while (length := rows.read(4)) != END_OF_ROWS:
             key, value = map(rows.read, struct.unpack(">II", length + rows.read(4)))
             if not value[TOMBSTONE_OFFSET]:
-                used.add(key[0])
-    return used
+                yield key, value
+
+
+def require_rows(backup: Path, *texts: str) -> None:
+    """Each text must occur in the key or the value of an unencrypted row."""
+    rows = b"".join(key + value for key, value in live_rows(backup))
+    require("rows", set(texts), {text for text in texts if text.encode() in rows}, {})
 
 
 def require_all_tables(source: Path, backup: Path) -> None:
     tables = re.findall(r'^ +(\w+) = (\d+), \w+, "', (source / "schema/src/record/mod.rs").read_text(), re.MULTILINE)
-    used = used_tables(backup)
+    used = {key[0] for key, _ in live_rows(backup)}
     require("tables", {name for name, _ in tables}, {name for name, number in tables if int(number) in used}, UNUSED_TABLES)
 
 

@@ -3,12 +3,32 @@
 import base64
 import gzip
 import json
+import shutil
 import socket
 import subprocess
+from collections.abc import Iterator
+from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
-from . import accounts, applications, browser, chat, content, coverage, imports, integrations, moderation, personal, privacy, tenants
+from . import (
+    accounts,
+    applications,
+    browser,
+    chat,
+    content,
+    coverage,
+    imports,
+    integrations,
+    moderation,
+    offboarding,
+    personal,
+    privacy,
+    push,
+    recovery,
+    room_types,
+    tenants,
+)
 from .checks import Checks
 from .cql import KEYSPACE, dump_keyspace
 from .mocks import Mocks
@@ -25,7 +45,7 @@ ENVIRONMENT = {
     "HUBBUB_STORE_SCRUB_INTERVAL_S": "0",
 }
 ENCRYPTION = {"HUBBUB_ENCRYPTION_KEY": base64.b64encode(b"the key of the release fixtures.").decode()}
-RECORDING = {"HUBBUB_LIMITS_USER_EVENTS_BURST": "1000", "HUBBUB_STORE_BALLAST_BYTES": "0"}
+RECORDING = {"HUBBUB_LIMITS_USER_EVENTS_BURST": "1000", "HUBBUB_AUTH_SIGNUPS_PER_ADDRESS_BURST": "1000", "HUBBUB_STORE_BALLAST_BYTES": "0"}
 
 
 def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cassandra: str) -> None:
@@ -80,6 +100,11 @@ def populate(node: Node, s: Session, mocks: Mocks) -> None:
         tenants.populate(s)
         imports.populate(s)
         browser.populate(s, node.directory / "browser.json")
+    with node.serve(mocks.environment | mocks.sign_on | push.configure(node.directory, mocks), crash=False) as s.url:
+        room_types.populate(s)
+        offboarding.populate(s)
+        recovery.populate(s, mocks)
+        push.populate(s)
         personal.populate(s)
 
 
@@ -98,6 +123,8 @@ def observe(s: Session) -> dict[str, Any]:
     # The first two wait for their pending jobs, which change the room list.
     for feature in [privacy, personal, chat, accounts, content, moderation, browser, applications, imports, integrations, tenants]:
         feature.check(s, checks)
+    for feature in [room_types, offboarding, recovery, push]:
+        feature.check(s, checks)
     return {
         "users": s.users,
         "rooms": s.rooms,
@@ -105,9 +132,35 @@ def observe(s: Session) -> dict[str, Any]:
         "api_keys": {name: secret for name, secret in s.bearers.items() if name not in s.users},
         "totp_secrets": {"tess": s.saved["totp"]},
         "webhook": s.saved["webhook"],
+        "push_tokens": push.TOKENS,
         "responses": responses,
         "checks": {"features": checks.recorded},
     }
+
+
+def write_manifest(work: Path, s: Session, checks: dict[str, Checks], environment: dict[str, str]) -> None:
+    """Writes the manifest of a small data set. `checks` is by scenario."""
+    manifest = {
+        "users": s.users,
+        "rooms": s.rooms,
+        "refresh": s.saved["refresh"],
+        "api_keys": {name: secret for name, secret in s.bearers.items() if name not in s.users},
+        "environment": environment,
+        "responses": {},
+        "checks": {scenario: each.recorded for scenario, each in checks.items()},
+    }
+    (work / "manifest.json").write_text(json.dumps(manifest, indent=1, ensure_ascii=False))
+
+
+@contextmanager
+def preserving(*directories: Path) -> Iterator[None]:
+    """Undoes the changes to the directories, so that a fixture holds the state from before its responses were recorded."""
+    for directory in directories:
+        subprocess.run(["cp", "-a", directory, directory.with_suffix(".saved")], check=True)
+    yield
+    for directory in directories:
+        shutil.rmtree(directory)
+        directory.with_suffix(".saved").rename(directory)
 
 
 def pack(work: Path, archive: Path, *members: str) -> None:

@@ -33,7 +33,8 @@ def list_commands(binary: Path, *command: str) -> Iterator[str]:
     text = run(binary, *command, "-h")
     flags = [flag for pair in re.findall(r"^ {2,6}(?:(-\w), )?(--[\w-]+)", text, re.MULTILINE) for flag in pair if flag]
     yield f"{' '.join(command)}: {' '.join(flags)}\n"
-    for name in re.findall(r"^  ([\w-]+)", text.partition("Commands:\n")[2].partition("\n\n")[0], re.MULTILINE):
+    sections = re.findall(r"^(?:Commands|Benchmarks).*:\n((?:.+\n)+)", text, re.MULTILINE)
+    for name in re.findall(r"^  ([\w-]+)", "".join(sections), re.MULTILINE):
         if name != "help":
             yield from list_commands(binary, *command, name)
 
@@ -53,6 +54,8 @@ def list_kotlin_declarations(source: Path) -> Iterator[str]:
 def list_exports(package: Path, specifier: str, root_prefix: str) -> Iterator[str]:
     """Yields statements that re-export every export of every entry point. Prefixes keep the names apart."""
     for entry, file in json.loads((package / "package.json").read_text())["exports"].items():
+        if file.endswith(".css"):
+            continue
         prefix = f"{entry[2:]}_" if entry != "." else root_prefix
         yield "\nexport {\n"
         for name, is_type in sorted(exports_of(package / file).items()):

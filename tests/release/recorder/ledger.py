@@ -4,12 +4,11 @@ The backup predates every erasure. Otherwise the erasure queue would have a curs
 time since the recording before it serves, which would slow the test down more every year.
 """
 
-import json
 from pathlib import Path
 
 from . import privacy
 from .checks import Checks
-from .data import RECORDING, pack
+from .data import RECORDING, pack, write_manifest
 from .node import Node
 from .session import Session
 
@@ -19,13 +18,12 @@ def record(binary: Path, output: Path, work: Path) -> None:
     checks = Checks(s)
     with node.serve({}, crash=False) as s.url:
         s.sign_up("ada")
-        refresh = s.sign_up("ben")["refresh"]
+        s.saved["refresh"] = s.sign_up("ben")["refresh"]
         privacy.add_users_to_erase(s)
         node.run("backup", "backup")
         privacy.erase(s, "eve")
         privacy.check_erased(s, checks, "eve")
         privacy.check_not_erased(s, checks, "zed")
-    manifest = {"users": s.users, "rooms": s.rooms, "refresh": refresh, "responses": {}, "checks": {"ledger": checks.recorded}}
-    (work / "manifest.json").write_text(json.dumps(manifest, indent=1, ensure_ascii=False))
+    write_manifest(work, s, {"ledger": checks}, {})
     (work / "data/erasures.jsonl").rename(work / "erasures.jsonl")
     pack(work, output / "ledger.tar.gz", "backup", "erasures.jsonl")

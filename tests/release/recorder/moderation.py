@@ -20,6 +20,7 @@ def populate(s: Session) -> None:
     s.call("ada", "PUT", f"{scope}/sanctions/{s.users['rex']}", {"kind": "ban", "reason": "Repeated spam"})
     s.call("ada", "PUT", f"/v1/moderation/server/sanctions/{s.users['tim']}", {"kind": "timeout", "seconds": 3_600})
     s.call("ada", "PUT", f"{room}/posting", {"slow_mode_seconds": 30})
+    s.saved["profile report"] = s.call("ben", "POST", f"/v1/users/{s.users['tim']}/report", {"category": "inappropriate"})["id"]
     s.call("ben", "PUT", f"/v1/me/blocks/{s.users['rex']}")
 
 
@@ -32,6 +33,7 @@ def check(s: Session, c: Checks) -> None:
     c.get("ada", f"/v1/reports?scope={s.rooms['acme']}", s.saved["open report"])
     c.get("ada", f"/v1/reports?scope={s.rooms['acme']}&resolved=true", s.saved["resolved report"])
     c.get("ada", f"/v1/reports/{s.saved['open report']}", "spam that is open")
+    c.get("ada", f"/v1/reports/{s.saved['profile report']}", s.users["tim"])
     c.get("ben", f"{room}/posting", "30")
     c.get("ben", f"{room}/messages", "please flag this")
     c.get("ben", "/v1/me/blocks", s.users["rex"])

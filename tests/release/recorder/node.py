@@ -25,11 +25,25 @@ class Node:
     @contextmanager
     def serve(self, extra: dict[str, str], *, crash: bool) -> Iterator[str]:
         """Yields the node's URL. The node ends with SIGKILL if `crash` is set."""
-        log, listen = self.directory / "log", {"HUBBUB_LISTEN_HTTP": "127.0.0.1:0", "HUBBUB_LISTEN_ADMIN": "127.0.0.1:0"}
+        with self.spawn(["serve"], extra, crash=crash):
+            yield self.wait_for_url()
+
+    def log(self) -> str:
+        return (self.directory / "log").read_text()
+
+    def wait_for_url(self) -> str:
+        return str(wait_for("the node to start", lambda: re.findall(r'"address":"(http://[^"]+)"', self.log()))[0])
+
+    @contextmanager
+    def spawn(self, arguments: list[str], extra: dict[str, str], *, crash: bool) -> Iterator[subprocess.Popen[bytes]]:
+        """Runs a command in the background, without waiting until it is ready."""
+        self.directory.mkdir(exist_ok=True)
+        log = self.directory / "log"
+        listen = {"HUBBUB_LISTEN_HTTP": "127.0.0.1:0", "HUBBUB_LISTEN_ADMIN": "127.0.0.1:0"}
         env = os.environ | self.environment | listen | extra
-        with log.open("w") as stderr, subprocess.Popen([self.binary, "serve"], cwd=self.directory, env=env, stderr=stderr) as process:
+        with log.open("w") as stderr, subprocess.Popen([self.binary, *arguments], cwd=self.directory, env=env, stderr=stderr) as process:
             try:
-                yield wait_for("the node to start", lambda: re.findall(r'"address":"(http://[^"]+)"', log.read_text()))[0]
+                yield process
             except BaseException:
                 print(log.read_text()[-3_000:])
                 raise

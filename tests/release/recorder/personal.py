@@ -33,6 +33,9 @@ def populate(s: Session) -> None:
     s.sign_up("stranger")
     s.call("ada", "PATCH", "/v1/admin/settings", {"message_requests": True, "signup": "invite"})
     s.saved["request"] = s.call("stranger", "POST", "/v1/rooms", {"kind": "direct", "members": [s.users["olga"]]})["room"]
+    unwanted = s.call("stranger", "POST", "/v1/rooms", {"kind": "direct", "members": [s.users["cleo"]]})["room"]
+    s.post("stranger", f"/v1/rooms/{unwanted}", "an unwanted offer")
+    s.saved["request report"] = s.call("cleo", "POST", f"/v1/me/requests/{unwanted}/report", {"category": "spam"})["id"]
 
 
 def leave_pending_jobs(s: Session) -> None:
@@ -52,4 +55,5 @@ def check(s: Session, c: Checks) -> None:
     c.get("ben", f"{room}/forwards/{s.saved['forward']}", "thread root")
     c.request("olga", "POST", "/v1/groups", {"members": [s.users["ada"], s.users["cleo"]]}, s.saved["unnamed group"])
     c.get("ada", "/v1/admin/settings", '"message_requests": true')
+    c.get("ada", f"/v1/reports/{s.saved['request report']}", s.users["stranger"])
     c.get("olga", "/v1/me/requests", s.saved["request"])

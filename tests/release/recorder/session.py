@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 PASSWORD = "release fixture password"
 # The protocol level of the release. Below it, history shows newer event kinds as erased.
-LEVEL = 4
+LEVEL = 5
 T = TypeVar("T")
 
 

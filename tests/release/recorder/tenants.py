@@ -20,6 +20,8 @@ def populate(s: Session) -> None:
     room = s.call(KEY, "POST", "/v1/server/rooms", {"external_id": "order-1", "members": [s.users["tenant user"]]})["id"]
     s.call(KEY, "POST", "/v1/server/messages", {"room": room, "user": s.users["tenant user"], "text": "inside the tenant"})
     s.saved["tenant room"] = room
+    s.users["outsider"] = s.call(KEY, "POST", "/v1/server/users", {"external_id": "outsider", "workspace_member": False})["id"]
+    s.call("api-key", "PATCH", f"/v1/rooms/{workspace['id']}/retention", {"max_age_s": privacy.CENTURY_S})
     s.call(KEY, "PUT", f"/v1/moderation/{workspace['id']}/sanctions/{s.users['troll']}", {"kind": "ban", "reason": "Trolling"})
     privacy.erase(s, "troll")
 
@@ -33,4 +35,7 @@ def check(s: Session, c: Checks) -> None:
     c.request(KEY, "GET", f"/v1/server/rooms/{s.rooms['order']}", None, "not_found", status=404)
     # The identity returns as a new account, which is banned and so does not join the workspace.
     c.request(KEY, "POST", "/v1/server/users", {"external_id": "troll"}, '"created": true', omit=("id", "name", "display"))
-    c.get(KEY, f"/v1/server/rooms/{s.saved['tenant']}/members", s.users["tenant user"])
+    # An upsert keeps a customer outside the workspace.
+    c.request(KEY, "POST", "/v1/server/users", {"external_id": "outsider"}, s.users["outsider"])
+    c.get(KEY, f"/v1/server/rooms/{s.saved['tenant']}/members", s.users["tenant user"], lacks=s.users["outsider"])
+    c.get("api-key", f"/v1/rooms/{s.saved['tenant room']}/retention", str(privacy.CENTURY_S))

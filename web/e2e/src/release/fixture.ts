@@ -15,9 +15,11 @@ export const RELEASES: string[] = readdirSync(FIXTURES).filter(
 
 export interface Manifest {
   users: Record<'ada' | 'ben' | 'customer', string>;
-  rooms: Record<'acme' | 'secret' | 'cached' | 'group' | 'order', string>;
+  rooms: Record<'acme' | 'secret' | 'cached' | 'group' | 'order' | 'pushed', string>;
   environment: Record<string, string>;
   api_keys: Record<'api-key', string>;
+  /** Like the room `pushed`, from 0.4.0 on. */
+  push_tokens: Record<'fcm' | 'apns', string>;
   webhook: { id: string; secret: string };
 }
 

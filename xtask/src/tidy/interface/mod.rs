@@ -30,7 +30,7 @@ use anyhow::{Context, Result};
 use self::entry::{Entry, Interface};
 use super::Finding;
 
-const RELEASE: &str = "tests/release/c6a075ac/rust-api.txt";
+const RELEASE: &str = "tests/release/21e59790/rust-api.txt";
 /// The name and directory of each released crate. Other crates count only as far as these expose them.
 const CRATES: &[(&str, &str)] = &[
     ("actors", "actors"),

@@ -1,0 +1,87 @@
+// Released data whose effect shows only with another service: a mail server, a push provider, libvips or a proxy.
+
+import { randomUUID } from 'node:crypto';
+import { existsSync } from 'node:fs';
+import { messageOf, type Page } from '@hubbub/sdk';
+import { describe, expect, onTestFinished, test } from 'vitest';
+import { logIn } from '../src/identity/http';
+import { MobilePush, type Phone } from '../src/mobile-push';
+import type { HubbubNode } from '../src/node';
+import { until } from '../src/notified';
+import { fixturePath, PASSWORD, RELEASES, startOn, type Manifest } from '../src/release/fixture';
+import { needs } from '../src/tools';
+import { Actor, anonymous } from './support/actor';
+import { Mailbox } from './support/mailbox';
+
+async function signIn(node: HubbubNode, name: string): Promise<Actor> {
+  const { access } = await logIn(node.url, { name, password: PASSWORD });
+  return new Actor(node.url, { access });
+}
+
+async function startMailbox(): Promise<Mailbox> {
+  const mailbox = await Mailbox.start();
+  onTestFinished(() => mailbox.stop());
+  return mailbox;
+}
+
+describe.each(RELEASES.filter((release) => existsSync(fixturePath(release, 'jobs.tar.gz'))))('release %s', (release) => {
+  async function start(archive: string, env: Record<string, string> = {}): Promise<[HubbubNode, Manifest]> {
+    const [node, manifest] = await startOn(release, archive, env);
+    onTestFinished(() => node.stop());
+    return [node, manifest];
+  }
+
+  test('FCM and APNs tokens still receive pushes', async () => {
+    needs('openssl');
+    const service = new MobilePush();
+    onTestFinished(() => service.stop());
+    const [node, { push_tokens, rooms }] = await start('embedded', await service.start());
+    const phones = [push_tokens.fcm, push_tokens.apns].map((token) => {
+      const phone: Phone = { payloads: [], attempts: [], refusals: [] };
+      service.phones.set(token, phone);
+      return phone;
+    });
+    const ben = await signIn(node, 'ben');
+    await ben.post(rooms.pushed, 'after the upgrade');
+    for (const phone of phones) await until(() => expect(JSON.stringify(phone.payloads)).toContain('after the upgrade'));
+  });
+
+  test('a suspended address gets no reset link', async () => {
+    const mailbox = await startMailbox();
+    const [node] = await start('embedded', mailbox.env);
+    for (const account of ['vera', 'ben']) await anonymous(node.url).ask('POST /email/password-reset', { account });
+    await until(() => expect(mailbox.code('ben@example.org', 'reset')).toBeDefined());
+    expect(mailbox.code('vera@example.org', 'reset')).toBeUndefined();
+  });
+
+  test('a pending security notice is sent, and no queued e-mail fails', async () => {
+    const mailbox = await startMailbox();
+    const [node] = await start('jobs', mailbox.env);
+    // The recorded e-mails expire unsent. The notice and the invitation follow them in the two queues, so they have run by then.
+    const ada = await signIn(node, 'ada');
+    await ada.ask('POST /admin/import-invitations', { send: true });
+    await until(() => expect(mailbox.textFor('olga@example.org')).toContain('An administrator reset the password'));
+    await until(() => expect(mailbox.code('milton@example.org', 'reset')).toBeDefined());
+    const metrics = await (await fetch(`${node.admin}/metrics`)).text();
+    for (const queue of ['urgent_mail', 'bulk_mail']) expect(metrics).toContain(`hubbub_jobs_failures_total{queue="${queue}"} 0`);
+  });
+
+  test('a photo whose conversion failed gets its preview', async () => {
+    needs('vips');
+    const [node, { rooms }] = await start('jobs');
+    const ben = await signIn(node, 'ben');
+    const { events } = await ben.ask<Page>(`GET /rooms/${rooms.group}/messages`);
+    const [photo] = events.flatMap((event) => messageOf(event)?.attachments ?? []);
+    const converted = { attachment: { content_type: 'image/tiff', width: 48 }, preview_url: expect.any(String) };
+    await until(async () => expect(await ben.files.info(photo!.id)).toMatchObject(converted));
+  });
+
+  test('an installation that an issuer set up still refuses sign-up through a proxy', async () => {
+    const [node] = await start('jobs');
+    const body = JSON.stringify({ name: 'newcomer', display: 'Newcomer', password: PASSWORD, device: randomUUID() });
+    const signUp = (headers: Record<string, string>): Promise<Response> =>
+      fetch(`${node.url}/v1/auth/signup`, { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } });
+    expect((await signUp({ 'x-forwarded-for': '192.0.2.1' })).status).toBe(403);
+    expect((await signUp({})).ok).toBe(true);
+  });
+});
