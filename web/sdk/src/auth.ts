@@ -29,6 +29,8 @@ export class Auth {
   readonly recentSignIn = new RecentSignIn();
   /** Can answer a request instead of `ask`. `ReadBatcher` sets it. */
   intercept?: (path: string, asking?: Asking) => Promise<unknown> | undefined;
+  /** Called when `logOut` or `revoke` begins. `HubbubProvider` sets it, to erase unsent text. */
+  onSignOut?: () => void;
   /** When the access token expires, in Unix milliseconds by the local clock. */
   expiresAt = 0;
   private refreshing: Promise<Tokens> | null = null;
@@ -85,6 +87,7 @@ export class Auth {
 
   /** Like `logOut`, but rejects if the server could not be reached. The login is then still valid, and the caller must try again. */
   async revoke(): Promise<void> {
+    this.onSignOut?.();
     const access = this.tokens?.access ?? null;
     const refresh = this.options.keep?.load();
     this.tokens = null;

@@ -14,7 +14,7 @@ import { NIL, uuidv7 } from './ids';
 import type { Link } from './link';
 import { EMPTY_LOG, marksOf } from './log';
 import { spellingsOf } from './marks';
-import { MemoryOutbox, Outbox, type Entry, type OutboxStore } from './outbox';
+import { MemoryOutbox, Outbox, type Entry, type OutboxOptions, type OutboxStore } from './outbox';
 import { presenceRequests, type PresenceRequests } from './presence';
 import { readMarkers, type ReadMarkers } from './read-markers';
 import { reads } from './rest';
@@ -78,6 +78,8 @@ export class Client extends Emitter<ClientEvents> {
   private readyAt = 0;
   private readonly confirmations = confirmations();
   private readonly ownsStore: boolean;
+  private readonly outboxOptions: OutboxOptions;
+  private storeKind: 'memory' | 'application' | 'browser';
   private encryptor: Encryptor | null = null;
   private shown?: RoomId[];
   private releaseShown?: () => void;
@@ -111,12 +113,14 @@ export class Client extends Emitter<ClientEvents> {
         return 'state_hash' in answer ? answer.state_hash.hash : '';
       },
     });
-    this.outbox = new Outbox({
+    this.storeKind = options.outbox ? 'application' : 'memory';
+    this.outboxOptions = {
       store: options.outbox ?? new MemoryOutbox(),
       send: (order, act, encrypt) => this.submit(order, act, encrypt),
       isEncrypted: (room) => this.rooms.encrypted.has(room),
       headOf: (room) => this.headOf(room),
-    });
+    };
+    this.outbox = new Outbox(this.outboxOptions);
     // What was missed may come as a page: an event with our cmid is the answer there too.
     this.rooms.on('page', (page) => this.confirmPage(page));
     const onError = (error: Error): void => this.emit('error', error);
@@ -156,6 +160,16 @@ export class Client extends Emitter<ClientEvents> {
   start(): void {
     if (this.ownsStore) void this.outbox.reload().catch((error: Error) => this.emit('error', error)).then(() => this.outbox.holdByDefault());
     this.connection.start();
+  }
+
+  /** Moves the outbox to a store that every tab reloads and sends when it connects. Returns false if the outbox already has a store. */
+  persistOutbox(store: OutboxStore): boolean {
+    if (this.storeKind !== 'memory') return false;
+    this.storeKind = 'browser';
+    this.outboxOptions.store = store;
+    for (const entry of this.outbox.entries) if (entry.state !== 'acked') void store.put(entry);
+    if (this.connection.state === 'open') void this.outbox.reload();
+    return true;
   }
 
   /** Disconnects. Positions and unsent messages are kept for the next `start`. */
@@ -331,11 +345,14 @@ export class Client extends Emitter<ClientEvents> {
     // A listener may have stopped the client.
     if (this.connection.state !== 'open') this.rooms.pause();
     // Only now are the heads known that a queued message needs for `after`.
-    this.outbox.setOnline(this.connection.state === 'open');
+    const resume = (): void => this.outbox.setOnline(this.connection.state === 'open');
+    if (this.storeKind !== 'browser') resume();
     this.presenceRequests.onReady(ready);
     if (this.shown) this.show(this.shown);
     this.markers.onReady(ready);
     this.emit('ready', ready);
+    // Another tab may have sent an entry meanwhile. Only its stored `after` lets the server recognise a repeat.
+    if (this.storeKind === 'browser') void this.outbox.reload().then(resume, resume);
     for (const gap of gapsOf(this.notResumed.splice(0), ready)) this.emit('said', { gap });
   }
 

@@ -71,6 +71,7 @@ export class FakeServer {
   level = 4;
   readonly rooms = new Map<string, { events: Event[]; role: Role | null }>();
   readonly requests: Record<string, Request>[] = [];
+  readonly drafts = new Map<string, string>();
   sockets: FakeSocket[] = [];
   /** Returns a close code to refuse the token. */
   checkToken: (token: string) => number | undefined = () => undefined;
@@ -153,6 +154,7 @@ export class FakeServer {
     const code = this.refuse(name, request) ?? (room && name !== 'rpc' && !this.rooms.get(room)?.role ? 'not_found' : undefined);
     if (code) socket.push({ error: { id, code, message: code } });
     else if (name === 'post') this.onPost(socket, request);
+    else if (name === 'draft') this.onDraft(socket, request);
     else if (name === 'subscribe') this.onSubscribe(socket, request);
     else if (name === 'rpc')
       socket.push({ rpc: { id, data: JSON.stringify({ token: `resume-${this.all('rpc').length}`, expires_in_s: 540 }) } });
@@ -165,8 +167,14 @@ export class FakeServer {
     }
   }
 
-  private onPost(socket: FakeSocket, { id, room, cmid, text }: Request): void {
-    const known = this.eventsOf(room).find((event) => event.cmid === cmid);
+  private onDraft(socket: FakeSocket, { id, room, text }: Request): void {
+    this.drafts.set(room, text);
+    socket.push({ ok: { id } });
+    for (const other of this.sockets) if (other !== socket && other.subscribed) other.push({ draft: { room, text } });
+  }
+
+  private onPost(socket: FakeSocket, { id, room, cmid, text, after = 0 }: Request): void {
+    const known = this.eventsOf(room).find((event) => event.seq > after && event.cmid === cmid);
     const event = known ?? this.append(room, { message: { text } }, ME, cmid);
     socket.push({ ok: { id, seq: event.seq } });
     if (!known) this.broadcast(room, { event });
@@ -195,6 +203,7 @@ export class FakeServer {
   private stateOf(room: string): RoomState {
     const { events, role } = this.rooms.get(room)!;
     const { seq: head, ordinal, at } = events[events.length - 1]!;
-    return { room, kind: 'group', settings: {}, role: role!, head, ordinal, at, read_seq: 0, read_ordinal: 0, members: 2 };
+    const draft = this.drafts.get(room);
+    return { room, kind: 'group', settings: {}, role: role!, head, ordinal, at, read_seq: 0, read_ordinal: 0, members: 2, draft };
   }
 }

@@ -1,6 +1,6 @@
 // `useInbox`, and the unread counts of the other hooks.
 
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { SYSTEM_USER, type InboxPage } from '../src';
 import { useInbox, useUnreadCount } from '../src/react';
 import { ANN, FakeServer, ME, OTHER_ROOM, renderHook, step } from './react-harness';
@@ -49,6 +49,32 @@ test('the inbox loads further pages, and an event moves its room to the top', as
   expect(listed()[0]).toEqual([ROOM, 1]);
   await step(() => server.client.read(ROOM, 2, 1));
   expect(listed()[0]).toEqual([ROOM, 0]);
+});
+
+test('events update a listed row without a request, unless only the server knows the result', async () => {
+  const server = inboxServer();
+  vi.spyOn(server.client.rest, 'profiles').mockResolvedValue([{ id: ANN, name: 'ann', display: 'Ann', admin: false, status: 'online' }]);
+  const inbox = await renderHook(server.client, () => useInbox());
+  await step(undefined, 3_000);
+  server.fetch.mockClear();
+  for (let n = 0; n < 15; n++) await step(() => server.publish(hello), 1_000);
+  await step(() => server.publish({ edit: { target: 16, text: 'edited' } }));
+  await step(() => server.publish({ delete: { target: 2 } }), 2_000);
+  const last_message = { seq: 16, text: 'edited', author: { display: 'Ann' } };
+  expect(inbox.current.rooms).toMatchObject([{ room: ROOM, head: 18, unread: 14, last_message }, { room: OTHER_ROOM }]);
+  expect(server.fetch).not.toHaveBeenCalled();
+  await step(() => server.publish({ delete: { target: 16 } }), 2_000);
+  expect(server.fetch).toHaveBeenCalledOnce();
+});
+
+test('a response does not undo a message that overtook it', async () => {
+  const server = inboxServer();
+  const inbox = await renderHook(server.client, () => useInbox());
+  await step(undefined, 3_000);
+  const serve = server.fetch.getMockImplementation()!;
+  server.fetch.mockImplementationOnce((url) => serve(url).finally(() => server.publish(hello)));
+  await step(() => server.publish({ settings: {} }, { room: OTHER_ROOM }), 3_000);
+  expect(inbox.current.rooms[0]).toMatchObject({ room: ROOM, last_message: { text: 'hello' } });
 });
 
 test("a change of a room's data reloads the pages down to that room, also after a missed signal", async () => {

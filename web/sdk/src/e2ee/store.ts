@@ -1,13 +1,8 @@
 // The state that we keep beside the library's own key store: in IndexedDB, or in memory.
 
-const TABLE = 'state';
+import { committed, completed } from '../indexed-db';
 
-function completed<T>(request: IDBRequest<T>): Promise<T> {
-  return new Promise((resolve, reject) => {
-    request.onsuccess = () => resolve(request.result);
-    request.onerror = () => reject(request.error);
-  });
-}
+const TABLE = 'state';
 
 export class StateStore {
   private readonly memory = new Map<string, unknown>();
@@ -40,10 +35,8 @@ export class StateStore {
     const after = change(before);
     if (after === before) return after;
     table.put(after, key);
-    return new Promise((resolve, reject) => {
-      table.transaction.oncomplete = () => resolve(after);
-      table.transaction.onabort = () => reject(table.transaction.error);
-    });
+    await committed(table.transaction);
+    return after;
   }
 
   close(): void {

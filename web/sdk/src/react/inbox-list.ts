@@ -1,12 +1,16 @@
-// The pages of an inbox that one component has loaded. Events reload the first page, because they move their room to the top.
-// Other changes leave a room in its place, so they reload the pages down to there.
+// The pages of an inbox that one component has loaded. An event updates its room's row, or else reloads the first page, to which it moves
+// the room. Other changes leave a room in its place, so they reload the pages down to there.
 
 import { backoff } from '../backoff';
 import type { Client } from '../client';
 import type { RequestError } from '../codes';
+import { SYSTEM_USER } from '../events';
 import { InboxApi, watchInbox, type InboxFilter } from '../inbox';
-import type { InboxPage, InboxRoom, RoomId, RoomState } from '../types';
+import type { Event, InboxPage, InboxRoom, RoomId, RoomState } from '../types';
 import { unreadCount } from '../unread-tracker';
+import { applyToRow } from './inbox-row';
+import { ProfileStore } from './profiles';
+import { storeOf } from './provider';
 import { coalesce, RENDER_INTERVAL_MS } from './scheduling';
 import { reuse } from './snapshots';
 
@@ -51,6 +55,8 @@ export class InboxList {
   private oldestChange?: Position;
   /** Requests run one at a time, so that each continues from the previous one's result. */
   private queue = Promise.resolve();
+  /** Events that arrive during a request wait for its response, which may be older than they are. */
+  private deferred?: Event[];
   private isReloadQueued = false;
   private listener?: () => void;
   private retryTimer?: ReturnType<typeof setTimeout>;
@@ -84,11 +90,13 @@ export class InboxList {
         this.scheduleReload();
       }),
       client.on('said', (frame) => {
-        const moved = 'event' in frame ? frame.event : 'room' in frame ? frame.room : 'behind' in frame ? frame.behind : undefined;
-        if (!moved) return;
-        this.touched.add(moved.room);
-        this.scheduleReload();
+        if ('event' in frame) this.onEvent(frame.event);
+        else if ('room' in frame) this.reloadFor(frame.room.room);
+        else if ('behind' in frame) this.reloadFor(frame.behind.room);
+        else if ('signal' in frame && frame.signal.user === SYSTEM_USER && frame.signal.kind === 'profile')
+          this.onProfile(frame.signal.data);
       }),
+      storeOf(client, ProfileStore).profiles.on('fetched', this.scheduleRender),
       client.rooms.on('change', (room) => {
         this.scheduleRender();
         // Marking a room as unread is no event. The delay lets the mark reach the server.
@@ -106,6 +114,28 @@ export class InboxList {
       for (const remove of listeners) remove();
     };
   };
+
+  private onEvent(event: Event): void {
+    if (this.deferred) return void this.deferred.push(event);
+    const row = this.page?.rooms.find(({ room }) => room === event.room);
+    // A message takes its room out of the hidden ones.
+    const next = row && !this.filter.hidden && applyToRow(row, event);
+    if (!next || !this.page) return this.reloadFor(event.room);
+    const rooms = this.page.rooms.map((each) => (each === row ? next : each));
+    this.page = { ...this.page, rooms: rooms.sort((a, b) => (isOlder(a, b) ? 1 : -1)) };
+    this.scheduleRender();
+  }
+
+  private onProfile(user: string): void {
+    const rows = this.page?.rooms.filter(({ participants }) => participants.some((each) => each.user === user)) ?? [];
+    for (const { room } of rows) this.markChanged(room);
+    if (rows.length > 0) this.scheduleReload();
+  }
+
+  private reloadFor(room: RoomId): void {
+    this.touched.add(room);
+    this.scheduleReload();
+  }
 
   /** The newer of the loaded row and the connection's state. */
   private stateOf(room: RoomId): RoomState | undefined {
@@ -186,13 +216,18 @@ export class InboxList {
 
   private enqueue(request: () => Promise<void>): Promise<void> {
     const finish = (error: Error | null): void => {
+      const events = this.deferred ?? [];
+      this.deferred = undefined;
+      for (const event of events) this.onEvent(event);
       this.error = error;
       this.render();
     };
-    return (this.queue = this.queue.then(request).then(() => finish(null), finish));
+    const started = this.queue.then(() => (this.deferred = []));
+    return (this.queue = started.then(request).then(() => finish(null), finish));
   }
 
   private render(): void {
+    this.page &&= { ...this.page, rooms: this.page.rooms.map((row) => this.withAuthor(row)) };
     const { page, error, snapshot } = this;
     const shown = new Map(snapshot.rooms.map((row) => [row.room, row]));
     const current = (page?.rooms ?? []).map((row) => reuse(shown.get(row.room), this.withLocalUnread(row)));
@@ -201,10 +236,21 @@ export class InboxList {
     if (this.snapshot !== snapshot) this.listener?.();
   }
 
+  /** In a large room, the author of a new message may not be among the row's participants. */
+  private withAuthor(row: InboxRoom): InboxRoom {
+    const last = row.last_message;
+    if (!last || last.author || last.user === SYSTEM_USER) return row;
+    const { profiles } = storeOf(this.client, ProfileStore);
+    profiles.load(last.user);
+    const found = profiles.get(last.user);
+    return found ? { ...row, last_message: { ...last, author: { user: found.id, name: found.name, display: found.display } } } : row;
+  }
+
   /** Reading a room is no event, so the client's own count applies once its state differs from the row's. */
   private withLocalUnread(row: InboxRoom): InboxRoom {
     const room = this.client.rooms.all.get(row.room);
     if (!room || room.state.head < row.head) return row;
+    if (row.unread === undefined) return { ...row, ...room.state, mentions: room.state.mentions, unread: unreadCount(room) };
     const { head, read_seq, unread_from } = room.state;
     return head > row.head || read_seq > row.read_seq || unread_from !== row.unread_from ? { ...row, unread: unreadCount(room) } : row;
   }

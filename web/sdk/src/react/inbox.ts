@@ -8,7 +8,7 @@ import { RoomStore } from './rooms';
 
 /**
  * Returns the user's rooms by recent activity, with their last messages, participants, custom data, labels and unread counts.
- * Events and changes of custom data, labels or hiding reload the affected pages, at most once a second.
+ * A message updates its row. Unlisted rooms and changes of members, labels or hiding reload the affected pages, at most once a second.
  */
 export function useInbox({ kind, workspace, archived, unread, labels, hidden, limit }: InboxFilter = {}): InboxState & InboxActions {
   const client = useClient();

@@ -1,4 +1,4 @@
-// `@hubbub/sdk/react`: hooks over a `Client` or a `RoomViewer`. They use no DOM, and connect only in effects.
+// `@hubbub/sdk/react`: hooks over a `Client` or a `RoomViewer`. They need no DOM, and connect only in effects.
 
 export { useConnection, type ConnectionStatus } from './connection';
 export type { InboxFilter } from '../inbox';
@@ -6,7 +6,7 @@ export { useInbox } from './inbox';
 export type { InboxActions, InboxState } from './inbox-list';
 export { useMessages, type MessageActions, type MessagesOptions } from './messages';
 export { usePresence } from './presence';
-export { useDisplayName, useProfile } from './profiles';
+export { useDisplayName, usePicture, useProfile } from './profiles';
 export { HubbubProvider, useClient, type HubbubProviderProps } from './provider';
 export { useRoomRights } from './rights';
 export { useRoom, useRooms, useTotalUnread, useUnreadCount, type RoomSummary } from './rooms';

@@ -1,6 +1,7 @@
 // A room's messages, and the actions on them, as a hook.
 
 import { useEffect, useMemo, useSyncExternalStore } from 'react';
+import { PageState } from '../browser/page-state';
 import type { Client } from '../client';
 import { messageOf } from '../events';
 import type { Entry } from '../outbox';
@@ -11,7 +12,7 @@ import { NOT_LOADED, Timeline, type TimelineState } from './timeline';
 
 /** The options of `useMessages`. */
 export interface MessagesOptions {
-  /** While true, the listed messages are marked as read. Pass whether the user can see the end of the list. */
+  /** While true, the listed messages are marked as read, and pushes are held back. Pass whether the user can see the end of the list. */
   autoRead?: boolean;
 }
 
@@ -88,5 +89,10 @@ export function useMessages(room: RoomId, { autoRead = false }: MessagesOptions 
   useEffect(() => {
     if (autoRead && !state.loading) timeline.markRead();
   }, [autoRead, timeline, state.loading, state.messages]);
+  useEffect(() => {
+    const { seenLists } = storeOf(client, PageState);
+    if (autoRead) seenLists.add(timeline);
+    return () => void seenLists.delete(timeline);
+  }, [client, autoRead, timeline]);
   return useMemo(() => ({ ...state, ...actions }), [state, actions]);
 }

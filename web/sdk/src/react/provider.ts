@@ -1,6 +1,8 @@
 // Passes a client to the hooks, and gives each of their stores one instance per client.
 
 import { createContext, createElement, useContext, useEffect, type ReactElement, type ReactNode } from 'react';
+import { reportAttention } from '../browser/attention';
+import { PageState } from '../browser/page-state';
 import type { Client } from '../client';
 import { retain } from './retain';
 
@@ -10,15 +12,26 @@ export interface HubbubProviderProps {
   client: Client;
   /** Whether to keep the client started while the provider is mounted. Defaults to true. */
   connect?: boolean;
+  /** Whether a browser keeps unsent messages and drafts when the page is closed. Defaults to true. */
+  persist?: boolean;
+  /** Whether a browser tells the server to hold back pushes only while a list has `autoRead`. Defaults to true. */
+  attention?: boolean;
   /** The components that use the hooks. */
   children?: ReactNode;
 }
 
-const ClientContext = createContext<Client | null>(null);
+export const ClientContext = createContext<Client | null>(null);
+const isBrowser = typeof document !== 'undefined';
 
 /** Makes `client` available to the hooks. It starts the client on mount, and stops it on unmount. */
-export function HubbubProvider({ client, connect = true, children }: HubbubProviderProps): ReactElement {
+export function HubbubProvider({ client, connect = true, persist = true, attention = true, children }: HubbubProviderProps): ReactElement {
   if (!client) throw new TypeError('HubbubProvider needs a `client`');
+  useEffect(() => (isBrowser && persist ? storeOf(client, PageState).persist() : undefined), [client, persist]);
+  // Before the next effect, so that the last report is sent before the client stops.
+  useEffect(
+    () => (isBrowser && attention ? reportAttention(client, () => storeOf(client, PageState).seenLists.size > 0) : undefined),
+    [client, attention],
+  );
   useEffect(() => {
     if (!connect) return undefined;
     const release = retain(client);

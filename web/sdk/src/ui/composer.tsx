@@ -1,6 +1,8 @@
 // The field in which a user writes a message.
 
-import { useRef, useState, type ClipboardEvent, type KeyboardEvent, type ReactElement } from 'react';
+import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement } from 'react';
+import { acceptFiles } from '../browser/dropped-files';
+import { enterSendsByDefault, isSendKey } from '../browser/send-key';
 import type { RequestError } from '../codes';
 import type { Attachment, OutgoingMessage } from '../types';
 import type { UploadOptions } from '../upload';
@@ -8,6 +10,7 @@ import { IconButton } from './icon-button';
 import { useSettings } from './root';
 import { FILES_MAX, useUploads, type Upload } from './uploads';
 import { useCountdown } from './use-countdown';
+import { useDraft } from './use-draft';
 
 /** The props of the `Composer` part. */
 export interface ComposerProps {
@@ -19,22 +22,24 @@ export interface ComposerProps {
   onUpload?: (file: File, options: UploadOptions) => Promise<Attachment>;
   /** The text of the message that is being edited. */
   editing?: string;
+  /** The seq of that message, under which the edit is kept as a draft. */
+  seq?: number;
 }
 
-/** Safari ends a composition before it reports the Enter key that confirms it, with this code. */
-const IME_KEY_CODE = 229;
-
-/** Enter sends, and Shift+Enter starts a new line. Files can be chosen or pasted. A refused message returns to the field. */
-export function Composer({ onSend, onTyping, onUpload, editing }: ComposerProps): ReactElement {
+/** Enter sends, except on a touch screen. Files can be chosen, dropped or pasted. A refused message returns to the field. */
+export function Composer({ onSend, onTyping, onUpload, editing, seq }: ComposerProps): ReactElement {
   const { labels } = useSettings();
-  const [text, setText] = useState(editing ?? '');
+  const isEdit = editing !== undefined;
+  const draft = useDraft(seq);
+  const [edited, setEdited] = useState((seq !== undefined && draft.text) || (editing ?? ''));
+  const text = isEdit ? edited : draft.text;
+  const keep = !isEdit || seq !== undefined ? draft.setText : undefined;
   const [problem, setProblem] = useState('');
   const [retry, setRetry] = useState<{ at: number; isBusy: boolean }>();
   const seconds = useCountdown(retry?.at);
   const uploads = useUploads(onUpload);
   const field = useRef<HTMLTextAreaElement>(null);
   const picker = useRef<HTMLInputElement>(null);
-  const isEdit = editing !== undefined;
   const attachments = uploads.list.flatMap(({ attachment }) => attachment ?? []);
   // Slow mode does not block the button, because it can last an hour and a moderator can end it sooner.
   const mustWait = retry?.isBusy === true && seconds > 0;
@@ -44,9 +49,14 @@ export function Composer({ onSend, onTyping, onUpload, editing }: ComposerProps)
     if (!isReady) return;
     setProblem('');
     setRetry(undefined);
-    if (!isEdit) setText('');
+    keep?.('');
     field.current?.focus();
-    onSend({ text: text.trim(), ...(attachments.length > 0 && { attachments }) }).then(
+    const restore = (): void => (isEdit ? keep?.(text) : draft.restore(text));
+    const sending = onSend({ text: text.trim(), ...(attachments.length > 0 && { attachments }) });
+    // A live chat's pending message exists only in this page.
+    if (!isEdit) addEventListener('pagehide', restore, { once: true });
+    const settled = sending.finally(() => removeEventListener('pagehide', restore));
+    settled.then(
       () => uploads.list.forEach(({ key }) => uploads.remove(key)),
       (error: Error) => {
         const { reason, retryAfterMs } = error as Partial<RequestError>;
@@ -54,25 +64,24 @@ export function Composer({ onSend, onTyping, onUpload, editing }: ComposerProps)
         const isPaced = isBusy || reason === 'slow_mode';
         setProblem(isBusy ? labels.overBudget : isPaced ? labels.slowMode : labels.notSent(error));
         if (isPaced && retryAfterMs) setRetry({ at: Date.now() + retryAfterMs, isBusy });
-        if (!isEdit) setText((typed) => (typed ? `${text}\n${typed}` : text));
+        restore();
       },
     );
   };
-  const attach = (files: FileList | null): void => {
-    const chosen = Array.from(files ?? []);
+  const attach = (chosen: File[]): void => {
     const room = FILES_MAX - uploads.list.length;
     setProblem(chosen.length > room ? labels.tooManyFiles(FILES_MAX) : '');
     uploads.add(chosen.slice(0, room));
   };
   const onKeyDown = (event: KeyboardEvent): void => {
-    if (event.key !== 'Enter' || event.shiftKey || event.nativeEvent.isComposing || event.keyCode === IME_KEY_CODE) return;
+    if (!isSendKey(event.nativeEvent)) return;
     event.preventDefault();
     send();
   };
-  // Office programs copy a picture of the selection together with its text.
-  const onPaste = ({ clipboardData }: ClipboardEvent): void => {
-    if (onUpload && !clipboardData.getData('text/plain')) attach(clipboardData.files);
-  };
+  useEffect(() => {
+    const pane = field.current?.closest<HTMLElement>('.hubbub-pane') ?? field.current;
+    return pane && onUpload ? acceptFiles(pane, attach) : undefined;
+  });
 
   return (
     <div className="hubbub-composer">
@@ -98,7 +107,7 @@ export function Composer({ onSend, onTyping, onUpload, editing }: ComposerProps)
             hidden
             ref={picker}
             onChange={({ currentTarget }) => {
-              attach(currentTarget.files);
+              attach(Array.from(currentTarget.files ?? []));
               currentTarget.value = '';
             }}
           />
@@ -107,16 +116,16 @@ export function Composer({ onSend, onTyping, onUpload, editing }: ComposerProps)
           ref={field}
           rows={1}
           dir={text ? 'auto' : undefined}
-          enterKeyHint="send"
+          enterKeyHint={enterSendsByDefault() ? 'send' : 'enter'}
           aria-label={isEdit ? labels.editMessage : labels.message}
           placeholder={labels.placeholder}
           value={text}
           onChange={({ currentTarget: { value } }) => {
-            setText(value);
+            setEdited(value);
+            keep?.(value);
             onTyping?.(value !== '');
           }}
           onKeyDown={onKeyDown}
-          onPaste={onPaste}
         />
         <IconButton
           className="hubbub-send"

@@ -1,6 +1,6 @@
 // A member's view of one room.
 
-import { useMemo, useRef, useState, useSyncExternalStore, type ReactElement, type ReactNode } from 'react';
+import { useMemo, useRef, useState, type ReactElement, type ReactNode } from 'react';
 import { useConnection } from '../react/connection';
 import { useMessages } from '../react/messages';
 import { usePresence } from '../react/presence';
@@ -18,6 +18,7 @@ import { RoomContext, type DisplayedMessage } from './room';
 import { Root, useSettings, type CommonProps } from './root';
 import { useRequest } from './use-request';
 import { useRights } from './use-rights';
+import { useSeen } from './use-seen';
 
 /** The props of `Conversation`. */
 export interface ConversationProps extends CommonProps {
@@ -38,11 +39,6 @@ export function Conversation({ room, title, peer, ...common }: ConversationProps
       <ConversationPane key={room} room={room} title={title} peer={peer} />
     </Root>
   );
-}
-
-function subscribeToVisibility(listener: () => void): () => void {
-  document.addEventListener('visibilitychange', listener);
-  return () => document.removeEventListener('visibilitychange', listener);
 }
 
 function streamed({ id, user, text, reply }: MessageStream, at: number): DisplayedMessage {
@@ -70,12 +66,8 @@ export function ConversationPane(props: PaneProps): ReactElement {
   const { Composer = DefaultComposer } = parts;
   const scroller = useRef<HTMLDivElement>(null);
   const [atEnd, setAtEnd] = useState(true);
-  const visible = useSyncExternalStore(
-    subscribeToVisibility,
-    () => !document.hidden,
-    () => false,
-  );
-  const chat = useMessages(room, { autoRead: visible && atEnd });
+  const isSeen = useSeen(scroller);
+  const chat = useMessages(room, { autoRead: isSeen && atEnd });
   const streams = useStreams(room);
   const { users: typists, count, setTyping } = useTyping(room);
   const typist = useDisplayName(typists[0]);

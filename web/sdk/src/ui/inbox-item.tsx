@@ -32,7 +32,7 @@ export function InboxItem({ room, title, peer, selected, onSelect }: InboxItemPr
   return (
     <button type="button" className="hubbub-item" aria-current={selected} data-unread={unread > 0 ? '' : undefined} onClick={onSelect}>
       <span className="hubbub-portrait">
-        <Avatar id={peer ?? room.peer ?? room.room} name={title} />
+        <Avatar id={peer ?? room.peer ?? room.room} kind={(peer ?? room.peer) ? 'user' : 'room'} name={title} />
       </span>
       <strong>
         <bdi>{title}</bdi>

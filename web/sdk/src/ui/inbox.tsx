@@ -4,7 +4,7 @@ import { useEffect, useRef, useState, type ReactElement } from 'react';
 import type { InboxFilter } from '../inbox';
 import { useConnection } from '../react/connection';
 import { useInbox } from '../react/inbox';
-import type { InboxRoom, UserId } from '../types';
+import type { InboxRoom, RoomId, UserId } from '../types';
 import { ConversationPane } from './conversation';
 import { Header as DefaultHeader } from './header';
 import { InboxItem as DefaultInboxItem } from './inbox-item';
@@ -23,6 +23,8 @@ export interface InboxView {
 export interface InboxProps extends CommonProps {
   /** The heading of the list. */
   title?: string;
+  /** Opens this conversation, at the start and whenever the value changes. It need not be listed. */
+  room?: RoomId;
   /** Which rooms to list. */
   filter?: InboxFilter;
   /** The filters that the user can choose from. The first one applies at the start. */
@@ -48,7 +50,7 @@ function namesOf({ participants }: InboxRoom, me: UserId | null): string {
   return participants.flatMap(({ user, display, name }) => (user === me ? [] : display || name)).join(', ');
 }
 
-function InboxPanes({ title, filter, views, hideable, peerOf, onSelect }: InboxProps): ReactElement {
+function InboxPanes({ title, room: linked, filter, views, hideable, peerOf, onSelect }: InboxProps): ReactElement {
   const { labels, parts } = useSettings();
   const { Header = DefaultHeader, InboxItem = DefaultInboxItem } = parts;
   const { state, user: me } = useConnection();
@@ -63,8 +65,14 @@ function InboxPanes({ title, filter, views, hideable, peerOf, onSelect }: InboxP
   const hiding = useRequest();
   // The row is kept, because reading a room can take it out of a filtered list.
   const [selection, setSelection] = useState<{ room?: InboxRoom; user: UserId | null; hidden?: boolean }>();
-  const opened = selection?.user === me ? selection.room : undefined;
-  const selected = opened && (rooms.find(({ room }) => room === opened.room) ?? opened);
+  const [followed, setFollowed] = useState(linked);
+  if (linked !== followed) {
+    setFollowed(linked);
+    if (linked !== selection?.room?.room) setSelection(undefined);
+  }
+  const opened = selection?.user === me ? selection : undefined;
+  const id = opened ? opened.room?.room : linked;
+  const selected = rooms.find(({ room }) => room === id) ?? opened?.room;
   const listed = rooms.filter(({ kind }) => kind !== 'workspace');
   const list = useRef<HTMLDivElement>(null);
   const titleOf = (room: InboxRoom): string => room.settings.name || namesOf(room, me) || labels.conversation;
@@ -74,25 +82,24 @@ function InboxPanes({ title, filter, views, hideable, peerOf, onSelect }: InboxP
   };
 
   // In a narrow container, the pane that had the focus disappears.
-  const id = opened?.room;
   const previous = useRef(id);
   useEffect(() => {
     const pane = list.current;
     if (id && pane?.offsetParent === null) (pane.nextElementSibling as HTMLElement).focus();
     if (!id && previous.current !== undefined) {
-      (pane?.querySelector<HTMLElement>(`[data-room="${previous.current}"] :is(button, a)`) ?? pane)?.focus();
+      (pane?.querySelector<HTMLElement>(`[data-room=${JSON.stringify(previous.current)}] :is(button, a)`) ?? pane)?.focus();
     }
     previous.current = id;
   }, [id]);
 
-  const toggleHidden = (room: InboxRoom): void => {
-    hiding.run((selection?.hidden ? unhide : hide)(room.room));
+  const toggleHidden = (room: RoomId): void => {
+    hiding.run((selection?.hidden ? unhide : hide)(room));
     // The row is about to disappear, so it cannot take the focus.
     previous.current = '';
     select();
   };
-  const actions = hideable && selected && (
-    <button type="button" className="hubbub-choice" onClick={() => toggleHidden(selected)}>
+  const actions = hideable && id && (
+    <button type="button" className="hubbub-choice" onClick={() => toggleHidden(id)}>
       {selection?.hidden ? labels.unhideConversation : labels.hideConversation}
     </button>
   );
@@ -100,7 +107,7 @@ function InboxPanes({ title, filter, views, hideable, peerOf, onSelect }: InboxP
   const offline = state === 'stopped' ? labels.disconnected : labels.connecting;
   return (
     <>
-      <div className="hubbub-pane hubbub-rooms" ref={list} tabIndex={-1} data-behind={selected ? '' : undefined}>
+      <div className="hubbub-pane hubbub-rooms" ref={list} tabIndex={-1} data-behind={id ? '' : undefined}>
         <Header of="inbox" title={title ?? labels.inbox} detail={state !== 'open' && <p>{offline}</p>} />
         {choices.length > 1 && (
           <div className="hubbub-views" role="group" aria-label={labels.views}>
@@ -145,12 +152,12 @@ function InboxPanes({ title, filter, views, hideable, peerOf, onSelect }: InboxP
           )}
         </div>
       </div>
-      {selected ? (
+      {id ? (
         <ConversationPane
           key={id}
-          room={selected.room}
-          title={titleOf(selected)}
-          peer={peerOf?.(selected)}
+          room={id}
+          title={selected && titleOf(selected)}
+          peer={selected && peerOf?.(selected)}
           onBack={() => select()}
           actions={actions}
         />

@@ -19,3 +19,5 @@ export type { Right } from './rights';
 export type { DisplayedMessage, DisplayedReaction } from './room';
 export type { CommonProps, Parts } from './root';
 export { Text, type TextProps } from './text';
+export { useDraft } from './use-draft';
+export { useSeen } from './use-seen';

@@ -1,6 +1,9 @@
 // A viewer's view of an open room.
 
-import { createContext, useContext, useMemo, useRef, type ReactElement, type ReactNode } from 'react';
+import { createContext, useContext, useEffect, useMemo, useRef, type ReactElement, type ReactNode } from 'react';
+import { watchAttention } from '../browser/attention';
+import { Drafts } from '../browser/drafts';
+import { UserStorage } from '../browser/user-storage';
 import { useRoomViewer } from '../react/viewer';
 import type { OutgoingMessage, UserId } from '../types';
 import type { ViewerMessage } from '../viewer/messages';
@@ -23,6 +26,8 @@ export interface LiveChatProps extends CommonProps {
   title?: string;
   /** Offers to delete anyone's message. Set it for the room's moderators; the server refuses everyone else. */
   moderator?: boolean;
+  /** Whether the browser keeps unsent text when the page is closed. Defaults to true. */
+  persist?: boolean;
 }
 
 /** A screen reader cannot keep up with messages that are closer together. */
@@ -68,7 +73,19 @@ function displayed(source: ViewerMessage, me: UserId | null): DisplayedMessage {
   return result;
 }
 
-function LivePane({ viewer, title, moderator = false }: LiveChatProps): ReactElement {
+/** The server stores no drafts for viewers. Each user gets new ones, so that a late refusal cannot return text to the next user. */
+function useLocalDrafts(me: UserId | null, persist: boolean): Drafts {
+  const { user, storage } = useMemo(() => ({ user: me, storage: new UserStorage() }), [me]);
+  const drafts = useMemo(() => new Drafts(storage), [storage]);
+  useEffect(() => {
+    if (user && persist) storage.open(user);
+    drafts.resume();
+    return storage.watch();
+  }, [user, persist, storage, drafts]);
+  return drafts;
+}
+
+function LivePane({ viewer, title, moderator = false, persist = true }: LiveChatProps): ReactElement {
   const { labels, parts, locale, hide } = useSettings();
   const { Composer = DefaultComposer, FloatingReactions = DefaultFloatingReactions, Header = DefaultHeader, Pins = DefaultPins } = parts;
   const { state, settings, access, roomOptions, viewers, me, messages: live, pins: pinned } = useRoomViewer(viewer);
@@ -84,10 +101,19 @@ function LivePane({ viewer, title, moderator = false }: LiveChatProps): ReactEle
   // The links depend on the policy, so a new one replaces the function.
   const policy = subscribed && roomOptions?.show_attachments ? access?.viewers : undefined;
   const attachmentUrl = useMemo(() => policy && viewer.attachmentUrl.bind(viewer), [viewer, policy]);
+  const drafts = useLocalDrafts(me, persist);
+  const draftKey = `${viewer.room}/live`;
+  // A live chat shows no message that is pushed, so it reports only that it is not in use.
+  useEffect(
+    () => (me ? watchAttention((isInUse) => !isInUse && viewer.state === 'live' && viewer.allowPushes()) : undefined),
+    [viewer, me],
+  );
   const view = useMemo(
     (): RoomView => ({
       me,
       rights: without(rights, hide),
+      drafts,
+      draftKey,
       WithName,
       react: (seq, emoji, on) => viewer.react(seq, emoji, on),
       edit: (seq, text) => viewer.edit(seq, text),
@@ -96,7 +122,7 @@ function LivePane({ viewer, title, moderator = false }: LiveChatProps): ReactEle
       attachmentUrl,
       onActions: (open) => (open ? pause('actions') : resume('actions')),
     }),
-    [viewer, me, rights, attachmentUrl, hide, pause, resume],
+    [viewer, me, rights, drafts, draftKey, attachmentUrl, hide, pause, resume],
   );
 
   const follow = (): void => {

@@ -1,6 +1,7 @@
 // Connects the parts of a message to a member's client.
 
 import { useMemo, type ReactNode } from 'react';
+import { PageState } from '../browser/page-state';
 import type { Client } from '../client';
 import { FileCache } from '../file-cache';
 import { FilesApi } from '../files';
@@ -46,6 +47,8 @@ export function useMemberView(room: RoomId, rights: Rights, actions: MessageActi
     (): RoomView => ({
       me,
       rights,
+      drafts: storeOf(client, PageState).drafts,
+      draftKey: room,
       WithName,
       react,
       edit,

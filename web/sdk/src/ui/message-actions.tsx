@@ -1,6 +1,7 @@
 // What a user can do with a message: a button, and the panel that it opens below the message.
 
 import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement, type ReactNode } from 'react';
+import { editKey } from '../browser/drafts';
 import { emojiKey } from '../marks';
 import { Composer } from './composer';
 import { IconButton } from './icon-button';
@@ -54,6 +55,7 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
   if (!hasActions) return outcome;
 
   const close = (): void => {
+    if (step === 'edit') room.drafts.set(editKey(room.draftKey, seq), '');
     setStep(undefined);
     anchor.current?.querySelector('button')?.focus();
   };
@@ -105,7 +107,7 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
               ))}
             </div>
           )}
-          {step === 'edit' && <Composer editing={message.text} onSend={({ text }) => room.edit(seq, text).then(close)} />}
+          {step === 'edit' && <Composer editing={message.text} seq={seq} onSend={({ text }) => room.edit(seq, text).then(close)} />}
           {step === 'delete' && <Choice danger label={labels.confirmDelete} onClick={remove} />}
           {step === 'report' && <small>{labels.reportReason}</small>}
           {step === 'report' &&

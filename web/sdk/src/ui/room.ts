@@ -1,6 +1,7 @@
 // What the parts of a message need from its room. A conversation and a live chat each provide it, from a client or from a viewer.
 
 import { createContext, useContext, type ComponentType, type ReactNode } from 'react';
+import type { Drafts } from '../browser/drafts';
 import type { FileCache } from '../file-cache';
 import type { Reaction } from '../marks';
 import type { TimelineMessage } from '../react/timeline-messages';
@@ -25,6 +26,8 @@ export interface DisplayedMessage extends TimelineMessage {
 export interface RoomView {
   me: UserId | null;
   rights: Rights;
+  drafts: Drafts;
+  draftKey: string;
   /** Passes a user's display name to its child, and renders again when the name arrives. */
   WithName: ComponentType<{ user: UserId; children: (name: string) => ReactNode }>;
   react: (seq: number, emoji: string, on: boolean) => Promise<unknown>;

@@ -31,7 +31,7 @@ export interface Parts {
 export interface CommonProps {
   /** Replaces some or all of the English texts. */
   labels?: Partial<Labels>;
-  /** The language tag for dates and numbers. Defaults to the browser's. */
+  /** The language tag for dates and numbers. Defaults to the browser's, which also replaces an invalid tag. */
   locale?: string;
   /** Components to use instead of the default parts. */
   parts?: Partial<Parts>;
@@ -58,8 +58,18 @@ interface Settings extends Pick<CommonProps, 'locale' | 'hide'> {
 const EMOJI = ['👍', '❤️', '😂', '🎉', '🤔', '🙏'];
 const SettingsContext = createContext<Settings | null>(null);
 
+/** Accepts the POSIX form, such as `en_US`, which many sites put in `lang`. */
+function validLocale(tag: string | undefined): string | undefined {
+  try {
+    return Intl.getCanonicalLocales(tag?.replaceAll('_', '-'))[0];
+  } catch {
+    return undefined;
+  }
+}
+
 export function Root({ kind, children, ...props }: CommonProps & { kind: string; children: ReactNode }): ReactElement {
-  const { labels, locale, parts, emoji = EMOJI, hide, theme = 'auto', className, style } = props;
+  const { labels, parts, emoji = EMOJI, hide, theme = 'auto', className, style } = props;
+  const locale = validLocale(props.locale);
   const settings = useMemo(
     (): Settings => ({
       labels: { ...DEFAULT_LABELS, ...labels },

@@ -1,4 +1,4 @@
-// What a viewer does over HTTP: reports, and links to attachments.
+// What a viewer does over HTTP: reports, attention, and links to attachments.
 
 import { RequestError } from '../codes';
 import { queryString } from '../http';
@@ -24,7 +24,7 @@ export class ViewerRest {
 
   async report(policy: ViewerPolicy, body: CreateReport): Promise<CreatedReport> {
     const token = policy === 'token' ? await this.connection.freshViewerToken() : undefined;
-    return this.post('/v1/reports', { body, query: { token } });
+    return this.request('/v1/reports', { body, query: { token } });
   }
 
   async attachmentUrl(policy: ViewerPolicy, room: RoomId, seq: number, file: string, variant: AttachmentVariant): Promise<string> {
@@ -38,7 +38,7 @@ export class ViewerRest {
     const user = policy === 'signed_in' ? this.connection.user : null;
     if (known && known.user === user && Date.now() < known.until) return known.token;
     const token: Promise<string | undefined> = user
-      ? this.post<ViewerToken>(`/v1/rooms/${room}/attachment-tokens`).then((response) => response.token)
+      ? this.request<ViewerToken>(`/v1/rooms/${room}/attachment-tokens`).then((response) => response.token)
       : this.connection.freshViewerToken();
     const fresh = { token, user, until: Date.now() + (user ? ATTACHMENT_TOKEN_REUSE_MS : VIEWER_TOKEN_REUSE_MS) };
     this.linkToken = fresh;
@@ -47,14 +47,14 @@ export class ViewerRest {
   }
 
   /** Renews a refused access token once. */
-  private async post<T>(path: string, asking: Asking = {}, stale: boolean = false): Promise<T> {
+  async request<T>(path: string, asking: Asking = {}, stale: boolean = false): Promise<T> {
     const access = await this.connection.accessToken(stale);
     try {
-      return await ask<T>(this.connection.base, path, access, { ...asking, method: 'POST' });
+      return await ask<T>(this.connection.base, path, access, { method: 'POST', ...asking });
     } catch (error) {
       const isRefused = error instanceof RequestError && (error.code === 'token_expired' || error.code === 'unauthenticated');
       if (stale || !isRefused) throw error;
-      return this.post(path, asking, true);
+      return this.request(path, asking, true);
     }
   }
 }

@@ -154,6 +154,11 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
     return this.list.hasOlder;
   }
 
+  /** Reports that the signed-in user is not reading their chats here. Otherwise this connection holds back pushes to their devices. */
+  allowPushes(): Promise<void> {
+    return this.rest.request('/v1/push/attention', { method: 'PUT', body: { active: false } });
+  }
+
   /** Connects. After `stop` or a final state, the viewer resumes where it was. */
   start(): void {
     this.connection.start();

@@ -1,0 +1,51 @@
+// What the provider keeps for a client on a web page: its unsent text, and whether its user is reading.
+
+import type { Client } from '../client';
+import { Drafts, editKey } from './drafts';
+import { BrowserOutbox } from './outbox-store';
+import { UserStorage } from './user-storage';
+
+export class PageState {
+  private readonly storage = new UserStorage();
+  readonly drafts: Drafts;
+  /** The lists whose messages are being marked as read. */
+  readonly seenLists = new Set<object>();
+  private isPersistent = false;
+
+  constructor(private readonly client: Client) {
+    this.drafts = new Drafts(this.storage, client);
+  }
+
+  /** Keeps unsent text in the browser from now on. It follows other tabs until the returned function is called. */
+  persist(): () => void {
+    if (!this.isPersistent) this.attach();
+    this.isPersistent = true;
+    return this.storage.watch();
+  }
+
+  private attach(): void {
+    const { client, storage, drafts } = this;
+    const attachedAt = Date.now();
+    const store = new BrowserOutbox(storage);
+    if (client.connection.state === 'open') storage.open(client.rooms.me);
+    const ownsOutbox = client.persistOutbox(store);
+    drafts.resume();
+    client.on('ready', ({ user }) => {
+      // A reconnect is no sign-in, and must not undo a sign-out in another tab.
+      if (storage.user === user) return;
+      if (ownsOutbox && storage.user) client.outbox.clear();
+      storage.open(user);
+      drafts.resume();
+    });
+    client.auth.onSignOut = () => {
+      storage.erase();
+      if (ownsOutbox) client.outbox.clear();
+    };
+    client.outbox.on('failed', ({ cmid, room, act, at }) => {
+      if (!ownsOutbox || at >= attachedAt || 'post' in act) return;
+      // The action that would handle this refusal ended with an earlier page.
+      if ('edit' in act) drafts.set(editKey(room, act.edit.target), act.edit.text);
+      void client.outbox.discard(cmid);
+    });
+  }
+}

@@ -1,0 +1,19 @@
+// Applies an event to a loaded row of the inbox.
+
+import type { Event, InboxRoom } from '../types';
+
+/** Returns undefined if only the server knows the result. A changed row has no `unread`, because the client counts that itself. */
+export function applyToRow(row: InboxRoom, { seq, ordinal, at, user, body }: Event): InboxRoom | undefined {
+  if (seq <= row.head) return row;
+  if (seq > row.head + 1 || body === 'erased') return undefined;
+  const next = { ...row, head: seq, ordinal, at, unread: undefined };
+  if ('message' in body) {
+    const { encrypted, origin, converted: _converted, rewritten: _rewritten, ...content } = body.message;
+    const author = row.participants.find((each) => each.user === user);
+    return origin ? undefined : { ...next, last_message: { ...content, seq, user, at, author, encrypted: encrypted && true } };
+  }
+  const last = row.last_message;
+  if ('edit' in body && body.edit.target === last?.seq) return { ...next, last_message: { ...last, text: body.edit.text, edited_at: at } };
+  const { target } = Object.values(body)[0] as { target?: number };
+  return target === undefined || target === last?.seq ? undefined : next;
+}

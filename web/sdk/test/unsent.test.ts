@@ -1,0 +1,197 @@
+// A browser keeps exactly the text that the server has not confirmed.
+
+import fc from 'fast-check';
+import { beforeEach, expect, test, vi } from 'vitest';
+import { messageOf } from '../src';
+import { editKey } from '../src/browser';
+import { FakeBrowser, FakePage } from './fake-browser';
+import { advance } from './fake-client';
+import { FakeServer, LATENCY_MS, ME, OTHER, type FakeSocket } from './fake-server';
+
+const CLOSE_REVOKED = 4102;
+const ROOM = 'room';
+const EDIT = editKey(ROOM, 1);
+let server: FakeServer;
+
+function startServer(): void {
+  server = new FakeServer();
+  server.create(ROOM);
+}
+beforeEach(startServer);
+
+const settle = (): Promise<unknown> => advance(25_000);
+const posted = (): string[] => server.eventsOf(ROOM).flatMap((event) => messageOf(event)?.text ?? []);
+const draftOf = (page: FakePage, key: string = ROOM): string => page.run(({ drafts }) => drafts.get(key));
+const write = (page: FakePage, text: string, key: string = ROOM): void => page.run(({ drafts }) => drafts.set(key, text));
+const post = (page: FakePage, text: string): void => void page.run(({ client }) => client.post(ROOM, text));
+const storedKeys = ({ browser }: FakePage): string[] => Object.keys(browser.items).filter((key) => key.includes('/'));
+
+async function open(browser?: FakeBrowser): Promise<FakePage> {
+  const page = new FakePage(server, browser);
+  page.browser.isOnline = true;
+  await settle();
+  return page;
+}
+
+function reload(page: FakePage): Promise<FakePage> {
+  page.close();
+  return open(page.browser);
+}
+
+async function withUnsentText(): Promise<FakePage> {
+  const page = await open();
+  page.browser.goOffline();
+  post(page, 'queued');
+  write(page, 'draft');
+  write(page, 'edit', EDIT);
+  await settle();
+  return page;
+}
+
+/**
+ * The protocol has no conditional write. If two uploads cross, the later device merges both drafts, but it cannot if its socket ends
+ * within that round trip. Collects the drafts that were overwritten in this way.
+ */
+function watchCrossedUploads(): string[] {
+  const overwritten: string[] = [];
+  const handle = server.handle.bind(server);
+  let last: { socket: FakeSocket; at: number; text: string } | undefined;
+  server.handle = (socket, frame) => {
+    handle(socket, frame);
+    if (!frame.draft) return;
+    const crossed = last && last.socket !== socket && Date.now() - last.at <= 2 * LATENCY_MS && last.text;
+    if (crossed) setTimeout(() => socket.readyState !== 1 && overwritten.push(crossed), LATENCY_MS);
+    last = { socket, at: Date.now(), text: frame.draft.text };
+  };
+  return overwritten;
+}
+
+const steps = fc.array(
+  fc.record({
+    device: fc.nat(1),
+    action: fc.constantFrom('type', 'type', 'type', 'edit', 'send', 'post', 'reload', 'offline', 'online', 'drop', 'end login'),
+    // A request is in flight after 3 ms, and its response after 7 ms. A draft's upload begins after a second.
+    waitMs: fc.constantFrom(3, 7, 50, 1_003, 1_007, 3_000),
+  }),
+  { minLength: 10, maxLength: 40, size: 'max' },
+);
+
+test('two devices lose no text and send none twice, through reloads, outages and ended logins', { timeout: 120_000 }, async () => {
+  vi.spyOn(Math, 'random').mockReturnValue(0.5);
+  const property = fc.asyncProperty(steps, async (script) => {
+    startServer();
+    const pages = [await open(), await open()];
+    const overwritten = watchCrossedUploads();
+    const typed: string[] = [];
+    const sent: string[] = [];
+    const edits = ['', ''];
+    for (const [index, { device, action, waitMs }] of script.entries()) {
+      const page = pages[device]!;
+      const word = `<${index}>`;
+      if (action === 'reload') {
+        page.close();
+        pages[device] = new FakePage(server, page.browser);
+      } else if (action === 'offline') page.browser.goOffline();
+      else if (action === 'online') page.browser.isOnline = true;
+      else if (action === 'drop') page.browser.disconnect();
+      else if (action === 'end login') page.browser.disconnect(CLOSE_REVOKED);
+      // The composer appears with the first connection.
+      else if (!page.client.ready) continue;
+      else if (action === 'edit') write(page, (edits[device] += word), EDIT);
+      else if (action === 'type') {
+        typed.push(word);
+        write(page, draftOf(page) + word);
+      } else {
+        sent.push(action === 'send' ? draftOf(page) + word : word);
+        post(page, sent.at(-1)!);
+        if (action === 'send') write(page, '');
+      }
+      await advance(waitMs);
+    }
+    const reloaded = [await reload(pages[0]!), await reload(pages[1]!)];
+    const draft = server.drafts.get(ROOM) ?? '';
+    expect(posted().toSorted()).toEqual(sent.toSorted());
+    expect(typed.filter((word) => ![...sent, ...overwritten, draft].join().includes(word))).toEqual([]);
+    for (const [device, page] of reloaded.entries()) {
+      expect([draftOf(page), draftOf(page, EDIT), page.client.outbox.entries.filter(({ state }) => state !== 'acked')]).toEqual([
+        draft,
+        edits[device],
+        [],
+      ]);
+      expect(storedKeys(page)).toHaveLength(edits[device] ? 1 : 0);
+      page.close();
+    }
+  });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
+});
+
+test.each([
+  ['confirmed', 5_000],
+  ['stored without a confirmation', 1_001 + LATENCY_MS],
+])('a draft that was %s does not replace its continuation on another device', async (_, openForMs) => {
+  const laptop = await open();
+  write(laptop, 'Notes:');
+  await advance(openForMs);
+  laptop.close();
+  const phone = await open();
+  write(phone, `${draftOf(phone)} Friday`);
+  await settle();
+  expect([draftOf(await reload(laptop)), draftOf(phone)]).toEqual(['Notes: Friday', 'Notes: Friday']);
+});
+
+test('a draft that is cleared during its upload stays cleared', async () => {
+  const page = await open();
+  write(page, 'hello');
+  await advance(1_001);
+  write(page, '');
+  await settle();
+  expect([draftOf(page), server.drafts.get(ROOM), storedKeys(page)]).toEqual(['', '', []]);
+});
+
+test('a draft stays in its field when the room is encrypted, and is then never uploaded', async () => {
+  const page = await open();
+  write(page, 'plain');
+  await settle();
+  server.broadcast(ROOM, { event: server.append(ROOM, { encryption_enabled: {} } as never) });
+  await settle();
+  write(page, `${draftOf(page)} secret`);
+  await settle();
+  expect([draftOf(page), server.drafts.get(ROOM)]).toEqual(['plain secret', 'plain']);
+});
+
+test('a message that another tab has sent is not sent again', async () => {
+  const first = await withUnsentText();
+  first.client.stop();
+  await open(first.browser);
+  first.run(({ client }) => client.start());
+  await settle();
+  expect(posted()).toEqual(['queued']);
+});
+
+test.each(['a sign-out', "another user's sign-in"])('%s erases unsent text', async (cause) => {
+  let page = await withUnsentText();
+  if (cause === 'a sign-out') void page.run(({ client }) => client.auth.logOut());
+  else server.user = OTHER;
+  await settle();
+  page = await reload(page);
+  server.user = ME;
+  page = await reload(page);
+  expect([posted(), draftOf(page), storedKeys(page)]).toEqual([[], '', []]);
+});
+
+test('an edit that is refused after a reload becomes a draft', async () => {
+  const page = await open();
+  page.browser.goOffline();
+  void page.run(({ client }) => client.edit(ROOM, 1, 'too late'));
+  await settle();
+  server.refuse = (name) => (name === 'edit' ? 'forbidden' : undefined);
+  expect(draftOf(await reload(page), EDIT)).toBe('too late');
+});
+
+test.each([true, false])('text from before the first connection is sent (storage forbidden: %s)', async (forbidsStorage) => {
+  const page = new FakePage(server, Object.assign(new FakeBrowser(), { forbidsStorage }));
+  post(page, 'early');
+  write(page, 'draft');
+  await settle();
+  expect([posted(), server.drafts.get(ROOM)]).toEqual([['early'], 'draft']);
+});
