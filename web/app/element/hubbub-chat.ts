@@ -1,9 +1,10 @@
 // The <hubbub-chat> element: the SDK's components in a shadow root, for pages without a build step. It loads only the view that it shows.
 
+import { eraseUnsent } from '@hubbub/sdk/browser';
 import type { CommonProps, Labels, Right } from '@hubbub/sdk/ui';
 import type { Source, View } from './view';
 
-const HOST_CSS = ':host { display: block; height: var(--hubbub-height, 36rem) } :host([hidden]) { display: none }';
+const HOST_CSS = ':host { display: block; height: var(--hubbub-height, 576px) } :host([hidden]) { display: none }';
 /** The node that served this script, with the path prefix of its proxy. */
 const HOME = import.meta.url.replace(/\/[^/?]*(\?.*)?$/, '');
 const SCRIPTS = new Map([
@@ -18,8 +19,13 @@ const CONNECTION_ATTRIBUTES = ['url', 'view', 'name', 'room', 'workspace', 'wait
 const styles = new CSSStyleSheet();
 styles.replaceSync(HOST_CSS);
 
+/** A page's shortcuts exempt text fields, but see only the element as the target. Its dialogs still need Escape and Tab. */
+function shieldTyping(event: Event): void {
+  if (event.target instanceof HTMLTextAreaElement && !['Escape', 'Tab'].includes((event as KeyboardEvent).key)) event.stopPropagation();
+}
+
 class HubbubChat extends HTMLElement {
-  static observedAttributes = [...CONNECTION_ATTRIBUTES, 'heading', 'moderator', 'theme', 'lang', 'hide'];
+  static observedAttributes = [...CONNECTION_ATTRIBUTES, 'heading', 'moderator', 'theme', 'lang', 'hide', 'open-room'];
 
   readonly #shadow = Object.assign(this.attachShadow({ mode: 'open' }), { adoptedStyleSheets: [styles] });
   #view?: View;
@@ -29,6 +35,7 @@ class HubbubChat extends HTMLElement {
 
   constructor() {
     super();
+    for (const type of ['keydown', 'keypress', 'keyup', 'paste']) this.#shadow.addEventListener(type, shieldTyping);
     // A page can set the property before this script has loaded, which would hide the accessor.
     if (Object.hasOwn(this, 'labels')) {
       this.#labels = this.labels;
@@ -61,10 +68,17 @@ class HubbubChat extends HTMLElement {
     else this.#render();
   }
 
-  /** Starts again with a new token. Call it when the visitor signs in or out without a page load. */
+  /** Starts again with a new token. Call it when the visitor signs in without a page load. */
   reconnect(): void {
     this.disconnectedCallback();
     if (this.isConnected) this.#connect(this.#attempt).catch(reportError);
+  }
+
+  /** Erases the visitor's unsent text from the browser, and reconnects. Call it when they have signed out of your site. */
+  async signOut(): Promise<void> {
+    this.disconnectedCallback();
+    await eraseUnsent();
+    this.reconnect();
   }
 
   async #connect(attempt: number, failures: number = 0): Promise<void> {
@@ -98,12 +112,14 @@ class HubbubChat extends HTMLElement {
       tokenUrl: this.#attribute('token-url'),
       viewerToken: this.#attribute('viewer-token'),
       onError: (error) => void this.dispatchEvent(new CustomEvent('hubbub-error', { detail: error })),
+      onUnread: (count) => void this.dispatchEvent(new CustomEvent('hubbub-unread', { detail: count })),
     };
   }
 
   #render(): void {
     this.#view?.render({
       title: this.#attribute('heading'),
+      openRoom: this.#attribute('open-room'),
       labels: this.#labels,
       locale: this.#attribute('lang'),
       theme: this.#attribute('theme') as CommonProps['theme'],

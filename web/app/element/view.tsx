@@ -17,10 +17,12 @@ export interface Source {
   tokenUrl?: string;
   viewerToken?: string;
   onError: (error: Error) => void;
+  onUnread?: (count: number) => void;
 }
 
 export interface ViewProps extends CommonProps {
   title?: string;
+  openRoom?: string;
   moderator: boolean;
 }
 

@@ -3,15 +3,16 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { ModerationApi, ServerClient } from '@hubbub/sdk';
+import { FilesApi, ModerationApi, ServerClient } from '@hubbub/sdk';
 import { withButtons } from '@hubbub/sdk/bots';
-import type { Browser } from 'playwright-core';
+import type { Browser, BrowserContextOptions } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Actor } from '../api/support/actor';
 import { Backend, range } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { Widget } from '../src/live-chat';
 import { picture, serious } from '../src/look';
+import { storedRows } from '../src/release/storage';
 
 let backend: Backend;
 let browser: Browser;
@@ -35,9 +36,9 @@ afterAll(async () => {
   site.close();
 });
 
-async function open(attributes: string, user?: string): Promise<Widget> {
+async function open(attributes: string, user?: string, options?: BrowserContextOptions): Promise<Widget> {
   const signIn = user ? `token-url="${echo((await backend.server.issueToken(user)).access)}"` : '';
-  const tab = await Tab.open(browser, origin);
+  const tab = await Tab.open(browser, origin, options);
   await tab.page.goto(
     echo(`<!doctype html><html lang="en"><title>Chat</title>
       <script type="module" src="${backend.node.url}/hubbub-chat.js"></script>
@@ -202,4 +203,155 @@ test("the element takes translations and a theme, and another user's draft does 
   await chat.tab.page.getByRole('button', { name: 'Hallo' }).waitFor();
   await element.evaluate((node) => node.setAttribute('view', 'other'));
   await eventually(() => chat.tab.complaints).toEqual([expect.stringContaining('`view` must be live, conversation or inbox')]);
+});
+
+/** Replaces the page's styles. Its policy forbids a `<style>` element. */
+const setStyles = ({ tab }: Widget, css: string): Promise<void> =>
+  tab.page.evaluate(async (rules) => void (document.adoptedStyleSheets = [await new CSSStyleSheet().replace(rules)]), css);
+
+const attentionReport = ({ tab }: Widget, active: boolean): Promise<unknown> =>
+  tab.page.waitForResponse((response) => response.ok() && response.request().postData() === JSON.stringify({ active }));
+
+test('a message is read, and pushes are held back, only while the conversation is seen', async () => {
+  const { post, chat } = await ticket('seen');
+  const { page } = chat.tab;
+  await chat.tab.composer.waitFor();
+  await Promise.all([attentionReport(chat, true), page.reload()]);
+  await page.evaluate(() => addEventListener('hubbub-unread', (event) => (document.title = `${(event as CustomEvent).detail}`), true));
+  for (const css of [
+    'hubbub-chat { display: none }',
+    'hubbub-chat { visibility: hidden }',
+    'body { opacity: 0 }',
+    'body { margin-top: 200vh }',
+    'body { height: 0; contain: paint }',
+    'body::after { content: ""; position: fixed; inset: 0 }',
+  ]) {
+    await Promise.all([attentionReport(chat, false), setStyles(chat, css)]);
+    await post('one');
+    await eventually(() => page.title()).toBe('1');
+    await post('two');
+    await eventually(() => page.title()).toBe('2');
+    await page.keyboard.press('Shift');
+    await Promise.all([attentionReport(chat, true), setStyles(chat, '')]);
+    await eventually(() => page.title()).toBe('0');
+  }
+  await Promise.all([attentionReport(chat, false), page.evaluate(() => void (document.hasFocus = () => false))]);
+  await chat.tab.close();
+});
+
+/** Reloads the page. The returned function cuts or restores its sockets. */
+async function withOutages({ tab }: Widget): Promise<(isDown: boolean) => Promise<unknown>> {
+  const sockets: { close(): Promise<void> }[] = [];
+  let isCut = false;
+  await tab.page.routeWebSocket(/./, (socket) => (isCut ? socket.close() : void sockets.push(socket, socket.connectToServer())));
+  await tab.page.reload();
+  await tab.composer.waitFor();
+  return (isDown) => {
+    isCut = isDown;
+    return Promise.all(sockets.splice(0).map((socket) => socket.close()));
+  };
+}
+
+test('unsent messages, drafts and edits survive the page, but not a sign-out', async () => {
+  const { room, chat } = await ticket('unsent');
+  const { page, composer } = chat.tab;
+  const setDown = await withOutages(chat);
+  await chat.post('stored');
+  await chat.act(chat.rows.first(), 'Edit');
+  await page.getByLabel('Edit message').fill('half an edit');
+  await setDown(true);
+  await chat.post('queued');
+  await eventually(() => storedRows(chat.tab, 'hubbub-chat', 'outbox')).toContain('queued');
+  await composer.last().fill('a draft');
+  await page.reload();
+  await setDown(false);
+  await eventually(() => backend.texts(room)).toEqual(['stored', 'queued']);
+  await eventually(() => composer.inputValue()).toBe('a draft');
+  await chat.act(chat.rows.first(), 'Edit');
+  expect(await page.getByLabel('Edit message').inputValue()).toBe('half an edit');
+
+  await setDown(true);
+  await chat.post('erased');
+  await page.locator('hubbub-chat').evaluate((element: HTMLElement & { signOut(): Promise<void> }) => element.signOut());
+  expect(await storedRows(chat.tab, 'hubbub-chat', 'outbox')).toBe('[]');
+  expect(await page.evaluate(() => Object.keys(localStorage))).toEqual(['hubbub.device']);
+  await chat.tab.close();
+});
+
+test('a live chat returns a pending message to its field after a reload, and allows pushes in the background', async () => {
+  const { id: fan } = await backend.server.upsertUser({ external_id: 'pending/fan', display: 'Fan' });
+  const { id: room } = await backend.server.ensureRoom({ external_id: 'pending' });
+  await backend.server.setAccess(room, { viewers: 'anyone', post: true });
+  const chat = await open('name="pending"', fan);
+  const setDown = await withOutages(chat);
+  await setDown(true);
+  await chat.post('pending');
+  await chat.tab.composer.fill('typed');
+  await chat.tab.page.reload();
+  await setDown(false);
+  await eventually(() => chat.tab.composer.inputValue()).toBe('pending\ntyped');
+  await Promise.all([attentionReport(chat, false), chat.tab.page.evaluate(() => void (document.hasFocus = () => false))]);
+  await chat.tab.close();
+});
+
+test("a page's styles, shortcuts and language tag do not affect the components", async () => {
+  const { room, ada, post, chat: first } = await ticket('host');
+  await first.tab.close();
+  await post('**Hello**, see [this](https://example.org)\n\n3. `three`\n4. four');
+  const chat = await open(`view="inbox" open-room="${room}" lang="en_US"`, ada);
+  const { page, composer } = chat.tab;
+  await chat.rows.getByText('Sam').waitFor();
+  await page.evaluate(() => addEventListener('keydown', (event) => ' kmf'.includes(event.key) && event.preventDefault()));
+  await composer.pressSequentially('make me a fan');
+  expect(await composer.inputValue()).toBe('make me a fan');
+
+  const [before, after] = await page.locator('hubbub-chat').evaluate(({ shadowRoot: shadow }) => {
+    const boxes = () =>
+      Array.from(shadow!.querySelectorAll('*'), (each) => `${each.localName} ${JSON.stringify(each.getBoundingClientRect())}`);
+    const plain = boxes();
+    const sheet = new CSSStyleSheet();
+    sheet.replaceSync(`html { font-size: 62.5%; letter-spacing: 3px; text-transform: uppercase; text-indent: 2em; white-space: nowrap }
+      button, textarea, article, h2, p, ul, li, a, span, time, code { min-height: 70px; min-width: 90px; margin: 9px; float: right; border: solid }`);
+    document.adoptedStyleSheets = [sheet];
+    // In React, no shadow root keeps these rules out.
+    shadow!.adoptedStyleSheets.push(sheet);
+    return [plain, boxes()];
+  });
+  await picture(chat.tab, 'components-host');
+  expect(after).toEqual(before);
+
+  await page.locator('hubbub-chat').evaluate((element: HTMLElement) => (element.lang = '{{ locale }}'));
+  await page.locator('.hubbub:not([lang="en-US"]) article').waitFor();
+  const other = await backend.server.ensureRoom({ external_id: 'host/other', settings: { name: 'Other' }, members: [ada] });
+  await page.locator('hubbub-chat').evaluate((element, id) => element.setAttribute('open-room', id), other.id);
+  await page.getByRole('heading', { name: 'Other' }).waitFor();
+  expect(await composer.inputValue()).toBe('');
+  await page.locator(`[data-room="${room}"] button`).click();
+  await eventually(() => composer.inputValue()).toBe('make me a fan');
+  expect(chat.tab.complaints).toEqual([]);
+  await chat.tab.close();
+});
+
+test('names and pictures follow changes, a dropped file is attached, and Enter on a phone starts a line', async () => {
+  const { room, ada, sam, post, chat: desktop } = await ticket('phone');
+  await desktop.tab.close();
+  const phone = { hasTouch: true, colorScheme: 'dark', viewport: { width: 360, height: 640 } } as const;
+  const chat = await open(`view="conversation" room="${room}"`, ada, phone);
+  const { page, composer, list } = chat.tab;
+  await post('Hello');
+  await chat.rows.getByText('Sam').waitFor();
+  await backend.server.upsertUser({ external_id: 'phone/sam', display: 'Samira' });
+  await chat.rows.getByText('Samira').waitFor();
+  const files = new FilesApi(backend.client((await backend.server.issueToken(sam)).access).auth);
+  await files.setPicture(new Blob([new Uint8Array(await chat.button('Send').screenshot())]));
+  await eventually(() => chat.rows.locator('img').evaluate((image: HTMLImageElement) => image.naturalWidth)).toBeGreaterThan(0);
+
+  await composer.pressSequentially('one\ntwo');
+  expect(await composer.inputValue()).toBe('one\ntwo');
+  const dataTransfer = await page.evaluateHandle(() => new DataTransfer());
+  await dataTransfer.evaluate(({ items }) => void items.add(new File(['Order 42'], 'order.txt')));
+  await list.dispatchEvent('dragover', { dataTransfer });
+  await picture(chat.tab, 'components-phone');
+  await list.dispatchEvent('drop', { dataTransfer });
+  await chat.button('Remove order.txt').waitFor();
 });
