@@ -278,6 +278,14 @@ test('a device is flagged until another device of its user verifies it', async (
   await phone.close();
 });
 
+test('the password form warns a user without a backup', async () => {
+  await userMenu(ben, 'Settings');
+  await ben.page.getByRole('tab', { name: 'Password' }).click();
+  await sees(ben, 'You will lose the encrypted messages that only they can read');
+  await looksRight(ben, 'password');
+  await confirm(ben, 'Close');
+});
+
 test('signing out without a backup warns, then deletes the keys', async () => {
   expect(await databases(ben)).not.toEqual(['hubbub']);
   await userMenu(ben, 'Sign out');

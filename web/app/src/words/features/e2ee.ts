@@ -93,6 +93,8 @@ export const t = defineWords(
     'signOut.warning':
       'Signing out deletes this device’s keys, and they are not all backed up. You will lose the encrypted messages that no other device of yours can read.',
     'signOut.anyway': 'Sign out anyway',
+    'password.warning':
+      'Changing your password signs out your other devices. You will lose the encrypted messages that only they can read. Set up or enter your recovery key under Encryption first.',
     'search.all': 'Search encrypted chats',
     'search.room': 'Search this chat',
     'search.private': 'This search runs on your device. The server does not see what you type.',
@@ -202,6 +204,8 @@ export const t = defineWords(
       'signOut.warning':
         'Beim Abmelden werden die Schlüssel dieses Geräts gelöscht, und nicht alle sind gesichert. Du verlierst die verschlüsselten Nachrichten, die keines deiner anderen Geräte lesen kann.',
       'signOut.anyway': 'Trotzdem abmelden',
+      'password.warning':
+        'Wenn du dein Passwort änderst, werden deine anderen Geräte abgemeldet. Du verlierst die verschlüsselten Nachrichten, die nur sie lesen können. Richte zuerst unter „Verschlüsselung“ deinen Wiederherstellungsschlüssel ein oder gib ihn dort ein.',
       'search.all': 'Verschlüsselte Chats durchsuchen',
       'search.room': 'Diesen Chat durchsuchen',
       'search.private': 'Diese Suche läuft auf deinem Gerät. Der Server sieht deine Eingabe nicht.',
@@ -301,6 +305,8 @@ export const t = defineWords(
       'signOut.warning':
         'يحذف تسجيل الخروج مفاتيح هذا الجهاز، وليست كلها منسوخة احتياطيًا. ستفقد الرسائل المشفّرة التي لا يقرؤها أي جهاز آخر لك.',
       'signOut.anyway': 'تسجيل الخروج على أي حال',
+      'password.warning':
+        'يؤدي تغيير كلمة المرور إلى تسجيل الخروج من أجهزتك الأخرى، وستفقد الرسائل المشفّرة التي لا يقرؤها غيرها. أنشئ مفتاح الاسترداد أو أدخله في قسم التشفير أولًا.',
       'search.all': 'البحث في المحادثات المشفّرة',
       'search.room': 'البحث في هذه المحادثة',
       'search.private': 'يجري هذا البحث على جهازك. لا يرى الخادم ما تكتبه.',
