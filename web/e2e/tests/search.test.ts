@@ -155,6 +155,26 @@ test('a search is narrowed with chips, ordered, and leads into a channel that is
   await page.goto(previous);
 });
 
+test('Back returns to the same place in the results, and a tall message opens at its start', async () => {
+  const logs = await api.room(ben, 'group', { name: 'Logs' }, []);
+  const { seq } = await api.post(ben, logs, `needle\n\n${'line\n\n'.repeat(80)}`);
+  for (let n = 0; n < 29; n++) await api.post(ben, logs, `needle ${n}`);
+  await soon(async () => (await searchAs(node.url, ben).search('needle', { limit: 50 })).messages.length).toBe(30);
+  const own = await Tab.signedIn(browser, node.url, ben);
+  await own.page.goto(`${node.url}/search?q=needle`);
+  await own.page.getByRole('button', { name: 'Show more' }).click();
+  const last = own.page.locator(`.result a[href$="/${seq}"]`);
+  await last.hover();
+  const place = await last.boundingBox();
+  await last.click();
+  const tall = own.list.locator(`article[data-seq="${seq}"]`);
+  await eventually(async () => Math.abs((await tall.boundingBox())!.y - (await own.list.boundingBox())!.y)).toBeLessThan(20);
+  await picture(own, 'tall-message');
+  await own.page.goBack();
+  await eventually(() => last.boundingBox()).toEqual(place);
+  await own.close();
+});
+
 test('search and threads fit a phone in Arabic', async () => {
   await tab.page.setViewportSize({ width: 360, height: 740 });
   await tab.page.evaluate(() => localStorage.setItem('hubbub.language', 'ar'));

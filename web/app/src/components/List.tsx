@@ -42,14 +42,15 @@ interface ListProps<T> {
   source: Loaded<unknown>;
   items: readonly T[];
   empty: string;
+  initialRows?: number;
   /** Set while the server has further pages. */
   onMore?: () => void;
   children: (item: T) => ReactNode;
 }
 
 /** Renders long lists a page at a time. */
-export function List<T>({ source, items, empty, onMore, children }: ListProps<T>): ReactNode {
-  const [limit, setLimit] = useState(PAGE_SIZE);
+export function List<T>({ source, items, empty, initialRows = 0, onMore, children }: ListProps<T>): ReactNode {
+  const [limit, setLimit] = useState(Math.max(PAGE_SIZE, initialRows));
   if (source.data === undefined) return <Pending source={source} />;
   return (
     <>

@@ -1,6 +1,7 @@
 // The activity inbox. Opening the full list marks it as read.
 
 import { NotificationsApi, type ActivityItem, type ActivityKind, type ActivityPage } from '@hubbub/sdk';
+import { isPageSeen } from '@hubbub/sdk/browser';
 import { useEffect, useEffectEvent, useRef, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Avatar } from '../components/Avatar';
@@ -15,6 +16,7 @@ import { useUnreadActivity } from '../model/roomPreferences';
 import { useApp } from '../model/state';
 import { briefOf } from '../model/times';
 import { useLoad } from '../model/useLoad';
+import { savedPosition } from '../search/resultPosition';
 import { ResultPage } from '../search/results';
 import { say } from '../words';
 import { t } from '../words/features/notify';
@@ -53,14 +55,13 @@ export default function Activity({ page }: { page?: string }): ReactNode {
 
 function Entries({ kind, hideIfEmpty }: { kind?: ActivityKind; hideIfEmpty: boolean }): ReactNode {
   const api = useApi(NotificationsApi);
-  const wanted = useRef(PAGE_SIZE);
+  const wanted = useRef(savedPosition().rows ?? PAGE_SIZE);
   // Entries stay marked as new until the user leaves the page.
   const wereUnread = useRef(new Set<number>());
   const source = useLoad('activity', async (): Promise<ActivityPage> => {
     const { items, cursor } = await loadAtLeast(api, kind, wanted.current);
     for (const { at, unread } of items) if (unread) wereUnread.current.add(at);
-    if (!kind && items[0] && items.some(({ unread }) => unread) && !document.hidden)
-      api.markActivityRead(items[0].at).catch(() => undefined);
+    if (!kind && items[0] && items.some(({ unread }) => unread) && isPageSeen()) api.markActivityRead(items[0].at).catch(() => undefined);
     return { cursor, items: items.map((item) => ({ ...item, unread: wereUnread.current.has(item.at) })) };
   });
   const refresh = useEffectEvent(() => {

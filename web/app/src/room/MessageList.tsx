@@ -85,8 +85,10 @@ export function MessageList({ ref, view, place, navigation }: { ref: Ref<ListHan
     const put = () => {
       if (placed.current !== place) return;
       // A page that was on its way may have come above it: where it stands is looked up each time.
-      if (place) virtualizer.scrollToIndex(rowOf(latest.current, place), { align: place.align });
-      else virtualizer.scrollToEnd();
+      if (!place) return virtualizer.scrollToEnd();
+      const index = rowOf(latest.current, place);
+      const isTall = (virtualizer.measurementsCache[index]?.size ?? 0) > (scroller.current?.clientHeight ?? Infinity);
+      virtualizer.scrollToIndex(index, { align: isTall && place.align === 'center' ? 'start' : place.align });
     };
     const settle = () => {
       if (placed.current !== place) return;

@@ -1,7 +1,7 @@
 // The page frame and the message list that search, followed threads and saved messages share.
 
 import type { CurrentMessage } from '@hubbub/sdk';
-import type { ReactNode } from 'react';
+import { useEffect, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
@@ -18,6 +18,7 @@ import type { Pages } from '../model/usePages';
 import { useQuoted } from '../room/useQuoted';
 import { say } from '../words';
 import { t } from '../words/features/search';
+import { restorePosition, savedPosition, savePosition } from './resultPosition';
 
 export function ResultPage({ title, children }: { title: string; children: ReactNode }): ReactNode {
   return (
@@ -28,7 +29,7 @@ export function ResultPage({ title, children }: { title: string; children: React
           <Icon name="close" />
         </Link>
       </header>
-      <div className="min-h-0 flex-1 overflow-y-auto p-4 md:px-8 md:py-6">
+      <div ref={restorePosition} onClickCapture={savePosition} className="min-h-0 flex-1 overflow-y-auto p-4 md:px-8 md:py-6">
         <div className="max-w-3xl space-y-4">{children}</div>
       </div>
     </>
@@ -46,9 +47,11 @@ export function ResultList<Item>({
   empty: string;
   children: (item: Item) => ReactNode;
 }): ReactNode {
+  const { rows = 0 } = savedPosition();
+  useEffect(() => (items.length < rows ? pages.more?.() : undefined));
   return (
     <>
-      <List source={pages} items={items} empty={pages.more ? t('noneYet') : empty} onMore={pages.more}>
+      <List initialRows={rows} source={pages} items={items} empty={pages.more ? t('noneYet') : empty} onMore={pages.more}>
         {children}
       </List>
       {pages.data && pages.error !== undefined && <Pending source={pages} />}

@@ -1,10 +1,12 @@
 // Positions a thread at a linked or unread reply, follows its end, and marks it as read once the end is on screen.
 
 import { ThreadsApi } from '@hubbub/sdk';
+import { isSeen, watchSeen } from '@hubbub/sdk/browser';
 import { useEffect, useLayoutEffect, useRef, type RefObject } from 'react';
 import { useApi } from '../model/api';
 
 const END_PX = 40;
+const RETRY_MS = 5_000;
 
 interface ThreadPosition {
   room: string;
@@ -31,15 +33,15 @@ export function useThreadScroll({ room, root, loaded, target, last, sending }: T
   const marked = useRef<number>(undefined);
 
   const markRead = (): void => {
-    if (!loaded || !last || last === marked.current || !following.current || document.hidden || !document.hasFocus()) return;
+    if (!loaded || !last || last === marked.current || !following.current || !isSeen(scroller.current)) return;
     marked.current = last;
-    api.markRead(room, root, last).catch(() => (marked.current = undefined));
+    api.markRead(room, root, last).catch(() => setTimeout(() => (marked.current = undefined), RETRY_MS));
   };
   useLayoutEffect(() => {
     const row = loaded && target !== shown.current && scroller.current?.querySelector(`[data-seq="${target}"]`);
     if (!row) return;
     shown.current = target;
-    row.scrollIntoView({ block: 'center' });
+    row.scrollIntoView({ block: row.clientHeight > scroller.current!.clientHeight ? 'start' : 'center' });
     following.current = isAtEnd(scroller.current!);
   });
   useLayoutEffect(() => {
@@ -53,8 +55,7 @@ export function useThreadScroll({ room, root, loaded, target, last, sending }: T
   }, []);
   useEffect(() => {
     markRead();
-    addEventListener('focus', markRead);
-    return () => removeEventListener('focus', markRead);
+    return watchSeen(markRead);
   });
 
   const onScroll = (): void => {
