@@ -11,6 +11,7 @@ const MODULES = [
   'privacy/RetentionNotice.tsx',
   'room/FormatBar.tsx',
   'rooms/Alerts.tsx',
+  'rooms/UnreadRooms.tsx',
   'sections/parts.ts',
   'threads/parts.ts',
 ];

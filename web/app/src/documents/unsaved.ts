@@ -1,16 +1,16 @@
-// Keeps a document in IndexedDB while it has changes that the server has not confirmed. Signing out deletes the database.
+// Keeps a document in IndexedDB while it has changes that the server has not confirmed.
 
 import { uuidv7 } from '@hubbub/sdk';
 import type { SharedDocument } from '@hubbub/sdk/documents';
 import { openDB, type IDBPDatabase } from 'idb';
-import { getApp } from '../model/state';
+import { DOCUMENTS_DATABASE, unsent } from '../model/unsent';
 
 const STORE = 'unsaved';
 /** Changes that are confirmed sooner never reach the disk. */
 const DELAY_MS = 300;
 
 export class UnsavedCopy {
-  private readonly user = getApp().me;
+  private readonly user = unsent.user;
   /** The copies that the document includes. Each write uses a new key, so that tabs never remove each other's later changes. */
   private keys: IDBValidKey[] = [];
   private queue = Promise.resolve();
@@ -55,8 +55,8 @@ export class UnsavedCopy {
   /** Without storage, editing still works and the page still warns before it is closed. */
   private enqueue(work: (database: IDBPDatabase) => Promise<void>): void {
     const run = async (): Promise<void> => {
-      if (getApp().me !== this.user) return;
-      const database = await openDB('hubbub-documents', 1, { upgrade: (created) => void created.createObjectStore(STORE) });
+      if (unsent.user !== this.user) return;
+      const database = await openDB(DOCUMENTS_DATABASE, 1, { upgrade: (created) => void created.createObjectStore(STORE) });
       await work(database).finally(() => database.close());
     };
     this.queue = this.queue.then(run).catch((error: unknown) => console.warn('cannot store unsaved document changes', error));

@@ -31,7 +31,7 @@ function open(client: Client, room: string, id: string): OpenDocument {
   };
   addEventListener('beforeunload', warn);
   const unsubscribe = useApp.subscribe((state, before) => {
-    if (state.me !== before.me) void close(true);
+    if (state.me !== before.me) void close();
   });
   return { shared, close };
 }

@@ -1,18 +1,13 @@
 // The picture of a user or room, or the children while there is none.
 
-import { useEffect, useState, type ReactNode } from 'react';
-import { useFileService, useOnline } from './service';
-import { useFiles } from './store';
+import { useState, type ReactNode } from 'react';
+import { useFileService, usePictureLink } from './service';
 
 /** `of` is `users/<id>` or `rooms/<id>`. */
 export function Picture({ of, className, children }: { of: string; className: string; children?: ReactNode }): ReactNode {
   const { api, pictures } = useFileService();
-  const online = useOnline();
-  const link = useFiles((state) => state.pictures[of]);
+  const link = usePictureLink(of);
   const [broken, setBroken] = useState('');
-  useEffect(() => {
-    if (online && !of.endsWith('/')) pictures.load(of);
-  }, [pictures, of, online]);
   if (!link || link === broken) return children;
   const onError = (): void => {
     setBroken(link);

@@ -8,14 +8,13 @@ import { useApp } from '../model/state';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/files';
 import { IMAGE_TYPES, uploadError } from './format';
-import { useFileService } from './service';
-import { useFiles } from './store';
+import { useFileService, usePictureLink } from './service';
 
 export function PictureField({ name, room }: { name: string; room?: RoomId }): ReactNode {
   const { api, pictures } = useFileService();
   const me = useApp((state) => state.me);
   const key = room ? `rooms/${room}` : `users/${me}`;
-  const exists = useFiles((state) => key in state.pictures);
+  const exists = usePictureLink(key) !== undefined;
   const input = useRef<HTMLInputElement>(null);
   const { busy, error, run } = useBusy();
   const save = (image: File | null): void =>

@@ -1,11 +1,14 @@
 // Creates the file services once per page, passes them the server's signals, and resets them at sign-out.
 
-import { FileCache, FilesApi, SYSTEM_USER, type Client } from '@hubbub/sdk';
+import { FileCache, FilesApi, SYSTEM_USER } from '@hubbub/sdk';
+import { pictureCache, type Drafts, type LookupCache } from '@hubbub/sdk/browser';
+import { useCallback, useSyncExternalStore } from 'react';
+import type { Engine } from '../model/engine';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
 import { DecryptedFiles } from './encrypted';
-import { PictureCache } from './pictureCache';
+import { useFiles } from './store';
 import { UploadQueue } from './uploadQueue';
 
 interface FileService {
@@ -13,36 +16,49 @@ interface FileService {
   uploads: UploadQueue;
   files: FileCache;
   decrypted: DecryptedFiles;
-  pictures: PictureCache;
+  pictures: LookupCache<string>;
   emoji: EmojiCache;
 }
 
 let service: FileService | undefined;
 
-function serviceOf(client: Client): FileService {
+/** Uploads end with the page and with the login, so the captions of unsent messages return to their drafts. */
+function saveCaptions(drafts: Drafts): void {
+  const waiting = new Map(useFiles.getState().uploads.map(({ message, composer }) => [message, composer]));
+  for (const [message, composer] of [...waiting].reverse()) if (message?.text) drafts.restore(composer, message.text);
+}
+
+function serviceOf({ client, drafts }: Engine): FileService {
   if (service) return service;
   const api = new FilesApi(client.auth);
   const parts = {
     uploads: new UploadQueue(client, api),
     files: new FileCache(api),
     decrypted: new DecryptedFiles(),
-    pictures: new PictureCache(api),
+    pictures: pictureCache(client, api),
     emoji: new EmojiCache(api),
   };
   client.on('said', (frame) => {
     if (!('signal' in frame) || frame.signal.user !== SYSTEM_USER) return;
     const { kind, data, room } = frame.signal;
     if (kind === 'file') parts.files.changed(data);
-    if (kind === 'picture') parts.pictures.load(data, 0);
-    if (kind === 'profile') parts.pictures.changed(`users/${data}`);
     if (kind === 'emoji') parts.emoji.changed(room);
   });
+  window.addEventListener('pagehide', ({ persisted }) => persisted || saveCaptions(drafts));
   useApp.subscribe((now, before) => {
+    if (now.why === 'revoked') saveCaptions(drafts);
     if (now.me !== before.me) for (const part of Object.values(parts)) part.clear();
   });
   service = { api, ...parts };
   return service;
 }
 
-export const useFileService = (): FileService => serviceOf(useEngine().client);
+export const useFileService = (): FileService => serviceOf(useEngine());
 export const useOnline = (): boolean => useApp((state) => state.connection === 'open');
+
+/** `key` is `users/<id>` or `rooms/<id>`. */
+export function usePictureLink(key: string): string | undefined {
+  const { pictures } = useFileService();
+  const subscribe = useCallback((notify: () => void) => pictures.subscribe(key, notify), [pictures, key]);
+  return useSyncExternalStore(subscribe, () => pictures.get(key));
+}

@@ -1,4 +1,4 @@
-// The state of uploads, pictures and custom emoji. Only this file and `slots.tsx` are part of the first load.
+// The state of uploads and custom emoji. Only this file and `slots.tsx` are part of the first load.
 
 import type { Attachment, CustomEmoji, FileId, OutgoingMessage, RoomId } from '@hubbub/sdk';
 import type { EncryptedFile } from '@hubbub/sdk/e2ee';
@@ -25,13 +25,11 @@ export interface Upload {
 
 interface FilesState {
   uploads: readonly Upload[];
-  /** Links by `users/<id>` and `rooms/<id>`. */
-  pictures: Readonly<Record<string, string | undefined>>;
   /** The emoji and stickers of all the user's workspaces, those of the current one first. */
   emoji: readonly CustomEmoji[];
 }
 
-export const useFiles = create<FilesState>(() => ({ uploads: [], pictures: {}, emoji: [] }));
+export const useFiles = create<FilesState>(() => ({ uploads: [], emoji: [] }));
 
 export const isStaged = (upload: Upload, composer: string): boolean => upload.composer === composer && !upload.message;
 

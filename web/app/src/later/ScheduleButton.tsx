@@ -5,7 +5,7 @@ import { DialogBoundary } from '../components/boundaries';
 import { Icon } from '../components/Icon';
 import { isStaged, useFiles } from '../files/store';
 import { isEncrypted } from '../model/encryption';
-import { useApp } from '../model/state';
+import { useHasDraft } from '../room/drafts';
 import type { SlotProps } from '../room/extensions';
 import { lazy } from '../shell/lazy';
 import { say } from '../words';
@@ -20,7 +20,7 @@ const FLOATING =
 
 export function ScheduleButton(props: Props): ReactNode {
   const [open, setOpen] = useState(false);
-  const hasText = useApp(({ drafts }) => Boolean(drafts[props.composer]?.trim()));
+  const hasText = useHasDraft(props.composer);
   const hasFiles = useFiles(({ uploads }) => uploads.some((upload) => isStaged(upload, props.composer)));
   if (isEncrypted(props.room)) return null;
   return (

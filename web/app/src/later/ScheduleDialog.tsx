@@ -17,14 +17,6 @@ import { whenOf } from './times';
 
 type Props = SlotProps['sendOption'];
 
-/** Edits like the user would, so that the composer updates its draft. */
-function clear(field: HTMLTextAreaElement | null): void {
-  field?.focus();
-  if (!field?.value || document.activeElement !== field) return;
-  field.select();
-  document.execCommand('delete');
-}
-
 export default function ScheduleDialog({ composer, room, field, context, onSent, onClose }: Props & { onClose: () => void }): ReactNode {
   const engine = useEngine();
   const api = useApi(LaterApi);
@@ -33,16 +25,15 @@ export default function ScheduleDialog({ composer, room, field, context, onSent,
   const staged = useFiles(({ uploads }) => uploads).filter((upload) => isStaged(upload, composer));
   const attachments = staged.flatMap(({ attachment }) => attachment ?? []);
   const schedule = async (at: number): Promise<void> => {
-    const draft = getApp().drafts[composer];
-    const text = await wireText(engine, room, fromWire(draft ?? '', getApp().people));
+    const draft = engine.drafts.get(composer);
+    const text = await wireText(engine, room, fromWire(draft, getApp().people));
     await api.schedule({ ...context, room, at, text, attachments }, id);
     useFiles.setState(({ uploads }) => ({ uploads: uploads.filter((upload) => !staged.some(({ key }) => key === upload.key)) }));
     // The field is inert while the dialog is open.
     flushSync(onClose);
-    if (getApp().drafts[composer] === draft) {
-      engine.setDraft(composer, '');
-      clear(field.current);
-    }
+    field.current?.focus();
+    if (engine.drafts.get(composer) === draft) engine.drafts.set(composer, '');
+    engine.client.typing(room, false);
     onSent();
     toast(t('scheduledFor', { when: whenOf(at) }));
   };

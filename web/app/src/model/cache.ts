@@ -1,7 +1,7 @@
 // What this browser keeps: who is signed in, the outbox, the newest part of each room, people. All of it can be lost but the outbox.
 
-import { openDB, type DBSchema, type IDBPDatabase } from 'idb';
-import type { Entry, OutboxStore, Profile, Room, RoomLog, RoomState, Span } from '@hubbub/sdk';
+import { openDB, unwrap, type DBSchema, type IDBPDatabase } from 'idb';
+import type { Entry, Profile, Room, RoomLog, RoomState, Span } from '@hubbub/sdk';
 import { EMPTY_LOG, excerpt, lastOf, spanAt, withoutMarks } from '@hubbub/sdk';
 
 export interface Session { user: string; installation: string; profile: Profile | null }
@@ -21,7 +21,7 @@ const KEPT_PEOPLE_MAX = 5_000;
 const KEPT_EVENTS_MAX = 200;
 const KEPT_ROOMS_MAX = 200;
 
-export class Cache implements OutboxStore {
+export class Cache {
   private readonly db: Promise<IDBPDatabase<Schema>>;
 
   constructor() {
@@ -35,19 +35,10 @@ export class Cache implements OutboxStore {
     });
   }
 
-  async load(): Promise<Entry[]> {
-    return (await this.db).getAll('outbox');
+  /** For the SDK's `BrowserOutbox`, which owns the `outbox` store. */
+  async database(): Promise<IDBDatabase> {
+    return unwrap(await this.db) as IDBDatabase;
   }
-  async put(entry: Entry): Promise<void> {
-    await (await this.db).put('outbox', entry);
-    this.onOutbox();
-  }
-  async remove(cmid: string): Promise<void> {
-    await (await this.db).delete('outbox', cmid);
-    this.onOutbox();
-  }
-  /** Told after each change of the outbox, so that other pages look. */
-  onOutbox: () => void = () => undefined;
 
   async session(): Promise<Session | undefined> {
     return (await this.db).get('session', 'now');
@@ -85,10 +76,10 @@ export class Cache implements OutboxStore {
     await Promise.all([...people.map((person) => write.store.put(person)), write.done]);
   }
 
-  /** Another data set, or another person: nothing of the old one stays. */
+  /** Erases what was received. The outbox stays. */
   async clear(): Promise<void> {
-    const write = (await this.db).transaction(['session', 'outbox', 'rooms', 'people'], 'readwrite');
-    await Promise.all([...(['session', 'outbox', 'rooms', 'people'] as const).map((name) => write.objectStore(name).clear()), write.done]);
+    const write = (await this.db).transaction(['session', 'rooms', 'people'], 'readwrite');
+    await Promise.all([...(['session', 'rooms', 'people'] as const).map((name) => write.objectStore(name).clear()), write.done]);
   }
 }
 

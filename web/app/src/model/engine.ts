@@ -2,11 +2,12 @@
 // The only file that knows both sides.
 
 import { Client, ReadBatcher, RequestError, trackUnread, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { BrowserOutbox, Drafts } from '@hubbub/sdk/browser';
 import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
 import { roomsToCache } from './cache';
 import { cache, kept } from './early';
-import { ENCRYPTED_ROOMS_ITEM, isEncrypted } from './encryption';
+import { ENCRYPTED_ROOMS_ITEM } from './encryption';
 import { HiddenRooms } from './hiddenRooms';
 import { whenIdle } from './idle';
 import { People } from './people';
@@ -15,6 +16,7 @@ import { RoomMembers } from './roomMembers';
 import { SignOut } from './signOut';
 import { getApp, setApp, START, toast, type Why } from './state';
 import { Tabs } from './tabs';
+import { migrateDrafts, unsent } from './unsent';
 import { Watch } from './watch';
 import { sentence } from '../words/errors';
 
@@ -29,16 +31,16 @@ type MemberChange = { member: { user: UserId; role: MemberEntry['role'] | null }
 
 export class Engine {
   readonly client: Client;
+  readonly drafts: Drafts;
   readonly people: People;
   readonly members: RoomMembers;
   readonly reads: ReadBatcher;
   readonly watch: Watch;
   readonly hidden: HiddenRooms;
-  /** The room whose draft is being written here: its composer decides about drafts from elsewhere. */
-  writing: RoomId | null = null;
   /** The seqs that Activity lists as mentions, by room. */
   activityMentions: ReadonlyMap<RoomId, readonly number[]> = new Map();
   private readonly cache = cache;
+  private readonly outboxStore = new BrowserOutbox(unsent, cache.database());
   private readonly tabs = new Tabs();
   private readonly signOut = new SignOut(() => this.client.auth.revoke(), this.tabs.alone);
   private dirty = new Set<RoomId>();
@@ -57,7 +59,7 @@ export class Engine {
       label: deviceLabel(),
       lock: this.tabs.alone,
       keep: refreshTokenStore(),
-      outbox: this.cache,
+      outbox: this.outboxStore,
       ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
     });
     for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
@@ -65,6 +67,7 @@ export class Engine {
     this.client.show([]);
     this.reads = new ReadBatcher(this.client.auth);
     trackUnread(this.client, { timeline: true });
+    this.drafts = new Drafts(unsent, this.client);
     this.people = new People(this.client, this.cache);
     this.members = new RoomMembers(this.client, this.people);
     this.watch = new Watch((users) => this.client.watch(users));
@@ -84,8 +87,10 @@ export class Engine {
     const { session, rooms, people } = found;
     this.people.take(people, false);
     this.client.rooms.restore(session.installation, session.user, rooms);
+    unsent.open(session.user);
+    migrateDrafts(this.drafts);
     this.flush();
-    setApp({ phase: 'in', me: session.user, admin: session.profile?.admin ?? false, drafts: keptDrafts() });
+    setApp({ phase: 'in', me: session.user, admin: session.profile?.admin ?? false });
     // What was kept is on the screen first.
     whenIdle(() => this.enter(), CONNECT_MS);
   }
@@ -117,6 +122,7 @@ export class Engine {
   }
 
   private async signedOut(): Promise<void> {
+    unsent.erase();
     await this.forget(null);
     this.signOut.retry();
   }
@@ -141,7 +147,11 @@ export class Engine {
   private async signedIn(): Promise<void> {
     const user = this.client.auth.tokens!.user;
     const before = await this.cache.session().catch(() => undefined);
-    if (before && before.user !== user) await this.cache.clear();
+    if (before && before.user !== user) { unsent.erase(); await this.cache.clear(); }
+    unsent.open(user);
+    this.people.clear();
+    // While signed out, this tab may have loaded the previous user's entries.
+    this.client.outbox.clear();
     await this.cache.signIn({ user, installation: '', profile: null });
     setApp({ ...START, phase: 'in', me: user });
     this.tabs.say('signed-in');
@@ -157,9 +167,9 @@ export class Engine {
     this.dirty.clear();
     this.unkept.clear();
     await this.cache.clear();
-    for (const name of ['drafts', 'replies', 'room', 'workspace']) localStorage.removeItem(`hubbub.${name}`);
+    for (const name of ['room', 'workspace']) localStorage.removeItem(`hubbub.${name}`);
     this.client.outbox.clear();
-    globalThis.indexedDB?.deleteDatabase('hubbub-documents');
+    this.people.clear();
     setApp({ ...START, phase: 'out', why });
   }
 
@@ -176,7 +186,9 @@ export class Engine {
     outbox.on('failed', (entry) => { if (!('post' in entry.act)) { toast(sentence(entry.error!)); if (!('edit' in entry.act)) void outbox.discard(entry.cmid); } });
     this.client.on('ready', (ready) => void this.ready(ready));
     this.client.on('said', (said) => this.said(said));
-    this.cache.onOutbox = () => this.tabs.say('outbox');
+    this.outboxStore.on('written', () => this.tabs.say('outbox'));
+    this.outboxStore.on('error', (error) => toast(sentence(error)));
+    unsent.watch();
     this.tabs.listen((word) => {
       if (word === 'outbox') void outbox.reload();
       if (word === 'signed-out') void this.signedOut();
@@ -224,7 +236,6 @@ export class Engine {
     else if ('presence' in said) setApp((was) => ({ here: { ...was.here, ...Object.fromEntries(said.presence.users.map(({ user, ...here }) => [user, here])) } }));
     else if ('online' in said) setApp((was) => ({ online: { ...was.online, [said.online.room]: said.online.count } }));
     else if ('event' in said) this.event(said.event.room, said.event.user, said.event.body);
-    else if ('draft' in said && said.draft.room !== this.writing && !isEncrypted(said.draft.room)) this.setDraft(said.draft.room, said.draft.text);
     else if ('room' in said && said.room.peer) this.people.want([said.room.peer]);
   }
 
@@ -255,15 +266,6 @@ export class Engine {
     }
     this.activityMentions = found;
     this.flush();
-  }
-
-  /** Keeps what is typed here; other devices hear of it a little later (the composer decides when). */
-  setDraft(room: RoomId, text: string): void {
-    setApp((was) => ({ drafts: { ...was.drafts, [room]: text } }));
-    const kept = keptDrafts();
-    if (text) kept[room] = text;
-    else delete kept[room];
-    localStorage.setItem('hubbub.drafts', JSON.stringify(kept));
   }
 
   private touch(room: RoomId): void {
@@ -307,15 +309,13 @@ export class Engine {
   private async keep(): Promise<void> {
     if (this.keepTimer) clearTimeout(this.keepTimer);
     this.keepTimer = null;
-    const wanted = roomsToCache(this.client.rooms.all, this.writing);
+    const wanted = roomsToCache(this.client.rooms.all, localStorage.getItem('hubbub.room'));
     const rooms = [...this.unkept].filter((id) => wanted?.has(id) ?? true).flatMap((id) => this.client.rooms.all.get(id) ?? []);
     this.unkept.clear();
     if (rooms.length > 0) await this.cache.keepRooms(rooms).catch(() => undefined);
     if (wanted) await this.cache.forgetRoomsExcept(wanted).catch(() => undefined);
   }
 }
-
-const keptDrafts = (): Record<string, string> => JSON.parse(localStorage.getItem('hubbub.drafts') ?? '{}') as Record<string, string>;
 
 /** In no language: other devices show it too. */
 function deviceLabel(): string {

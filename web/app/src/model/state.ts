@@ -28,7 +28,6 @@ export interface State {
   here: Readonly<Record<UserId, Here>>;
   typing: Readonly<Record<RoomId, Typing>>;
   online: Readonly<Record<RoomId, number>>;
-  drafts: Readonly<Record<RoomId, string>>;
   /** The members that are loaded, which in a large room are not all. */
   members: Readonly<Record<RoomId, readonly MemberEntry[]>>;
   /** The users who are known not to be members. `rest` if `members` is complete. */
@@ -43,7 +42,7 @@ export interface State {
 
 export const START: State = {
   phase: 'boot', why: null, me: '', admin: false, connection: 'idle', awaySince: 0, greeted: false, leads: false, rooms: {}, outbox: [], people: {}, here: {},
-  typing: {}, online: {}, drafts: {}, members: {}, nonMembers: {}, participants: {}, workspace: null, blocked: new Set(), updateReady: false, toast: null,
+  typing: {}, online: {}, members: {}, nonMembers: {}, participants: {}, workspace: null, blocked: new Set(), updateReady: false, toast: null,
 };
 
 export const useApp = create<State>(() => START);

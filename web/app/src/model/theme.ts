@@ -1,5 +1,7 @@
 // Light, dark, or as the system has it; and how Enter behaves. Kept in this browser.
 
+import { enterSendsByDefault } from '@hubbub/sdk/browser';
+
 export type Theme = 'system' | 'light' | 'dark';
 
 export const theme = (): Theme => (localStorage.getItem('hubbub.theme') as Theme | null) ?? 'system';
@@ -15,5 +17,5 @@ export function applyTheme(): void {
   else document.documentElement.dataset.theme = now;
 }
 
-export const enterSends = (): boolean => (localStorage.getItem('hubbub.enter') ?? (matchMedia('(pointer: coarse)').matches ? 'breaks' : 'sends')) !== 'breaks';
+export const enterSends = (): boolean => (localStorage.getItem('hubbub.enter') ?? (enterSendsByDefault() ? 'sends' : 'breaks')) !== 'breaks';
 export const setEnterSends = (sends: boolean): void => localStorage.setItem('hubbub.enter', sends ? 'sends' : 'breaks');

@@ -1,12 +1,12 @@
 // Runs notifications while the chat is open, and offers to turn them on once a mention or direct message is waiting.
 
 import { NotificationsApi } from '@hubbub/sdk';
+import { reportAttention } from '@hubbub/sdk/browser';
 import { useEffect, useState, type ReactNode } from 'react';
 import { useLocation } from 'wouter';
 import { useApi } from '../model/api';
 import { useEngine, useMarks } from '../model/use';
 import { optional } from '../shell/lazy';
-import { reportAttention } from './attention';
 import { isUndecided, usePush } from './browserPush';
 import { syncKeywordMatches } from './keywordMatches';
 import { startSync } from './sync';
@@ -24,7 +24,7 @@ export function Notifications(): ReactNode {
   useAlerts();
   useEffect(() => startSync(client, api), [client, api]);
   useEffect(() => syncKeywordMatches(engine, api), [engine, api]);
-  useEffect(() => (hasDevices ? reportAttention(api) : undefined), [api, hasDevices]);
+  useEffect(() => (hasDevices ? reportAttention(client) : undefined), [client, hasDevices]);
   useEffect(() => {
     const open = ({ data }: MessageEvent<{ open?: string }>): void => {
       if (data.open) go(data.open);

@@ -1,6 +1,6 @@
 // Shares with the browser's other tabs what the tab in use is showing.
 
-import { watchAttention } from './attention';
+import { watchAttention } from '@hubbub/sdk/browser';
 
 const ITEM = 'hubbub.activeView';
 /** As long as the server trusts an attention report. It covers a tab that crashed. */
@@ -15,11 +15,7 @@ export function publishViews(views: string[]): () => void {
       localStorage.setItem(ITEM, written);
     } else if (localStorage.getItem(ITEM) === written) localStorage.removeItem(ITEM);
   };
-  const stop = watchAttention(publish);
-  return () => {
-    stop();
-    publish(false);
-  };
+  return watchAttention(publish);
 }
 
 /** Undefined if no tab is in use. */

@@ -1,6 +1,7 @@
 // Where one writes. Text is safe at every key: kept here at once, on other devices a moment later.
 
 import { eventAt, type Thread } from '@hubbub/sdk';
+import { editKey, isSendKey } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useRef, useState } from 'react';
 import { EmojiPicker } from '../components/EmojiPicker';
 import { Icon } from '../components/Icon';
@@ -20,9 +21,9 @@ import { isTooLong, knownWireText, lookUpNames, splitLongText } from '../model/w
 import { optional } from '../shell/lazy';
 import { composerHooks, slot } from '../shell/registry';
 import { Completion, useCompletion } from './Completion';
-import { isSendKey, MessageField } from './MessageField';
+import { useDraft } from './drafts';
+import { MessageField } from './MessageField';
 import { useCommands } from './useCommands';
-import { useDraft } from './useDraft';
 import type { Mode } from './useMode';
 import { useQuoted } from './useQuoted';
 import type { View } from './useRoom';
@@ -50,27 +51,27 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   }, []);
   const wire = () => knownWireText(id, { text, picks: picks.current });
   const key = thread ? `${id}/${thread.root}` : id;
-  const draft = useDraft(key, editing, show);
+  const draftKey = editing ? editKey(key, mode.seq) : key;
+  const saveDraft = useDraft(draftKey, show);
   const hasFiles = composerHooks.useHasFiles(key) && !editing;
   const context = { ...(mode?.kind === 'reply' && { reply: mode.seq }), ...(thread && { thread }) };
   const resolving = useRef(false);
   const pasted = useRef('');
 
   useEffect(() => {
-    if (mode?.kind === 'edit') {
+    if (mode?.kind === 'edit' && !engine.drafts.get(draftKey)) {
       const { rooms: { [id]: now }, outbox, me } = getApp();
       const content = now && contentOf(eventAt(now.log, mode.seq), marksWith(now, pendingMarks(outbox, id, me), mode.seq));
       if (content) show(editedText(refusedEdit(outbox, id, mode.seq)) ?? (content.unreadable ? '' : content.text));
     }
     if (mode || matchMedia('(pointer: fine)').matches) field.current?.focus();
     if (mode?.kind === 'edit') requestAnimationFrame(() => field.current?.setSelectionRange(1e6, 1e6));
-    return () => { if (mode?.kind === 'edit') show(draft.current()); };
-  }, [mode, id, show, draft]);
+  }, [mode, id, show, engine, draftKey]);
 
   const change = (value: string) => {
     setText(value);
+    saveDraft(toWire(value, picks.current));
     if (editing) return;
-    draft.change(toWire(value, picks.current));
     // A thread's panel sends its own notices.
     if (!thread || thread.broadcast) engine.client.typing(id, value.trim() !== '');
   };
@@ -84,7 +85,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   const send = () => {
     if (resolving.current) return;
     const typedSince = () => (field.current?.value.startsWith(text) ? field.current.value.slice(text.length) : field.current?.value ?? '');
-    if (commands.intercept(wire(), () => { const rest = typedSince(); draft.clear(); change(rest); onSent(); }, () => submit(typedSince()))) return;
+    if (commands.intercept(wire(), () => { const rest = typedSince(); change(rest); onSent(); }, () => submit(typedSince()))) return;
     const { people, members } = getApp();
     const loaded = (members[id] ?? []).filter(({ user }) => people[user]).length;
     const lookup = loaded < room.state.members ? lookUpNames(engine, id, wire()) : null;
@@ -103,7 +104,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     if (!said && !hasFiles) return;
     if (isTooLong(said)) return toast(say('composer.tooLong'));
     if (!canMentionEveryone(room.state) && toWire(said, EVERYONE) !== said) toast(say('composer.notifyDenied'));
-    const fail = (error: unknown) => toast(sentence(error));
+    const fail = (error: unknown) => { toast(sentence(error)); engine.drafts.restore(draftKey, said); };
     if (mode?.kind === 'edit') {
       const refused = refusedEdit(getApp().outbox, id, mode.seq);
       void engine.client.edit(id, mode.seq, said).then(() => refused && engine.client.outbox.discard(refused.cmid)).catch(fail);
@@ -112,7 +113,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     if (hasFiles) composerHooks.sendWithFiles(key, { text: said, ...context });
     else void engine.client.send(id, { text: said, ...context }).catch(fail);
     engine.client.typing(id, false);
-    draft.clear();
+    saveDraft('');
     picks.current = [];
     if (rest) change(rest); else setText('');
     onFinish();
@@ -120,7 +121,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   };
 
   const onKey = (event: React.KeyboardEvent<HTMLTextAreaElement>) => {
-    if (isSendKey(event)) {
+    if (isSendKey(event.nativeEvent, enterSends())) {
       event.preventDefault();
       send();
     }
@@ -128,12 +129,6 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
       event.preventDefault();
       onEditLast();
     }
-  };
-
-  const restore = (caption: string): void => {
-    const joined = `${caption}\n${wire()}`.trim();
-    show(joined);
-    draft.change(joined);
   };
 
   const insert = (piece: string) => {
@@ -158,12 +153,12 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
         {!editing && may('upload') && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
-        {!editing && slot('composerTray', { composer: key, onRestore: restore })}
+        {!editing && slot('composerTray', { composer: key, onRestore: (caption) => engine.drafts.restore(key, caption) })}
         <div className="composer-row flex flex-wrap items-end gap-1 p-1">
           {!editing && may('upload') && slot('composerButton', buttonProps)}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
           <MessageField
-            field={field} text={text} onText={change} completion={completion} onKeyDown={onKey} onBlur={() => draft.leave()} onPaste={(event) => { pasted.current = event.clipboardData.getData('text/plain').replaceAll('\r\n', '\n'); }}
+            field={field} text={text} onText={change} completion={completion} onKeyDown={onKey} onBlur={() => engine.drafts.flush(key)} onPaste={(event) => { pasted.current = event.clipboardData.getData('text/plain').replaceAll('\r\n', '\n'); }}
             aria-label={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name })} placeholder={editing ? say('composer.edit') : thread ? say('thread.reply') : say('composer.message', { name: `${room.state.kind === 'channel' ? '#' : ''}${name}` })}
             enterKeyHint={enterSends() ? 'send' : 'enter'}
           />

@@ -3,7 +3,6 @@
 import { codeRanges } from '@hubbub/sdk';
 import type { ClipboardEvent, ComponentProps, KeyboardEvent, ReactNode, RefObject } from 'react';
 import { pastedText } from '../markdown/pasted';
-import { enterSends } from '../model/theme';
 import { isTooLong } from '../model/wireText';
 import type { useCompletion } from './Completion';
 import { DraftMarks } from './DraftMarks';
@@ -15,9 +14,6 @@ interface MessageFieldProps extends Omit<ComponentProps<'textarea'>, 'ref' | 'va
   /** The caller places the list of suggestions. */
   completion: ReturnType<typeof useCompletion>;
 }
-
-export const isSendKey = (event: KeyboardEvent): boolean =>
-  event.key === 'Enter' && !event.shiftKey && !event.altKey && (enterSends() || event.ctrlKey || event.metaKey);
 
 function pasteWithLinks(event: ClipboardEvent<HTMLTextAreaElement>): void {
   const { value, selectionStart, selectionEnd } = event.currentTarget;

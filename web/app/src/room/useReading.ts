@@ -1,6 +1,7 @@
 // Records which messages were on screen while the window had focus, and moves the read marker over them.
 
 import { eventAt, unreadOf } from '@hubbub/sdk';
+import { isSeen, watchSeen } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useRef, useState, type RefObject } from 'react';
 import { progressOf } from '../model/reading';
 import { useEngine } from '../model/use';
@@ -18,12 +19,6 @@ function visibleIn(list: HTMLElement): { seq: number; ended: boolean }[] {
     const { top, bottom } = row.getBoundingClientRect();
     return bottom > window.top + SLACK_PX && top < window.bottom ? { seq: Number(row.dataset.seq), ended: bottom <= window.bottom + SLACK_PX } : [];
   });
-}
-
-/** False in a background window, behind a dialog, or behind a panel on a narrow screen. */
-function isWatched(list: HTMLElement): boolean {
-  const { x, y, width, height } = list.getBoundingClientRect();
-  return document.visibilityState === 'visible' && document.hasFocus() && !document.elementFromPoint(x + width / 2, y + height / 2)?.closest('aside, dialog');
 }
 
 /** `unreadElsewhere` is whether the first unread message is neither in the window nor the next one below it. */
@@ -48,7 +43,7 @@ export function useReading(view: View, place: Place | null, scroller: RefObject<
     if (!room || !span || !list || !opened || moving || placing.current) return;
     if (unreadOf(room.state, room.log) === 0) { seen.clear(); return setUnreadElsewhere(false); }
     const visible = visibleIn(list);
-    const reading = !paused.current && isWatched(list);
+    const reading = !paused.current && isSeen(list);
     if (reading) for (const { seq, ended } of visible) if (ended) seen.add(seq);
     const progress = progressOf(room, span, seen, client.rooms.me);
     if (reading && progress?.read) {
@@ -72,5 +67,6 @@ export function useReading(view: View, place: Place | null, scroller: RefObject<
 
   // Any render may bring other rows into the window.
   useEffect(read);
+  useEffect(() => watchSeen(read), [read]);
   return { read, unreadElsewhere };
 }

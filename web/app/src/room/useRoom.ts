@@ -1,6 +1,7 @@
 // What the list shows of a room: which span, from where "New" stands, what is pending; and getting there.
 
 import { eventAt, lastOf, liveSpan, messageOf, spanAt, type Event, type Room, type Span } from '@hubbub/sdk';
+import { isPageSeen } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useMemo, useRef } from 'react';
 import { pendingMarks, pendingPosts, type Pending } from '../model/overlay';
 import { rowsOf, timeOf, type Row, type Rows } from '../model/rows';
@@ -70,7 +71,7 @@ function useCatchUp({ state: { room: id }, log }: Room): void {
 function useNewLine(id: string, setLine: (line: number | null) => void) {
   const engine = useEngine();
   useEffect(() => engine.client.rooms.on('live', (event) => {
-    if (event.room !== id || !messageOf(event) || event.user === getApp().me || (document.hasFocus() && document.visibilityState === 'visible')) return;
+    if (event.room !== id || !messageOf(event) || event.user === getApp().me || isPageSeen()) return;
     if (event.ordinal - 1 === engine.client.rooms.all.get(id)?.state.read_ordinal) setLine(event.seq);
   }), [engine, id, setLine]);
 }

@@ -14,11 +14,11 @@ import { placesOf, useSections } from '../model/sections';
 import { useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { NotificationOffer, RoomNotifications } from '../notify/lazy';
+import { useHasDraft } from '../room/drafts';
 import { optional } from '../shell/lazy';
 import { slot } from '../shell/registry';
 import type { Open } from './dialogs';
 import { MarkAllRead } from './MarkAllRead';
-import { UnreadRooms } from './UnreadRooms';
 import { toastError } from './useBusy';
 import { VirtualRooms } from './VirtualRooms';
 import { countOf, say } from '../words';
@@ -26,6 +26,7 @@ import { Shortcuts } from '../threads/lazy';
 
 const Alerts = optional<object>(() => import('./Alerts'));
 const parts = () => import('../sections/parts');
+const UnreadRooms = optional(() => import('./UnreadRooms'));
 const SectionMenu = optional(async () => ({ default: (await parts()).SectionMenu }));
 const SectionTools = optional(async () => ({ default: (await parts()).SectionTools }));
 
@@ -96,7 +97,7 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
           </div>
         )}
       </div>
-      <UnreadRooms rooms={waitingRooms([...talks, ...channels], preferences).filter((room) => room.state.room !== here)} scroller={scroller}>{(room) => <Line room={room} here={false} repeated />}</UnreadRooms>
+      <UnreadRooms rooms={waitingRooms([...talks, ...channels], preferences).filter((room) => room.state.room !== here)} scroller={scroller} row={(room) => <Line room={room} here={false} repeated />} />
       {greeted && <NotificationOffer />}
       {editing && <Dialog title={roomName(editing, people)} onClose={() => setEditing(undefined)}><RoomNotifications view={{ room: editing }} /></Dialog>}
       {workspace && canAddMembers(current) && <button type="button" className="btn btn-quiet m-3" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
@@ -136,7 +137,7 @@ const Line = memo(function Line({ room, here, repeated }: { room: Room; here: bo
   const { state } = room;
   const id = state.room;
   const name = useApp((app) => roomName(room, app.people, app.members[id], app.me));
-  const draft = useApp((app) => !here && (app.drafts[id] ?? state.draft ?? '').trim() !== '');
+  const draft = useHasDraft(id) && !here;
   const preferences = useRoomPreferences();
   const { unread, mentions: loud } = attentionOf(room, preferences);
   const muted = preferences[id]?.muted;

@@ -11,7 +11,7 @@ interface Props {
   rooms: readonly Room[];
   /** The sidebar's scrolling list. */
   scroller: HTMLElement | null;
-  children: (room: Room) => ReactNode;
+  row: (room: Room) => ReactNode;
 }
 
 function useOverflows(scroller: HTMLElement | null): boolean {
@@ -35,7 +35,7 @@ function useOverflows(scroller: HTMLElement | null): boolean {
 }
 
 /** It goes below the list, so that no row moves under the pointer when a message arrives. */
-export function UnreadRooms({ rooms, scroller, children }: Props): ReactNode {
+export default function UnreadRooms({ rooms, scroller, row }: Props): ReactNode {
   const overflows = useOverflows(scroller);
   if (!overflows || rooms.length === 0) return null;
   return (
@@ -47,7 +47,7 @@ export function UnreadRooms({ rooms, scroller, children }: Props): ReactNode {
       <ul className="min-h-0 overflow-y-auto px-2 pb-1">
         {rooms.slice(0, ROWS_MAX).map((room) => (
           <li key={room.state.room} className="relative">
-            {children(room)}
+            {row(room)}
           </li>
         ))}
       </ul>

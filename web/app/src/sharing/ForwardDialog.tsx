@@ -1,6 +1,7 @@
 // The menu entry and the dialog that forward a message.
 
 import { SharingApi, SYSTEM_USER, uuidv7, type Event, type RoomState } from '@hubbub/sdk';
+import { isSendKey } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useRef, useState, type SyntheticEvent, type ReactNode } from 'react';
 import { Dialog } from '../components/Dialog';
 import { ErrorText } from '../components/Form';
@@ -13,11 +14,11 @@ import { contentOf } from '../model/message';
 import { roomLabel } from '../model/names';
 import { marksWith } from '../model/overlay';
 import { getApp, toast } from '../model/state';
+import { enterSends } from '../model/theme';
 import { useEngine } from '../model/use';
 import { wireText, type Draft } from '../model/wireText';
 import { DialogMessageField } from '../room/DialogMessageField';
 import type { MenuItemProps } from '../room/extensions';
-import { isSendKey } from '../room/MessageField';
 import type { View } from '../room/useRoom';
 import { DestinationLabel, DestinationPicker, roomOf } from '../rooms/DestinationPicker';
 import type { Destination } from '../rooms/destinations';
@@ -91,7 +92,7 @@ function ForwardDialog({ view, event, onClose }: { view: View; event: Event; onC
               room={target.room}
               draft={comment}
               onChange={setComment}
-              onKeyDown={(pressed) => isSendKey(pressed) && submit(pressed)}
+              onKeyDown={(pressed) => isSendKey(pressed.nativeEvent, enterSends()) && submit(pressed)}
             />
             <ErrorText>{error}</ErrorText>
             <button type="submit" className="btn btn-accent w-full" disabled={busy}>

@@ -1,0 +1,21 @@
+// Where the user's unconfirmed work is stored. It outlasts an ended login, but not a chosen sign-out or another user's sign-in.
+
+import { UserStorage, type Drafts } from '@hubbub/sdk/browser';
+
+export const REPLIES_ITEM = 'hubbub.replies';
+export const DOCUMENTS_DATABASE = 'hubbub-documents';
+/** Releases up to 0.4.0 stored all drafts in this item, including confirmed ones. */
+const LEGACY_DRAFTS_ITEM = 'hubbub.drafts';
+
+export const unsent = new UserStorage('hubbub');
+unsent.on('erased', () => {
+  for (const item of [REPLIES_ITEM, LEGACY_DRAFTS_ITEM]) localStorage.removeItem(item);
+  globalThis.indexedDB?.deleteDatabase(DOCUMENTS_DATABASE);
+});
+
+/** The cached rooms must be restored first, because they tell which drafts the server has confirmed. */
+export function migrateDrafts(drafts: Drafts): void {
+  const legacy = JSON.parse(localStorage.getItem(LEGACY_DRAFTS_ITEM) ?? '{}') as Record<string, string>;
+  for (const [key, text] of Object.entries(legacy)) if (text !== drafts.get(key)) drafts.set(key, text);
+  localStorage.removeItem(LEGACY_DRAFTS_ITEM);
+}
