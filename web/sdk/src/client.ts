@@ -78,8 +78,9 @@ export class Client extends Emitter<ClientEvents> {
   private readyAt = 0;
   private readonly confirmations = confirmations();
   private readonly ownsStore: boolean;
-  private readonly outboxOptions: OutboxOptions;
-  private storeKind: 'memory' | 'application' | 'browser';
+  /** The options of an outbox whose store `persistOutbox` may replace. */
+  private defaultOutbox?: OutboxOptions;
+  private sharesStore?: boolean;
   private encryptor: Encryptor | null = null;
   private shown?: RoomId[];
   private releaseShown?: () => void;
@@ -113,14 +114,14 @@ export class Client extends Emitter<ClientEvents> {
         return 'state_hash' in answer ? answer.state_hash.hash : '';
       },
     });
-    this.storeKind = options.outbox ? 'application' : 'memory';
-    this.outboxOptions = {
+    const outbox: OutboxOptions = {
       store: options.outbox ?? new MemoryOutbox(),
       send: (order, act, encrypt) => this.submit(order, act, encrypt),
       isEncrypted: (room) => this.rooms.encrypted.has(room),
       headOf: (room) => this.headOf(room),
     };
-    this.outbox = new Outbox(this.outboxOptions);
+    this.outbox = new Outbox(outbox);
+    if (!options.outbox) this.defaultOutbox = outbox;
     // What was missed may come as a page: an event with our cmid is the answer there too.
     this.rooms.on('page', (page) => this.confirmPage(page));
     const onError = (error: Error): void => this.emit('error', error);
@@ -162,13 +163,11 @@ export class Client extends Emitter<ClientEvents> {
     this.connection.start();
   }
 
-  /** Moves the outbox to a store that every tab reloads and sends when it connects. Returns false if the outbox already has a store. */
+  /** Called by `HubbubProvider` with a store that every tab reloads and sends when it connects. Returns false if `outbox` was passed. */
   persistOutbox(store: OutboxStore): boolean {
-    if (this.storeKind !== 'memory') return false;
-    this.storeKind = 'browser';
-    this.outboxOptions.store = store;
-    for (const entry of this.outbox.entries) if (entry.state !== 'acked') void store.put(entry);
-    if (this.connection.state === 'open') void this.outbox.reload();
+    if (!this.defaultOutbox) return false;
+    this.defaultOutbox.store = store;
+    this.sharesStore = true;
     return true;
   }
 
@@ -346,13 +345,13 @@ export class Client extends Emitter<ClientEvents> {
     if (this.connection.state !== 'open') this.rooms.pause();
     // Only now are the heads known that a queued message needs for `after`.
     const resume = (): void => this.outbox.setOnline(this.connection.state === 'open');
-    if (this.storeKind !== 'browser') resume();
+    if (!this.sharesStore) resume();
     this.presenceRequests.onReady(ready);
     if (this.shown) this.show(this.shown);
     this.markers.onReady(ready);
     this.emit('ready', ready);
     // Another tab may have sent an entry meanwhile. Only its stored `after` lets the server recognise a repeat.
-    if (this.storeKind === 'browser') void this.outbox.reload().then(resume, resume);
+    if (this.sharesStore) void this.outbox.reload().then(resume, resume);
     for (const gap of gapsOf(this.notResumed.splice(0), ready)) this.emit('said', { gap });
   }
 

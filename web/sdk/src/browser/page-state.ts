@@ -29,6 +29,8 @@ export class PageState {
     const store = new BrowserOutbox(storage);
     if (client.connection.state === 'open') storage.open(client.rooms.me);
     const ownsOutbox = client.persistOutbox(store);
+    if (ownsOutbox) for (const entry of client.outbox.entries) if (entry.state !== 'acked') void store.put(entry);
+    if (ownsOutbox && storage.user) void client.outbox.reload();
     drafts.resume();
     client.on('ready', ({ user }) => {
       // A reconnect is no sign-in, and must not undo a sign-out in another tab.
