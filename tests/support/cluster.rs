@@ -97,7 +97,7 @@ impl Node {
     pub fn get(&self, path: &str) -> String {
         let mut response = String::new();
         let Ok(mut stream) = TcpStream::connect(self.admin) else { return response };
-        stream.set_read_timeout(Some(Duration::from_secs(120))).unwrap();
+        stream.set_read_timeout(Some(Duration::from_secs(2))).unwrap();
         let request = format!("GET {path} HTTP/1.1\r\nHost: node\r\nConnection: close\r\n\r\n");
         let _ = stream.write_all(request.as_bytes()).and_then(|()| stream.read_to_string(&mut response));
         response
