@@ -1,5 +1,6 @@
 //! Tests that use process-wide state (the heap, metrics, the logger). Each one reruns itself in a process of its own.
 
+mod decoding_memory;
 mod edge_counts;
 mod idle_memory;
 mod panic_report;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::io::{self, Cursor};
+use std::io;
 use std::path::Path;
 
 use redb::{Database, DatabaseError, Durability, ReadableDatabase, ReadableTable, TableDefinition};
@@ -177,13 +177,7 @@ pub fn encode(value: &impl Serialize) -> Vec<u8> {
 
 /// Trailing bytes are an error.
 pub fn decode<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
-    let mut reader = rmp_serde::Deserializer::new(Cursor::new(bytes));
-    reader.set_max_depth(32);
-    let value = T::deserialize(&mut reader).map_err(|error| Error::Damaged(error.to_string()))?;
-    if reader.position() != bytes.len() as u64 {
-        return Err(Error::Damaged("trailing bytes".into()));
-    }
-    Ok(value)
+    schema::wire::from_msgpack(bytes).map_err(|error| Error::Damaged(error.0))
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use hyper::Method;
 use schema::client::Subscribe;
-use schema::wire::{Format, to_json};
+use schema::wire::{Format, from_json, to_json};
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent};
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
@@ -125,8 +125,7 @@ impl Action<'_> {
         // The leading zeros keep the server from taking the file for an image.
         rand::fill(&mut content[16..]);
         let (content, path) = (Bytes::from(content), format!("/v1/rooms/{}/files?name=load.bin", self.id));
-        let file: Value =
-            serde_json::from_slice(&self.send(Method::POST, &path, Some(("application/octet-stream", content.clone()))).await?)?;
+        let file: Value = from_json(&self.send(Method::POST, &path, Some(("application/octet-stream", content.clone()))).await?)?;
         let Posted { seq, .. } = self.post(json!({ "attachments": [file["attachment"]] })).await?;
         let downloaded = self.send(Method::GET, file["url"].as_str().context("the file has no `url`")?, None).await?;
         ensure!(downloaded == content, "the file of message {seq} differs from the upload");
@@ -226,7 +225,7 @@ impl Action<'_> {
     }
 
     async fn call(&self, method: Method, path: &str, body: Option<Value>) -> Result<Value> {
-        Ok(serde_json::from_slice(&self.send(method, path, body.map(|body| (JSON, to_json(&body)))).await?)?)
+        Ok(from_json(&self.send(method, path, body.map(|body| (JSON, to_json(&body)))).await?)?)
     }
 
     /// Sends a request with the API key or the user's token, as the route requires, and retries it under one idempotency key.

@@ -1,9 +1,9 @@
 //! Encoding and decoding. Every decoder limits size and depth, and rejects trailing bytes.
 
+mod decode;
 mod decoders;
 mod json;
 mod msgpack;
-mod named;
 mod page;
 
 use std::cell::Cell;
@@ -90,10 +90,7 @@ impl Format {
     }
     /// Errors: malformed input, nesting deeper than `DEPTH_MAX`, unknown names where the type rejects them, or trailing bytes.
     pub fn decode<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, DecodeError> {
-        match self {
-            Self::Json => from_json(bytes),
-            Self::MessagePack => from_msgpack(bytes),
-        }
+        decode::decode(self, bytes)
     }
 }
 

@@ -1,14 +1,9 @@
-//! MessagePack through rmp-serde, always with field names, because the compact form breaks when a field is added.
-
-use std::io::ErrorKind;
+//! MessagePack, always with field names, because the compact form breaks when a field is added.
 
 use bytes::Bytes;
-use rmp_serde::decode::Error;
-use serde::de::{DeserializeOwned, IgnoredAny};
-use serde::{Deserialize, Serialize};
+use serde::{Serialize, de::DeserializeOwned};
 
-use super::named::Named;
-use super::{DEPTH_MAX, DecodeError, encode_with};
+use super::{DecodeError, Format, encode_with};
 
 pub fn to_msgpack(value: &impl Serialize) -> Bytes {
     encode_with(|bytes| value.serialize(&mut rmp_serde::Serializer::new(bytes).with_struct_map()).expect("schema types are representable"))
@@ -16,14 +11,7 @@ pub fn to_msgpack(value: &impl Serialize) -> Bytes {
 
 /// Unlike `rmp_serde::from_slice`, this rejects trailing bytes.
 pub fn from_msgpack<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, DecodeError> {
-    // A slice reader borrows strings. Any other reader would copy them first.
-    let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
-    reader.set_max_depth(DEPTH_MAX);
-    let value = T::deserialize(Named(&mut reader)).map_err(DecodeError::from_decoder)?;
-    match IgnoredAny::deserialize(&mut reader) {
-        Err(Error::InvalidMarkerRead(error)) if error.kind() == ErrorKind::UnexpectedEof => Ok(value),
-        _ => Err(DecodeError("trailing bytes after the value".into())),
-    }
+    Format::MessagePack.decode(bytes)
 }
 
 #[cfg(test)]
@@ -36,8 +24,8 @@ mod tests {
         let ping = ClientEvent::Ping(Ping { id: 7 });
         let mut bytes = to_msgpack(&ping).to_vec();
         assert_eq!(from_msgpack::<ClientEvent>(&bytes).unwrap(), ping);
-        // A complete value, a truncated one and an invalid marker.
-        for trailing in [0xc0, 0xda, 0xc1] {
+        // A complete value, a truncated string and array, and an invalid marker.
+        for trailing in [0xc0, 0xda, 0x91, 0xc1] {
             bytes.push(trailing);
             assert_eq!(from_msgpack::<ClientEvent>(&bytes).unwrap_err().0, "trailing bytes after the value");
             bytes.pop();

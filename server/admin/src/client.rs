@@ -98,9 +98,9 @@ impl AdminClient {
         let status = response.status();
         let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| broken(&error))?.to_bytes();
         if status.is_success() {
-            return serde_json::from_slice(&body).map_err(|error| broken(&error));
+            return schema::wire::from_json(&body).map_err(|error| broken(&error));
         }
-        match serde_json::from_slice::<Refused>(&body) {
+        match schema::wire::from_json::<Refused>(&body) {
             Ok(refused) => Err(refused.into()),
             // The node runs another version, or does not know the command.
             Err(_) => Err(Error::Broken(format!("{status}: {}", String::from_utf8_lossy(&body).trim()))),

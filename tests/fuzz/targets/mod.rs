@@ -38,6 +38,8 @@ pub const ALL: &[Target] = &[
     wire::CLIENT_MSGPACK,
     wire::SERVER_JSON,
     wire::SERVER_MSGPACK,
+    wire::ANY_JSON,
+    wire::ANY_MSGPACK,
     wire::BLOCK,
     wire::EVENT,
     wire::RECORD,

@@ -5,9 +5,11 @@ use schema::block::Block;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse};
 use schema::record::*;
 use schema::rest::*;
-use schema::wire::{Format, from_json, from_msgpack, to_msgpack};
+use schema::wire::{DecodeError, Format, from_json, from_msgpack, to_msgpack};
 use schema::{ErrorCode, Event, ServerEvent};
-use serde::{Serialize, de::DeserializeOwned};
+use serde::Serialize;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde_json::Value;
 
 use super::super::mutate::InputFormat;
 use super::{Target, assert_readable, golden};
@@ -36,6 +38,9 @@ pub const SERVER_MSGPACK: Target = Target {
     seeds: || golden("server", ".hex"),
     feed: |bytes| check_if_decoded::<ServerEvent>(Format::MessagePack, bytes),
 };
+pub const ANY_JSON: Target = Target { name: "any_json", format: InputFormat::Json, seeds: || golden("server", ".json"), feed: any_json };
+pub const ANY_MSGPACK: Target =
+    Target { name: "any_msgpack", format: InputFormat::MessagePack, seeds: || golden("server", ".hex"), feed: any_msgpack };
 pub const BLOCK: Target = Target { name: "block", format: InputFormat::MessagePack, seeds: || golden("block", ".hex"), feed: block };
 pub const EVENT: Target = Target {
     name: "event",
@@ -73,6 +78,28 @@ fn client(format: Format, bytes: &[u8]) {
             assert_round_trips(&ServerEvent::Error(refusal));
         }
     }
+}
+
+/// The decoder reads and skips exactly what the format's library does, apart from its lower limit on depth.
+fn assert_agrees<T: PartialEq + std::fmt::Debug>(ours: Result<T, DecodeError>, library: Option<T>) {
+    if !ours.as_ref().is_err_and(|error| error.0.starts_with("nested deeper")) {
+        assert_eq!(ours.ok(), library);
+    }
+}
+
+fn any_json(bytes: &[u8]) {
+    assert_agrees::<Value>(from_json(bytes), serde_json::from_slice(bytes).ok());
+    assert_agrees::<IgnoredAny>(from_json(bytes), serde_json::from_slice(bytes).ok());
+}
+
+fn any_msgpack(bytes: &[u8]) {
+    fn library<T: DeserializeOwned>(mut bytes: &[u8]) -> Option<T> {
+        let mut reader = rmp_serde::Deserializer::new(&mut bytes);
+        reader.set_max_depth(2 * schema::wire::DEPTH_MAX);
+        T::deserialize(&mut reader).ok().filter(|_| bytes.is_empty())
+    }
+    assert_agrees::<Value>(from_msgpack(bytes), library(bytes));
+    assert_agrees::<IgnoredAny>(from_msgpack(bytes), library(bytes));
 }
 
 fn block(bytes: &[u8]) {

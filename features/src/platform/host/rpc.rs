@@ -41,7 +41,7 @@ impl Host {
         let data = serde_json::to_string(request).map_err(|_| ErrorCode::Internal)?;
         let request = RoomRpc { room, user, from_client: false, service: S::NAME.to_owned(), data };
         let response = self.node.rpc(request).await.map_err(|refusal| Error::new(refusal.code, refusal.message))?;
-        serde_json::from_str(&response).map_err(|_| ErrorCode::Internal.into())
+        schema::wire::from_json(response.as_bytes()).map_err(|_| ErrorCode::Internal.into())
     }
 }
 

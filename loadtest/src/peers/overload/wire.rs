@@ -65,7 +65,7 @@ impl Wire {
         let incoming = match self {
             Self::Hubbub { .. } if message.starts_with(br#"{"event":"#) => live(number_after(message, br#""seq":"#)),
             Self::Hubbub { .. } if message.starts_with(br#"{"ok":"#) => accepted(),
-            Self::Hubbub { .. } => decode_rare(serde_json::from_slice(message)?),
+            Self::Hubbub { .. } => decode_rare(ServerEvent::from_json(message)?),
             Self::Centrifugo if message.starts_with(br#"{"push":"#) => live(centrifugo::offset(message)),
             Self::Centrifugo if message.ends_with(br#","publish":{}}"#) => accepted(),
             Self::Centrifugo => (message == b"{}").then_some(Incoming::Ping),
