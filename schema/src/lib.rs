@@ -16,6 +16,8 @@ pub mod fate;
 pub mod fold;
 #[doc(hidden)]
 pub mod frames;
+#[doc(hidden)]
+pub mod future;
 pub mod hash;
 pub mod id;
 mod kind;

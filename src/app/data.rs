@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use futures_util::future::try_join_all;
+use schema::future::boxed;
 use schema::record::{Installation, SLOTS};
 use schema::{InstallationId, SlotId};
 use store::embedded::Lock;
@@ -199,11 +200,24 @@ async fn embedded(config: &Config) -> anyhow::Result<Opened> {
 }
 
 pub async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Result<Opened> {
-    let keys = unlock(&*store, config).await?;
-    let (data, backup, check) = (installation(&*store, config, SLOTS).await?, backup_of(&store), check_of(&store));
-    let (installation, slots) = (data.id, data.slots);
-    Ok(Opened { journal: store.clone(), records: store, installation, slots, backup, check, findings: Vec::new(), lock: None, keys: None }
+    boxed(async move {
+        let keys = unlock(&*store, config).await?;
+        let (data, backup, check) = (installation(&*store, config, SLOTS).await?, backup_of(&store), check_of(&store));
+        let (installation, slots) = (data.id, data.slots);
+        Ok(Opened {
+            journal: store.clone(),
+            records: store,
+            installation,
+            slots,
+            backup,
+            check,
+            findings: Vec::new(),
+            lock: None,
+            keys: None,
+        }
         .with_keys(keys))
+    })
+    .await
 }
 
 /// Locks the data directory of a node with a shared store. Fails if another node or a store process is using it.

@@ -7,6 +7,7 @@ use anyhow::{Context, anyhow};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
+use schema::future::boxed;
 
 use crate::admin::command::AddedCommand;
 use crate::admin::maintenance::Maintenance;
@@ -74,13 +75,16 @@ impl AdminConnection {
     }
 
     pub async fn execute(&self, command: AdminCommand) -> anyhow::Result<AdminResponse> {
-        match self {
-            Self::Online(data_dir) => {
-                let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
-                Ok(running.call(&command).await?)
+        boxed(async move {
+            match self {
+                Self::Online(data_dir) => {
+                    let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
+                    Ok(running.call(&command).await?)
+                }
+                Self::Offline(handler) => Ok(handler.carry_out(command).await?),
             }
-            Self::Offline(handler) => Ok(handler.carry_out(command).await?),
-        }
+        })
+        .await
     }
 
     pub async fn execute_added(&self, command: AddedCommand) -> anyhow::Result<AdminResponse> {

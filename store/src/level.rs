@@ -1,5 +1,6 @@
 //! The feature level recorded in the store, which keeps older releases away from formats that they would damage.
 
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::record::StoredLevel;
 
@@ -7,14 +8,17 @@ use crate::{Error, Expect, Put, Records, RecordsExt, retry_unknown};
 
 /// Errors: `Unusable` if this build is too old for the data.
 pub async fn read(records: &dyn Records) -> Result<FeatureLevel, Error> {
-    let (level, _) = fetch(records).await?;
-    if level > FeatureLevel::CURRENT {
-        let supported = FeatureLevel::CURRENT;
-        return Err(Error::Unusable(format!(
-            "the data is at feature level {level}, but this release supports {supported}; upgrade hubbub"
-        )));
-    }
-    Ok(level)
+    boxed(async move {
+        let (level, _) = fetch(records).await?;
+        if level > FeatureLevel::CURRENT {
+            let supported = FeatureLevel::CURRENT;
+            return Err(Error::Unusable(format!(
+                "the data is at feature level {level}, but this release supports {supported}; upgrade hubbub"
+            )));
+        }
+        Ok(level)
+    })
+    .await
 }
 
 /// Records the level durably, unless a higher one is stored. From then on, releases with a lower level cannot open the store.

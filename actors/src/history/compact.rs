@@ -4,6 +4,7 @@
 
 use std::ops::RangeInclusive;
 
+use schema::future::boxed;
 use schema::record::ExpiredRange;
 use schema::{Event, EventBody, RoomId, UserId, limits, rest};
 use store::Error;
@@ -123,52 +124,55 @@ impl Reader {
         limit: usize,
         relevance: fn(&EventBody) -> Relevance,
     ) -> Result<(Vec<Event>, RangeInclusive<u64>), Error> {
-        let (mut low, mut high) = range.into_inner();
-        let (mut found, mut bytes, mut size) = (Vec::new(), 0, limit as u64);
-        let (mut counted, mut optional) = (0, 0);
-        for _ in 0..CHUNKS_MAX {
-            if low > high || limit == 0 {
-                break;
+        boxed(async move {
+            let (mut low, mut high) = range.into_inner();
+            let (mut found, mut bytes, mut size) = (Vec::new(), 0, limit as u64);
+            let (mut counted, mut optional) = (0, 0);
+            for _ in 0..CHUNKS_MAX {
+                if low > high || limit == 0 {
+                    break;
+                }
+                let position = if direction == Direction::Older { high } else { low };
+                if let Some(skipped) = expired.iter().find(|range| range.after < position && position <= range.seq) {
+                    match direction {
+                        Direction::Older => high = skipped.after.max(low - 1),
+                        Direction::Newer => low = skipped.seq.min(high) + 1,
+                    }
+                    continue;
+                }
+                let chunk = match direction {
+                    Direction::Older => self.events(room, low.max(high.saturating_sub(size - 1)), high).await?.into_iter().rev().collect(),
+                    Direction::Newer => self.events(room, low, high.min(low + size - 1)).await?,
+                };
+                let counted_before = counted;
+                for event in &chunk {
+                    match direction {
+                        Direction::Older => high -= 1,
+                        Direction::Newer => low += 1,
+                    }
+                    match relevance(&event.body) {
+                        Relevance::Counted => counted += 1,
+                        Relevance::Optional if optional < limit => optional += 1,
+                        Relevance::Optional | Relevance::Omitted => continue,
+                    }
+                    bytes += weight(event);
+                    found.push(Event::clone(event));
+                    // A page has up to two scans.
+                    if counted == limit || bytes > PAGE_BYTES_MAX / 2 {
+                        return Ok((found, low..=high));
+                    }
+                }
+                if let Some(last) = chunk.last().filter(|_| size == CHUNK_MAX && counted == counted_before && low < high) {
+                    match direction {
+                        Direction::Older => high = self.seq_of_ordinal(room, low, high, last.ordinal).await?,
+                        Direction::Newer => low = self.seq_of_ordinal(room, low, high, last.ordinal + 1).await?,
+                    }
+                }
+                size = (size * 4).min(CHUNK_MAX);
             }
-            let position = if direction == Direction::Older { high } else { low };
-            if let Some(skipped) = expired.iter().find(|range| range.after < position && position <= range.seq) {
-                match direction {
-                    Direction::Older => high = skipped.after.max(low - 1),
-                    Direction::Newer => low = skipped.seq.min(high) + 1,
-                }
-                continue;
-            }
-            let chunk = match direction {
-                Direction::Older => self.events(room, low.max(high.saturating_sub(size - 1)), high).await?.into_iter().rev().collect(),
-                Direction::Newer => self.events(room, low, high.min(low + size - 1)).await?,
-            };
-            let counted_before = counted;
-            for event in &chunk {
-                match direction {
-                    Direction::Older => high -= 1,
-                    Direction::Newer => low += 1,
-                }
-                match relevance(&event.body) {
-                    Relevance::Counted => counted += 1,
-                    Relevance::Optional if optional < limit => optional += 1,
-                    Relevance::Optional | Relevance::Omitted => continue,
-                }
-                bytes += weight(event);
-                found.push(Event::clone(event));
-                // A page has up to two scans.
-                if counted == limit || bytes > PAGE_BYTES_MAX / 2 {
-                    return Ok((found, low..=high));
-                }
-            }
-            if let Some(last) = chunk.last().filter(|_| size == CHUNK_MAX && counted == counted_before && low < high) {
-                match direction {
-                    Direction::Older => high = self.seq_of_ordinal(room, low, high, last.ordinal).await?,
-                    Direction::Newer => low = self.seq_of_ordinal(room, low, high, last.ordinal + 1).await?,
-                }
-            }
-            size = (size * 4).min(CHUNK_MAX);
-        }
-        Ok((found, low..=high))
+            Ok((found, low..=high))
+        })
+        .await
     }
 
     /// The first seq in `low..=high` with at least this ordinal, or `high`.

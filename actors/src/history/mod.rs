@@ -39,6 +39,7 @@ use std::sync::atomic::AtomicBool;
 
 use cluster::{Kind, NodeId, Ring};
 use futures_util::future::try_join;
+use schema::future::boxed;
 use schema::hash::FastMap;
 use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
@@ -182,24 +183,28 @@ impl Reader {
     /// Returns the contiguous events `from..=to`, with deleted content erased and placeholders for dropped events. `to` must not exceed the
     /// applied head. Fails with the store's error, or with `Corrupt` if a gap persists.
     pub async fn events(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, store::Error> {
-        let mut prefetched = self.prefetched_excerpt(room, from, to);
-        for _ in 0..READS_MAX {
-            let tail = match prefetched.take() {
-                Some(tail) => tail,
-                None => self.tail_excerpt(room, from, to).await?,
-            };
-            let (floor, mut events) = try_join(self.floor_for(room, from, &tail), self.contiguous_events(room, from, to, &tail)).await?;
-            if (1..=floor.min(to)).contains(&from) {
-                // Boxed, so that the future of the common case is small.
-                let dropped = Box::pin(self.dropped_events(room, from, floor.min(to), &tail)).await?;
-                events = self.contiguous_events(room, floor + 1, to, &tail).await?.map(|later| [dropped, later].concat());
+        boxed(async move {
+            let mut prefetched = self.prefetched_excerpt(room, from, to);
+            for _ in 0..READS_MAX {
+                let tail = match prefetched.take() {
+                    Some(tail) => tail,
+                    None => self.tail_excerpt(room, from, to).await?,
+                };
+                let (floor, mut events) =
+                    try_join(self.floor_for(room, from, &tail), self.contiguous_events(room, from, to, &tail)).await?;
+                if (1..=floor.min(to)).contains(&from) {
+                    // Boxed, so that the future of the common case is small.
+                    let dropped = Box::pin(self.dropped_events(room, from, floor.min(to), &tail)).await?;
+                    events = self.contiguous_events(room, floor + 1, to, &tail).await?.map(|later| [dropped, later].concat());
+                }
+                if let Some(events) = events {
+                    return Ok(self.erase_removed(events, &tail, floor));
+                }
+                tokio::task::yield_now().await;
             }
-            if let Some(events) = events {
-                return Ok(self.erase_removed(events, &tail, floor));
-            }
-            tokio::task::yield_now().await;
-        }
-        Err(missing_events(room, from, to))
+            Err(missing_events(room, from, to))
+        })
+        .await
     }
 
     /// Like `events`, but ignores the floor and so never returns placeholders. The range must lie above the stored floor or in the tail.

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Cmid, Event, RoomId, SlotId, UserId};
@@ -109,30 +110,33 @@ impl Reader {
     }
 
     async fn fetch_excerpt(&self, room: RoomId, confirmation: Confirmation, messages: Range<u64>) -> Result<FetchedTail, store::Error> {
-        let (slot, deadline, mut delay) = (self.slot(room), Instant::now() + TAIL_TIMEOUT, RETRY_DELAY);
-        loop {
-            match self.owner(room) {
-                // A slot that is not open yet is still being taken over.
-                None if self.is_serving(slot) || self.wait_until_open(slot).await => {
-                    match self.confirm_ownership(slot, confirmation).await? {
-                        true => match self.local_excerpt(room, &messages) {
-                            Some(tail) => return Ok(FetchedTail { tail, source: TailSource::Local }),
-                            None => continue,
-                        },
-                        // This node was replaced. Wait for the new table.
-                        false => back_off(&mut delay).await,
+        boxed(async move {
+            let (slot, deadline, mut delay) = (self.slot(room), Instant::now() + TAIL_TIMEOUT, RETRY_DELAY);
+            loop {
+                match self.owner(room) {
+                    // A slot that is not open yet is still being taken over.
+                    None if self.is_serving(slot) || self.wait_until_open(slot).await => {
+                        match self.confirm_ownership(slot, confirmation).await? {
+                            true => match self.local_excerpt(room, &messages) {
+                                Some(tail) => return Ok(FetchedTail { tail, source: TailSource::Local }),
+                                None => continue,
+                            },
+                            // This node was replaced. Wait for the new table.
+                            false => back_off(&mut delay).await,
+                        }
                     }
+                    None => {}
+                    Some(owner) => match self.fetch_remote_tail(owner, room, confirmation, &messages).await {
+                        Some(fetched) => return Ok(fetched),
+                        None => back_off(&mut delay).await,
+                    },
                 }
-                None => {}
-                Some(owner) => match self.fetch_remote_tail(owner, room, confirmation, &messages).await {
-                    Some(fetched) => return Ok(fetched),
-                    None => back_off(&mut delay).await,
-                },
+                if Instant::now() >= deadline {
+                    return Err(store::Error::Unknown("the node that owns the room is unreachable".into()));
+                }
             }
-            if Instant::now() >= deadline {
-                return Err(store::Error::Unknown("the node that owns the room is unreachable".into()));
-            }
-        }
+        })
+        .await
     }
 
     /// Waits at most `RETRY_DELAY` for the slot to be served under its current grant, and returns whether it is.

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use schema::authz::{Action, Context, Facts, Principal, decide};
+use schema::future::boxed;
 use schema::record::RoomFloor;
 use schema::wire::Format;
 use schema::{ErrorCode, Event, EventBody, RoomId, UserId, limits, rest};
@@ -97,27 +98,30 @@ impl Reader {
     }
 
     async fn read_page(&self, room: RoomId, view: &View, span: Span) -> Result<rest::Page, store::Error> {
-        let Span { from, to, focus, is_current_only } = span;
-        let mut page = rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events: Vec::new(), marks: Vec::new() };
-        if from > to {
-            return Ok(page);
-        }
-        let tail = self.tail_outline(room).await?;
-        let events = self.events(room, from, to).await?;
-        let events = trim_to_fit(&events, focus);
-        page.from = events.first().map_or(from, |e| e.seq);
-        page.to = events.last().map_or(from - 1, |e| e.seq);
-        // Every message below the floor is erased, so other pages need not read it.
-        let has_erased = events.iter().any(|event| event.body == EventBody::Erased);
-        let floor = if has_erased { self.floor(room).await? } else { RoomFloor::default() };
-        page.marks = self.annotations(room, page.from.max(floor.through + 1), page.to, &tail).await?;
-        page.marks.extend(self.floor_marks(floor, page.from, page.to).await?);
-        page.marks.sort_by_key(|mark| mark.seq);
-        page.events = match is_current_only {
-            true => Box::pin(self.current_versions(events, &page.marks, &tail)).await?,
-            false => events.iter().map(|event| (**event).clone()).collect(),
-        };
-        Ok(page)
+        boxed(async move {
+            let Span { from, to, focus, is_current_only } = span;
+            let mut page = rest::Page { room, from, to, head: view.head, ordinal: view.ordinal, events: Vec::new(), marks: Vec::new() };
+            if from > to {
+                return Ok(page);
+            }
+            let tail = self.tail_outline(room).await?;
+            let events = self.events(room, from, to).await?;
+            let events = trim_to_fit(&events, focus);
+            page.from = events.first().map_or(from, |e| e.seq);
+            page.to = events.last().map_or(from - 1, |e| e.seq);
+            // Every message below the floor is erased, so other pages need not read it.
+            let has_erased = events.iter().any(|event| event.body == EventBody::Erased);
+            let floor = if has_erased { self.floor(room).await? } else { RoomFloor::default() };
+            page.marks = self.annotations(room, page.from.max(floor.through + 1), page.to, &tail).await?;
+            page.marks.extend(self.floor_marks(floor, page.from, page.to).await?);
+            page.marks.sort_by_key(|mark| mark.seq);
+            page.events = match is_current_only {
+                true => Box::pin(self.current_versions(events, &page.marks, &tail)).await?,
+                false => events.iter().map(|event| (**event).clone()).collect(),
+            };
+            Ok(page)
+        })
+        .await
     }
 }
 

@@ -2,6 +2,7 @@
 
 use schema::access::RoomAccess;
 use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, Principal, Restrictions, decide};
+use schema::future::boxed;
 use schema::refusal::RequestError;
 use schema::server::Refusal;
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
@@ -16,20 +17,23 @@ fn failure(error: store::Error) -> RequestError {
 
 impl Reader {
     pub(crate) async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
-        let role = self.role(room, user).await.map_err(failure)?;
-        if let Some(role) = role
-            && matches!(action, Action::Read | Action::Export | Action::Report | Action::Signal)
-            && self.is_hidden(user, room, role).await.map_err(failure)?
-        {
-            return Err(ErrorCode::NotFound.into());
-        }
-        if matches!(action, Action::Read | Action::Export | Action::Report) {
-            return decide(Principal::of(user), action, &Facts::of(Context::member(role))).map_err(RequestError::from);
-        }
-        let view = self.cached_view(room).await.map_err(failure)?.ok_or(ErrorCode::NotFound)?;
-        let deleted = view.kind != RoomKind::Direct && self.is_deleted(room).await.map_err(failure)?;
-        // Boxed, so that the callers' futures stay small.
-        Box::pin(self.decide(user, room, &view, Context { deleted, ..Context::room(view.kind, &view.settings, role) }, action)).await
+        boxed(async move {
+            let role = self.role(room, user).await.map_err(failure)?;
+            if let Some(role) = role
+                && matches!(action, Action::Read | Action::Export | Action::Report | Action::Signal)
+                && self.is_hidden(user, room, role).await.map_err(failure)?
+            {
+                return Err(ErrorCode::NotFound.into());
+            }
+            if matches!(action, Action::Read | Action::Export | Action::Report) {
+                return decide(Principal::of(user), action, &Facts::of(Context::member(role))).map_err(RequestError::from);
+            }
+            let view = self.cached_view(room).await.map_err(failure)?.ok_or(ErrorCode::NotFound)?;
+            let deleted = view.kind != RoomKind::Direct && self.is_deleted(room).await.map_err(failure)?;
+            // Boxed, so that the callers' futures stay small.
+            Box::pin(self.decide(user, room, &view, Context { deleted, ..Context::room(view.kind, &view.settings, role) }, action)).await
+        })
+        .await
     }
 
     /// Decides whether the user could join the channel if it were not archived.

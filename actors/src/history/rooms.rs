@@ -8,6 +8,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
+use schema::future::boxed;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomListEntry;
 use schema::{Role, RoomId, UserId};
@@ -41,53 +42,56 @@ impl Reader {
 
     /// Also returns whether every slot answered.
     pub(crate) async fn collect_memberships(&self, user: UserId, is_notified: bool) -> (Vec<MembershipChange>, bool) {
-        // A node that serves every slot has no other to ask.
-        if !self.peers.is_clustered()
-            && let (mut changes, served) = self.memberships().for_users([user])
-            && served.0.iter().map(|slots| slots.count_ones()).sum::<u32>() == u32::from(self.slots())
-        {
-            return (changes.pop().unwrap_or_default(), true);
-        }
-        let (mut recent, deadline, mut delay) = (Vec::new(), Instant::now() + MEMBERSHIPS_TIMEOUT, RETRY_DELAY_MIN);
-        let mut missing = self.peers.owners.get(&self.ring).all_slots.clone();
-        loop {
-            let owners = self.peers.owners.get(&self.ring);
-            let is_session_owner = owners.table.slots[usize::from(self.session_slot(user).0)].owner == self.ring.node();
-            let mut nodes: Vec<NodeId> =
-                owners.slots.iter().filter(|(_, slots)| slots.intersects(&missing)).map(|(node, _)| *node).collect();
-            if is_notified && is_session_owner {
-                let tail_users = self.peers.tail_users.lock();
-                nodes.retain(|node| {
-                    let must_ask = *node == self.ring.node() || tail_users.may_have_changes(*node, user, owners.table.version);
-                    if !must_ask {
-                        missing.remove_all(&owners.slots[node]);
-                    }
-                    must_ask
-                });
+        boxed(async move {
+            // A node that serves every slot has no other to ask.
+            if !self.peers.is_clustered()
+                && let (mut changes, served) = self.memberships().for_users([user])
+                && served.0.iter().map(|slots| slots.count_ones()).sum::<u32>() == u32::from(self.slots())
+            {
+                return (changes.pop().unwrap_or_default(), true);
             }
-            let calls: Vec<_> = nodes.iter().map(|node| timeout_at(deadline, self.memberships_at(*node, user))).collect();
-            let responses = join_all(calls).await;
-            let mut silent = Vec::new();
-            for (node, response) in nodes.into_iter().zip(responses) {
-                let Ok(Some((changes, served))) = response else {
-                    silent.push(node);
-                    continue;
-                };
-                recent.extend(changes);
-                missing.remove_all(served.as_ref().unwrap_or(&owners.slots[&node]));
-            }
-            if missing.is_empty() {
-                return (recent, true);
-            }
-            if Instant::now() + delay > deadline {
-                if is_session_owner {
-                    self.peers.notifications.lock().record_incomplete(user, silent);
+            let (mut recent, deadline, mut delay) = (Vec::new(), Instant::now() + MEMBERSHIPS_TIMEOUT, RETRY_DELAY_MIN);
+            let mut missing = self.peers.owners.get(&self.ring).all_slots.clone();
+            loop {
+                let owners = self.peers.owners.get(&self.ring);
+                let is_session_owner = owners.table.slots[usize::from(self.session_slot(user).0)].owner == self.ring.node();
+                let mut nodes: Vec<NodeId> =
+                    owners.slots.iter().filter(|(_, slots)| slots.intersects(&missing)).map(|(node, _)| *node).collect();
+                if is_notified && is_session_owner {
+                    let tail_users = self.peers.tail_users.lock();
+                    nodes.retain(|node| {
+                        let must_ask = *node == self.ring.node() || tail_users.may_have_changes(*node, user, owners.table.version);
+                        if !must_ask {
+                            missing.remove_all(&owners.slots[node]);
+                        }
+                        must_ask
+                    });
                 }
-                return (recent, false);
+                let calls: Vec<_> = nodes.iter().map(|node| timeout_at(deadline, self.memberships_at(*node, user))).collect();
+                let responses = join_all(calls).await;
+                let mut silent = Vec::new();
+                for (node, response) in nodes.into_iter().zip(responses) {
+                    let Ok(Some((changes, served))) = response else {
+                        silent.push(node);
+                        continue;
+                    };
+                    recent.extend(changes);
+                    missing.remove_all(served.as_ref().unwrap_or(&owners.slots[&node]));
+                }
+                if missing.is_empty() {
+                    return (recent, true);
+                }
+                if Instant::now() + delay > deadline {
+                    if is_session_owner {
+                        self.peers.notifications.lock().record_incomplete(user, silent);
+                    }
+                    return (recent, false);
+                }
+                tokio::time::sleep(delay).await;
+                delay *= 2;
             }
-            tokio::time::sleep(delay).await;
-            delay *= 2;
-        }
+        })
+        .await
     }
 
     pub(super) async fn memberships_at(&self, node: NodeId, user: UserId) -> Option<RecentMemberships> {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
+use schema::future::boxed;
 use schema::peer::{PeerRequest, PeerResponse, RoomView, SessionRoom};
 use schema::record::{LastRemoval, MemberRow, RoomEncryption, RoomHead, RoomRow, RoomSize, SettingsRow};
 use schema::server::RoomState;
@@ -126,24 +127,27 @@ impl Reader {
 
     /// The room as of its last projection. It needs no owner.
     pub(crate) async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        // The head is read first. If the other rows are newer, the events after this head set the same values again.
-        let Some((head, _)) = self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await? else { return Ok(None) };
-        let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
-        // The room's row is followed by its encryption marker, if it has one.
-        let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).collect();
-        let found = self.records.scan_all(rows).await?;
-        let [row, settings, size, removal] = &found[..] else {
-            return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
-        };
-        let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
-        let encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
-        let Some(row) = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()? else { return Ok(None) };
-        let settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
-        let members = size.first().map(decode::<RoomSize>).transpose()?.map_or(0, |row| row.members);
-        let removed = removal.first().map(decode::<LastRemoval>).transpose()?.map_or(0, |row| row.seq);
-        let RoomHead { head, ordinal, at, .. } = head;
-        let (settings, removed) = (Arc::new(settings), Some(removed));
-        Ok(Some(View { kind: row.kind, pair: row.pair, settings, members, head, ordinal, at, removed, online: 0, encrypted_since }))
+        boxed(async move {
+            // The head is read first. If the other rows are newer, the events after this head set the same values again.
+            let Some((head, _)) = self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await? else { return Ok(None) };
+            let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
+            // The room's row is followed by its encryption marker, if it has one.
+            let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).collect();
+            let found = self.records.scan_all(rows).await?;
+            let [row, settings, size, removal] = &found[..] else {
+                return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
+            };
+            let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
+            let encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
+            let Some(row) = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()? else { return Ok(None) };
+            let settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
+            let members = size.first().map(decode::<RoomSize>).transpose()?.map_or(0, |row| row.members);
+            let removed = removal.first().map(decode::<LastRemoval>).transpose()?.map_or(0, |row| row.seq);
+            let RoomHead { head, ordinal, at, .. } = head;
+            let (settings, removed) = (Arc::new(settings), Some(removed));
+            Ok(Some(View { kind: row.kind, pair: row.pair, settings, members, head, ordinal, at, removed, online: 0, encrypted_since }))
+        })
+        .await
     }
 
     /// Returns the user's role as of all applied events.

@@ -17,6 +17,7 @@ use std::time::Duration;
 use cluster::{NodeId, Ring, Table};
 use ractor::Actor;
 use schema::client::{RequestHeader, RoomCommand};
+use schema::future::boxed;
 use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use schema::refusal::RequestError;
@@ -324,20 +325,23 @@ impl Node {
 
     /// Projects every applied event and saves all sessions, giving up on the sessions after `SAVE_TIMEOUT`. Errors: projection failed.
     pub async fn flush(&self) -> Result<(), Error> {
-        let saved = async {
-            while !self.save_sessions(|_| true).await {
-                tokio::time::sleep(SAVE_RETRY_DELAY).await;
+        boxed(async move {
+            let saved = async {
+                while !self.save_sessions(|_| true).await {
+                    tokio::time::sleep(SAVE_RETRY_DELAY).await;
+                }
+            };
+            if tokio::time::timeout(SAVE_TIMEOUT, saved).await.is_err() {
+                tracing::warn!("timed out saving recent read markers and drafts; the store is not accepting writes");
             }
-        };
-        if tokio::time::timeout(SAVE_TIMEOUT, saved).await.is_err() {
-            tracing::warn!("timed out saving recent read markers and drafts; the store is not accepting writes");
-        }
-        self.projector.flush().await?;
-        // If this process stopped with unconfirmed changes, the other nodes would reread all room lists.
-        if let Some(retry) = crate::remote::retry_confirmations(&self.services.inbound) {
-            let _ = tokio::time::timeout(SAVE_TIMEOUT, retry).await;
-        }
-        Ok(())
+            self.projector.flush().await?;
+            // If this process stopped with unconfirmed changes, the other nodes would reread all room lists.
+            if let Some(retry) = crate::remote::retry_confirmations(&self.services.inbound) {
+                let _ = tokio::time::timeout(SAVE_TIMEOUT, retry).await;
+            }
+            Ok(())
+        })
+        .await
     }
 }
 

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use schema::client::RoomCommand;
+use schema::future::boxed;
 use schema::record::{KeyAccount, KeyLogId, PreKeys};
 use schema::{RoomId, UserId};
 use uuid::Uuid;
@@ -51,29 +52,32 @@ impl KeyServer {
     }
 
     async fn settle(&self, user: UserId) -> Result<(), Error> {
-        let KeyAccount { revision, announced, retired, .. } = self.account(user).await?;
-        if announced < revision {
-            // A removal must reach every room at once, so only then is every node asked.
-            let routed = if retired.is_empty() { self.host.routed_rooms_of(user).await? } else { None };
-            let rooms = match routed {
-                Some(rooms) => {
-                    self.recheck_later(user, rooms.clone());
-                    rooms
-                }
-                None => self.host.all_rooms_of(user).await?,
+        boxed(async move {
+            let KeyAccount { revision, announced, retired, .. } = self.account(user).await?;
+            if announced < revision {
+                // A removal must reach every room at once, so only then is every node asked.
+                let routed = if retired.is_empty() { self.host.routed_rooms_of(user).await? } else { None };
+                let rooms = match routed {
+                    Some(rooms) => {
+                        self.recheck_later(user, rooms.clone());
+                        rooms
+                    }
+                    None => self.host.all_rooms_of(user).await?,
+                };
+                let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
+                in_batches(CALLS_AT_ONCE, calls).await?;
+            }
+            for id in &retired {
+                self.delete_rows(user, *id).await?;
+            }
+            let finish = |account: &mut KeyAccount| {
+                account.announced = account.announced.max(revision).min(account.revision);
+                account.retired.retain(|id| !retired.contains(id));
+                Ok(())
             };
-            let calls: Vec<_> = rooms.into_iter().map(|room| self.announce(user, room)).collect();
-            in_batches(CALLS_AT_ONCE, calls).await?;
-        }
-        for id in &retired {
-            self.delete_rows(user, *id).await?;
-        }
-        let finish = |account: &mut KeyAccount| {
-            account.announced = account.announced.max(revision).min(account.revision);
-            account.retired.retain(|id| !retired.contains(id));
-            Ok(())
-        };
-        rows::modify(&self.host, empty(user), finish).await
+            rows::modify(&self.host, empty(user), finish).await
+        })
+        .await
     }
 
     fn recheck_later(&self, user: UserId, announced: Vec<RoomId>) {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use media::storage::{PartName, Storage};
 use schema::ErrorCode;
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::record::{FileRecord, FileState, KnownStorage};
 use store::{Expect, Records, RecordsExt};
@@ -88,26 +89,29 @@ pub async fn is_known_storage(records: &dyn Records, storage: &Storage) -> anyho
 
 /// Succeeds for a known storage. Another becomes known if it holds the installation's files, or if there are none.
 async fn verify(records: &dyn Records, storage: &Storage) -> anyhow::Result<()> {
-    let is_known = is_known_storage(records, storage).await?;
-    if is_known == Some(true) {
-        return Ok(());
-    }
-    let (lasting, transient) = sample(records).await?;
-    // Data of an earlier release may have lost some files already, and may have been restored without its export archives.
-    let expected = if lasting.is_empty() && is_known.is_some() { transient } else { lasting };
-    let (mut found, needed) = (0, if is_known.is_some() { expected.len() } else { expected.len().min(1) });
-    for name in &expected {
-        found += usize::from(storage.has_part(*name).await?);
-    }
-    ensure!(
-        found >= needed,
-        "the configured storage does not hold this installation's files; mount its volume or correct [files]. If the files are lost, \
+    boxed(async move {
+        let is_known = is_known_storage(records, storage).await?;
+        if is_known == Some(true) {
+            return Ok(());
+        }
+        let (lasting, transient) = sample(records).await?;
+        // Data of an earlier release may have lost some files already, and may have been restored without its export archives.
+        let expected = if lasting.is_empty() && is_known.is_some() { transient } else { lasting };
+        let (mut found, needed) = (0, if is_known.is_some() { expected.len() } else { expected.len().min(1) });
+        for name in &expected {
+            found += usize::from(storage.has_part(*name).await?);
+        }
+        ensure!(
+            found >= needed,
+            "the configured storage does not hold this installation's files; mount its volume or correct [files]. If the files are lost, \
          run `hubbub store check-files --allow-missing`"
-    );
-    match storage.address() {
-        Some(address) if expected.is_empty() => record(records, storage.marker().await?.unwrap_or(address)).await,
-        _ => accept(records, storage).await,
-    }
+        );
+        match storage.address() {
+            Some(address) if expected.is_empty() => record(records, storage.marker().await?.unwrap_or(address)).await,
+            _ => accept(records, storage).await,
+        }
+    })
+    .await
 }
 
 /// A bucket stays empty, and is known by its address, until it holds a file.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use quick_cache::sync::Cache;
+use schema::future::boxed;
 use schema::record::{ERASURE_STAMP, FileBucket, FileRecord, FileState, MessageFiles, Record};
 use schema::rest::{SharedFile, SharedFiles};
 use schema::{ErrorCode, Event, EventBody, FileId, RoomId, UserId};
@@ -121,30 +122,33 @@ impl Files {
 
     /// Only files that the author uploaded to this room count. Nobody can therefore keep or remove another user's file.
     pub(super) async fn attach(&self, room: RoomId, seq: u64, author: UserId, ids: &[FileId]) -> Result<(), Error> {
-        let records = self.0.host.records();
-        let mut files = Vec::new();
-        for file in self.all_ready(ids).await? {
-            if file.room == Some(room) && file.owner == author && !files.contains(&file.id) {
-                files.push(file.id);
-            }
-        }
-        if files.is_empty() {
-            return Ok(());
-        }
-        // The row comes first: without it, a deletion would not find the files.
-        let row = MessageFiles { room, seq, files };
-        records.put_many(vec![Write::put(&FileBucket::of(room, seq), 1), Write::put(&row, row.files.len() as u64)]).await?;
-        records.sync().await?;
-        for id in row.files {
-            let keep = |file: &mut FileRecord| {
-                if !file.messages.contains(&seq) && file.messages.len() < MESSAGES_MAX {
-                    file.messages.push(seq);
-                    file.expires_at = None;
+        boxed(async move {
+            let records = self.0.host.records();
+            let mut files = Vec::new();
+            for file in self.all_ready(ids).await? {
+                if file.room == Some(room) && file.owner == author && !files.contains(&file.id) {
+                    files.push(file.id);
                 }
-            };
-            self.update(id, keep).await?;
-        }
-        Ok(())
+            }
+            if files.is_empty() {
+                return Ok(());
+            }
+            // The row comes first: without it, a deletion would not find the files.
+            let row = MessageFiles { room, seq, files };
+            records.put_many(vec![Write::put(&FileBucket::of(room, seq), 1), Write::put(&row, row.files.len() as u64)]).await?;
+            records.sync().await?;
+            for id in row.files {
+                let keep = |file: &mut FileRecord| {
+                    if !file.messages.contains(&seq) && file.messages.len() < MESSAGES_MAX {
+                        file.messages.push(seq);
+                        file.expires_at = None;
+                    }
+                };
+                self.update(id, keep).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     async fn detach_range(&self, room: RoomId, mut from: u64, to: u64) -> Result<(), Error> {

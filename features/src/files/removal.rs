@@ -1,5 +1,6 @@
 //! Removes files on request, and uploads that were never posted once they expire.
 
+use schema::future::boxed;
 use schema::record::{FileRecord, FileState};
 use schema::{ErrorCode, FileId, RoomId, UserId};
 use uuid::Uuid;
@@ -18,26 +19,32 @@ const ORPHAN_AGE_MS: u64 = 3_600_000;
 impl Files {
     /// Idempotent. On success the content is gone from storage.
     pub async fn remove(&self, file: FileId) -> Result<(), Error> {
-        self.update(file, |record| record.state = FileState::Removing).await?;
-        let Some(record) = self.record(file).await? else { return Ok(()) };
-        if let Some(scope) = record.asset {
-            self.unlink(scope, file).await?;
-        }
-        for reference in &record.versions {
-            self.remove_versions_of(record.room.unwrap_or_default(), reference.shard, file).await?;
-        }
-        self.own_storage().await?.delete_file(file.0).await.map_err(|error| storage_error(file, error))?;
-        self.release(record.owner, file).await?;
-        Ok(self.0.host.records().delete(FileRecord::key_of(file)).await?)
+        boxed(async move {
+            self.update(file, |record| record.state = FileState::Removing).await?;
+            let Some(record) = self.record(file).await? else { return Ok(()) };
+            if let Some(scope) = record.asset {
+                self.unlink(scope, file).await?;
+            }
+            for reference in &record.versions {
+                self.remove_versions_of(record.room.unwrap_or_default(), reference.shard, file).await?;
+            }
+            self.own_storage().await?.delete_file(file.0).await.map_err(|error| storage_error(file, error))?;
+            self.release(record.owner, file).await?;
+            Ok(self.0.host.records().delete(FileRecord::key_of(file)).await?)
+        })
+        .await
     }
 
     /// Makes the file inaccessible at once. If storage is down, a job deletes the content later.
     pub(super) async fn discard(&self, id: FileId, owner: UserId) -> Result<(), Error> {
-        self.update(id, |file| file.state = FileState::Removing).await?;
-        if self.remove(id).await.is_err() {
-            self.schedule_expiry(id, owner, 0).await?;
-        }
-        Ok(())
+        boxed(async move {
+            self.update(id, |file| file.state = FileState::Removing).await?;
+            if self.remove(id).await.is_err() {
+                self.schedule_expiry(id, owner, 0).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Checks that the user owns the upload and has not used it.

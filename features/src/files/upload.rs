@@ -4,6 +4,7 @@ use std::time::{Duration, Instant};
 
 use futures_util::StreamExt;
 use schema::content::Attachment;
+use schema::future::boxed;
 use schema::record::{AssetScope, FileRecord, FileState};
 use schema::{ErrorCode, FileId, RoomId, UserId};
 use store::{Expect, RecordsExt};
@@ -48,15 +49,18 @@ pub fn is_archive(file: Uuid) -> bool {
 impl Files {
     /// Stores a whole file. After a failure nothing of it remains.
     pub async fn upload(&self, new: NewUpload<'_>, body: ByteStream) -> Result<FileRecord, Error> {
-        let file = self.create(new).await?;
-        let (id, owner) = (file.id, file.owner);
-        let error = match self.append(file, 0, body).await {
-            Ok(file) if file.state == FileState::Ready => return Ok(file),
-            Ok(_) => Error::new(ErrorCode::BadRequest, "the content is shorter than its declared length"),
-            Err(error) => error,
-        };
-        self.discard(id, owner).await?;
-        Err(error)
+        boxed(async move {
+            let file = self.create(new).await?;
+            let (id, owner) = (file.id, file.owner);
+            let error = match self.append(file, 0, body).await {
+                Ok(file) if file.state == FileState::Ready => return Ok(file),
+                Ok(_) => Error::new(ErrorCode::BadRequest, "the content is shorter than its declared length"),
+                Err(error) => error,
+            };
+            self.discard(id, owner).await?;
+            Err(error)
+        })
+        .await
     }
 
     /// The owner must post the attachment in the room before the upload expires.
@@ -111,36 +115,39 @@ impl Files {
 
     /// Appends the body at `offset` and finishes the file if it is complete. If the body breaks off, what arrived is kept.
     pub async fn append(&self, mut file: FileRecord, mut offset: u64, mut body: ByteStream) -> Result<FileRecord, Error> {
-        if offset != Self::offset(&file) {
-            return Err(offset_mismatch(&file));
-        }
-        let _permit = self.0.uploads.acquire(file.owner, crate::tenants::share_of(&self.0.host, file.owner).await)?;
-        self.own_storage().await?;
-        let (mut buffer, mut flushed) = (Vec::new(), Instant::now());
-        let is_interrupted = loop {
-            let bytes = match tokio::time::timeout(IDLE_TIMEOUT, body.next()).await {
-                Ok(Some(Ok(bytes))) => bytes,
-                Ok(None) => break false,
-                Ok(Some(Err(_))) | Err(_) => break true,
+        boxed(async move {
+            if offset != Self::offset(&file) {
+                return Err(offset_mismatch(&file));
+            }
+            let _permit = self.0.uploads.acquire(file.owner, crate::tenants::share_of(&self.0.host, file.owner).await)?;
+            self.own_storage().await?;
+            let (mut buffer, mut flushed) = (Vec::new(), Instant::now());
+            let is_interrupted = loop {
+                let bytes = match tokio::time::timeout(IDLE_TIMEOUT, body.next()).await {
+                    Ok(Some(Ok(bytes))) => bytes,
+                    Ok(None) => break false,
+                    Ok(Some(Err(_))) | Err(_) => break true,
+                };
+                offset += bytes.len() as u64;
+                if offset > file.upload_length {
+                    return Err(Error::new(ErrorCode::TooLong, "the content is longer than its declared length"));
+                }
+                if buffer.len() + bytes.len() > PART_BYTES || flushed.elapsed() > FLUSH_INTERVAL {
+                    file = self.flush(file, std::mem::take(&mut buffer)).await?;
+                    flushed = Instant::now();
+                }
+                if buffer.is_empty() {
+                    buffer.reserve_exact((file.upload_length - Self::offset(&file)).min(PART_BYTES as u64) as usize);
+                }
+                buffer.extend_from_slice(&bytes);
             };
-            offset += bytes.len() as u64;
-            if offset > file.upload_length {
-                return Err(Error::new(ErrorCode::TooLong, "the content is longer than its declared length"));
+            let file = self.flush(file, buffer).await?;
+            if is_interrupted {
+                return Err(Error::new(ErrorCode::OutOfOrder, "the request body broke off or stalled; resume the upload"));
             }
-            if buffer.len() + bytes.len() > PART_BYTES || flushed.elapsed() > FLUSH_INTERVAL {
-                file = self.flush(file, std::mem::take(&mut buffer)).await?;
-                flushed = Instant::now();
-            }
-            if buffer.is_empty() {
-                buffer.reserve_exact((file.upload_length - Self::offset(&file)).min(PART_BYTES as u64) as usize);
-            }
-            buffer.extend_from_slice(&bytes);
-        };
-        let file = self.flush(file, buffer).await?;
-        if is_interrupted {
-            return Err(Error::new(ErrorCode::OutOfOrder, "the request body broke off or stalled; resume the upload"));
-        }
-        self.finish(file).await
+            self.finish(file).await
+        })
+        .await
     }
 
     async fn flush(&self, file: FileRecord, mut buffer: Vec<u8>) -> Result<FileRecord, Error> {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use schema::future::boxed;
 use schema::record::{BlockList, HiddenMembers, Record, RequestList, RequestState, StoredRequest, User};
 use schema::{ErrorCode, RoomId, UserId};
 use store::Range;
@@ -139,21 +140,24 @@ impl Blocks {
 
     /// Follows a change of the user's lists that concerns these rooms.
     pub(super) async fn publish(&self, user: UserId, rooms: &[RoomId]) -> Result<(), Error> {
-        self.lists.invalidate(user.0);
-        let lists = self.lists.get(user.0).await?;
-        for &room in rooms {
-            let is_blocked = room.is_direct() && lists.blocked.iter().any(|other| RoomId::direct(user, *other) == room);
-            let is_hidden = is_blocked || lists.requests.iter().any(|request| request.room == room && stays_unaccepted(request));
-            let mark = |row: &mut HiddenMembers| {
-                row.users.retain(|other| *other != user);
-                row.users.extend(is_hidden.then_some(user));
-            };
-            let (before, after) = rows::edit(&self.host, HiddenMembers { room, users: Vec::new() }, mark).await?;
-            if before != after {
-                self.hidden.invalidate(room.0);
+        boxed(async move {
+            self.lists.invalidate(user.0);
+            let lists = self.lists.get(user.0).await?;
+            for &room in rooms {
+                let is_blocked = room.is_direct() && lists.blocked.iter().any(|other| RoomId::direct(user, *other) == room);
+                let is_hidden = is_blocked || lists.requests.iter().any(|request| request.room == room && stays_unaccepted(request));
+                let mark = |row: &mut HiddenMembers| {
+                    row.users.retain(|other| *other != user);
+                    row.users.extend(is_hidden.then_some(user));
+                };
+                let (before, after) = rows::edit(&self.host, HiddenMembers { room, users: Vec::new() }, mark).await?;
+                if before != after {
+                    self.hidden.invalidate(room.0);
+                }
             }
-        }
-        Ok(())
+            Ok(())
+        })
+        .await
     }
 }
 

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use schema::client::RoomCommand;
+use schema::future::boxed;
 use schema::id::{ReportId, RuleId};
 use schema::rest::{
     ContextMessage, CreateReport, CurrentMessage, MessageReport, MessageReports, ReportContext, ReportOutcome, ReportResolution, Reporter,
@@ -76,47 +77,50 @@ impl Reports {
     /// Adds to the existing report, and reopens it if it was resolved.
     #[doc(hidden)]
     pub async fn file(&self, reported: Reported, reporter: Option<&Reporter>, rules: &[RuleId]) -> Result<ReportId, Error> {
-        let Reported { scope, room, seq, author, context_to, text } = reported;
-        let part = if seq > 0 { seq.to_be_bytes().to_vec() } else { author.as_bytes().to_vec() };
-        let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &part]).0);
-        report_queue::check_capacity(&self.host, scope, id, reporter.is_some()).await?;
-        if let Some(reporter) = reporter {
-            open_reports(scope).claim(&self.host, reporter.user, id.0).await?;
-        }
-        // An author's own report must not use up the stored versions.
-        if let Some(text) = text.filter(|_| reporter.is_none_or(|reporter| reporter.user != author)) {
-            self.keep_evidence(id, room, seq, author, text).await?;
-        }
-        let change = |current: Option<MessageReport>| {
-            let mut report = current.unwrap_or_else(|| MessageReport {
-                id,
-                workspace: (scope != SERVER).then_some(scope),
-                room,
-                seq,
-                author,
-                context_to,
-                created_at: now_ms(),
-                reporters: Vec::new(),
-                rules: Vec::new(),
-                resolution: None,
-            });
-            report.resolution = None;
-            report.reporters.retain(|earlier| reporter.is_none_or(|new| new.user != earlier.user));
-            report.reporters.extend(reporter.cloned());
-            report.reporters.truncate(REPORTERS_MAX);
-            report.rules.retain(|rule| !rules.contains(rule));
-            report.rules.extend_from_slice(rules);
-            Ok(report)
-        };
-        let report = rows::update(&self.host, MessageReport::key_of(id), change).await?;
-        if let Some(omitted) = reporter.filter(|new| report.reporters.iter().all(|listed| listed.user != new.user)) {
-            open_reports(scope).release(&self.host, omitted.user, id.0).await?;
-        }
-        if report_queue::requeue(&self.host, scope, id).await? {
-            self.alert(scope, author);
-        }
-        super::telemetry::reported(if reporter.is_some() { "user" } else { "rule" }).increment(1);
-        Ok(id)
+        boxed(async move {
+            let Reported { scope, room, seq, author, context_to, text } = reported;
+            let part = if seq > 0 { seq.to_be_bytes().to_vec() } else { author.as_bytes().to_vec() };
+            let id = ReportId(derive_cmid(&[b"report", scope.as_bytes(), room.as_bytes(), &part]).0);
+            report_queue::check_capacity(&self.host, scope, id, reporter.is_some()).await?;
+            if let Some(reporter) = reporter {
+                open_reports(scope).claim(&self.host, reporter.user, id.0).await?;
+            }
+            // An author's own report must not use up the stored versions.
+            if let Some(text) = text.filter(|_| reporter.is_none_or(|reporter| reporter.user != author)) {
+                self.keep_evidence(id, room, seq, author, text).await?;
+            }
+            let change = |current: Option<MessageReport>| {
+                let mut report = current.unwrap_or_else(|| MessageReport {
+                    id,
+                    workspace: (scope != SERVER).then_some(scope),
+                    room,
+                    seq,
+                    author,
+                    context_to,
+                    created_at: now_ms(),
+                    reporters: Vec::new(),
+                    rules: Vec::new(),
+                    resolution: None,
+                });
+                report.resolution = None;
+                report.reporters.retain(|earlier| reporter.is_none_or(|new| new.user != earlier.user));
+                report.reporters.extend(reporter.cloned());
+                report.reporters.truncate(REPORTERS_MAX);
+                report.rules.retain(|rule| !rules.contains(rule));
+                report.rules.extend_from_slice(rules);
+                Ok(report)
+            };
+            let report = rows::update(&self.host, MessageReport::key_of(id), change).await?;
+            if let Some(omitted) = reporter.filter(|new| report.reporters.iter().all(|listed| listed.user != new.user)) {
+                open_reports(scope).release(&self.host, omitted.user, id.0).await?;
+            }
+            if report_queue::requeue(&self.host, scope, id).await? {
+                self.alert(scope, author);
+            }
+            super::telemetry::reported(if reporter.is_some() { "user" } else { "rule" }).increment(1);
+            Ok(id)
+        })
+        .await
     }
 
     pub async fn get(&self, id: ReportId) -> Result<MessageReport, Error> {

@@ -38,6 +38,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use quick_cache::sync::Cache;
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::record::{User, VapidKey};
 use schema::{ErrorCode, UserId};
@@ -158,14 +159,17 @@ impl Notifier {
     }
 
     async fn open_gateway(&self) -> anyhow::Result<(Arc<Gateway>, u64)> {
-        loop {
-            if let Some((key, _)) = self.host.records().fetch::<VapidKey>(VapidKey::key_of()).await? {
-                let web = WebPush::new(self.config.outbound.clone(), &key.pkcs8, self.config.contact.clone())?;
-                return Ok((Arc::new(Gateway::new(web, self.config.mobile.clone())), key.created_at.saturating_sub(START_MARGIN_MS)));
+        boxed(async move {
+            loop {
+                if let Some((key, _)) = self.host.records().fetch::<VapidKey>(VapidKey::key_of()).await? {
+                    let web = WebPush::new(self.config.outbound.clone(), &key.pkcs8, self.config.contact.clone())?;
+                    return Ok((Arc::new(Gateway::new(web, self.config.mobile.clone())), key.created_at.saturating_sub(START_MARGIN_MS)));
+                }
+                let key = VapidKey { pkcs8: WebPush::generate_key()?, created_at: now_ms() };
+                self.host.records().store(&key, Expect::Absent).await?;
             }
-            let key = VapidKey { pkcs8: WebPush::generate_key()?, created_at: now_ms() };
-            self.host.records().store(&key, Expect::Absent).await?;
-        }
+        })
+        .await
     }
 }
 

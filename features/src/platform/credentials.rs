@@ -1,6 +1,7 @@
 //! Validates sessions, links and codes against what they rest on.
 
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::{AccountRecovery, ApiKeyRecord, Basis, Ceiling, Credential, DisabledAccount, Grant, Issuer, LastDisabled, User};
 use store::records::decode;
 use store::{Error, Range, Records, RecordsExt};
@@ -30,9 +31,12 @@ pub async fn basis(records: &dyn Records, user: UserId) -> Result<Basis, Error> 
 /// What is suspended. After a reset that failed halfway, the account's own epoch is the lower one, and must be able to confirm.
 #[doc(hidden)]
 pub async fn recovery(records: &dyn Records, user: UserId) -> Result<AccountRecovery, Error> {
-    let row = records.fetch::<AccountRecovery>(AccountRecovery::key_of(user)).await?.map(|(row, _)| row).unwrap_or_default();
-    let epoch = if row.epoch > 0 { row.epoch.min(basis(records, user).await?.epoch) } else { 0 };
-    Ok(AccountRecovery { user, epoch, ..row })
+    boxed(async move {
+        let row = records.fetch::<AccountRecovery>(AccountRecovery::key_of(user)).await?.map(|(row, _)| row).unwrap_or_default();
+        let epoch = if row.epoch > 0 { row.epoch.min(basis(records, user).await?.epoch) } else { 0 };
+        Ok(AccountRecovery { user, epoch, ..row })
+    })
+    .await
 }
 
 /// The grant of a link or code. An epoch is a time, so one that predates grants rests on the time when it was issued.

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use schema::ErrorCode;
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::record::{Key, Record};
 use store::records::decode;
@@ -155,21 +156,24 @@ pub async fn edit<R: Record + Clone + PartialEq>(host: &Host, empty: R, change: 
 
 /// A conditional write that is repeated until its outcome is known. After `Conflict` it has certainly not happened.
 pub async fn put(records: &dyn Records, key: Key, value: Bytes, expect: Expect) -> Result<Put, store::Error> {
-    let mut outcome = records.put(key.clone(), value.clone(), expect).await;
-    for _ in 1..UNKNOWN_RETRIES {
-        let Err(unknown @ store::Error::Unknown(_)) = outcome else { break };
-        outcome = records.put(key.clone(), value.clone(), expect).await;
-        if let Ok(conflict @ Put::Conflict { .. }) = outcome {
-            // The conflict may be with the earlier attempt. Only the very next version can show that.
-            let next = if let Expect::Version(version) = expect { version + 1 } else { 1 };
-            return match records.get(key).await? {
-                Some(row) if row.value == value => Ok(Put::Done { version: row.stamp }),
-                Some(row) if row.stamp > next => Err(unknown),
-                _ => Ok(conflict),
-            };
+    boxed(async move {
+        let mut outcome = records.put(key.clone(), value.clone(), expect).await;
+        for _ in 1..UNKNOWN_RETRIES {
+            let Err(unknown @ store::Error::Unknown(_)) = outcome else { break };
+            outcome = records.put(key.clone(), value.clone(), expect).await;
+            if let Ok(conflict @ Put::Conflict { .. }) = outcome {
+                // The conflict may be with the earlier attempt. Only the very next version can show that.
+                let next = if let Expect::Version(version) = expect { version + 1 } else { 1 };
+                return match records.get(key).await? {
+                    Some(row) if row.value == value => Ok(Put::Done { version: row.stamp }),
+                    Some(row) if row.stamp > next => Err(unknown),
+                    _ => Ok(conflict),
+                };
+            }
         }
-    }
-    outcome
+        outcome
+    })
+    .await
 }
 
 /// Waits a random time that grows with each attempt, so that competing writers separate.

@@ -8,6 +8,7 @@ use http_body_util::{BodyExt, Full, Limited};
 use hyper::client::conn::http1;
 use hyper::{Method, Request, header};
 use hyper_util::rt::TokioIo;
+use schema::future::boxed;
 use schema::rest::{LogIn, Page, Problem, Refresh, SignUp, Tokens};
 use schema::wire::{from_json, to_json};
 use schema::{DeviceId, RoomId};
@@ -42,7 +43,8 @@ impl Target {
     pub(super) async fn connect(&self) -> Result<Stream, Error> {
         let socket = if self.node.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.map_err(Error::Connect)?;
         socket.set_reuseaddr(true).map_err(Error::Connect)?;
-        if let Some(source) = self.source {
+        // Only Linux assigns all of 127.0.0.0/8 to the loopback interface.
+        if let Some(source) = self.source.filter(|source| cfg!(target_os = "linux") || !source.is_loopback()) {
             socket.bind((source, 0).into()).map_err(Error::Connect)?;
         }
         let stream = socket.connect(self.node).await.map_err(Error::Connect)?;
@@ -115,23 +117,26 @@ impl Api {
 
     /// Returns the response's bytes. `body` has a content type, and `key` is an idempotency key.
     pub(crate) async fn send(&self, method: Method, path: &str, body: Option<(&str, Bytes)>, key: Option<Uuid>) -> Result<Bytes, Error> {
-        let stream = self.target.connect().await?;
-        let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(Error::http)?;
-        let connection = tokio::spawn(connection);
-        let response = sender.send_request(self.request(method, path, body, key)?).await.map_err(Error::http)?;
-        let status = response.status();
-        let data =
-            Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
-        let body = data.to_bytes();
-        drop(sender);
-        connection.abort();
-        if status.is_success() {
-            return Ok(body);
-        }
-        match serde_json::from_slice::<Problem>(&body) {
-            Ok(problem) => Err(Error::Problem(Box::new(problem))),
-            Err(_) => Err(Error::Status { path: path.to_owned(), status: status.as_u16() }),
-        }
+        boxed(async move {
+            let stream = self.target.connect().await?;
+            let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await.map_err(Error::http)?;
+            let connection = tokio::spawn(connection);
+            let response = sender.send_request(self.request(method, path, body, key)?).await.map_err(Error::http)?;
+            let status = response.status();
+            let data =
+                Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
+            let body = data.to_bytes();
+            drop(sender);
+            connection.abort();
+            if status.is_success() {
+                return Ok(body);
+            }
+            match serde_json::from_slice::<Problem>(&body) {
+                Ok(problem) => Err(Error::Problem(Box::new(problem))),
+                Err(_) => Err(Error::Status { path: path.to_owned(), status: status.as_u16() }),
+            }
+        })
+        .await
     }
 
     fn request(&self, method: Method, path: &str, body: Option<(&str, Bytes)>, key: Option<Uuid>) -> Result<Request<Full<Bytes>>, Error> {

@@ -4,6 +4,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use schema::future::boxed;
 use tokio::time::timeout;
 
 use super::build_report::{api_version, build_report, write_faults};
@@ -71,8 +72,11 @@ impl<'a> Connected<'a> {
 
     /// Runs all phases and waits for the responses.
     pub async fn load(self) -> Result<Loaded<'a>> {
-        let phases = 0..self.setup.scenario.phase.len();
-        self.load_phases(phases).await
+        boxed(async move {
+            let phases = 0..self.setup.scenario.phase.len();
+            self.load_phases(phases).await
+        })
+        .await
     }
 
     /// Runs some of the phases. The times of faults count from the first of these.
@@ -107,29 +111,33 @@ impl<'a> Loaded<'a> {
 
     /// Waits for all deliveries, audits every room and judges the run.
     pub async fn verify(self) -> Result<RunReport> {
-        let Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, mut fleet, mut results, .. } = self;
-        on_event(RunEvent::Converging);
-        let outcomes = match results.fatal_error.take() {
-            Some(error) => Err(error),
-            None => converge(prepared.rooms.len(), &mut fleet, &mut results, false).await,
-        };
-        drop(fleet);
-        // Partial results are still reported, which matters most when a node crashed.
-        let (outcomes, unfinished) = outcomes.map_or_else(|error| (Vec::new(), Some(format!("{error:#}"))), |outcomes| (outcomes, None));
-        let mut report = build_report(scenario, options, results, outcomes, prepared.rooms.len(), started_us);
-        report.integrity.unfinished = unfinished;
-        report.server.version = server_version(options, &prepared).await?;
-        if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
-            on_event(RunEvent::Auditing);
-            write_faults(folder, scenario, &report).context("cannot write the complete history")?;
-            let tolerances = if prepared.target_config.together { Tolerances::for_cluster() } else { Tolerances::default() };
-            let verdict = check::check(&Run::read(folder)?, tolerances);
-            report.integrity.history = Some(folder.display().to_string());
-            report.integrity.checker = Some(verdict.to_string());
-        }
-        report.elapsed_s = clock.now_us() as f64 / 1e6;
-        report.judge(&scenario.threshold);
-        Ok(report)
+        boxed(async move {
+            let Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, mut fleet, mut results, .. } = self;
+            on_event(RunEvent::Converging);
+            let outcomes = match results.fatal_error.take() {
+                Some(error) => Err(error),
+                None => converge(prepared.rooms.len(), &mut fleet, &mut results, false).await,
+            };
+            drop(fleet);
+            // Partial results are still reported, which matters most when a node crashed.
+            let (outcomes, unfinished) =
+                outcomes.map_or_else(|error| (Vec::new(), Some(format!("{error:#}"))), |outcomes| (outcomes, None));
+            let mut report = build_report(scenario, options, results, outcomes, prepared.rooms.len(), started_us);
+            report.integrity.unfinished = unfinished;
+            report.server.version = server_version(options, &prepared).await?;
+            if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
+                on_event(RunEvent::Auditing);
+                write_faults(folder, scenario, &report).context("cannot write the complete history")?;
+                let tolerances = if prepared.target_config.together { Tolerances::for_cluster() } else { Tolerances::default() };
+                let verdict = check::check(&Run::read(folder)?, tolerances);
+                report.integrity.history = Some(folder.display().to_string());
+                report.integrity.checker = Some(verdict.to_string());
+            }
+            report.elapsed_s = clock.now_us() as f64 / 1e6;
+            report.judge(&scenario.threshold);
+            Ok(report)
+        })
+        .await
     }
 }
 

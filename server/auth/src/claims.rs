@@ -3,6 +3,7 @@
 //! Claims are never deleted. One left by a rename or an interrupted sign-up is taken over by the next user who wants the name.
 
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::{User, Username};
 use store::{Expect, Put, RecordsExt};
 
@@ -33,24 +34,27 @@ impl Auth {
 
     /// Returns the version of the new claim, or `None` if the name is taken.
     pub(super) async fn claim(&self, name: &str, user: UserId) -> Result<Option<u64>, Error> {
-        let claim = Username { name: name.to_owned(), user };
-        // Read first: every sign-up asks for `FIRST_USER`, and refused conditional writes to one row would queue behind each other.
-        let mut stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
-        if stored.is_none() {
-            if let Put::Done { version } = self.put(&claim, Expect::Absent).await? {
-                return Ok(Some(version));
+        boxed(async move {
+            let claim = Username { name: name.to_owned(), user };
+            // Read first: every sign-up asks for `FIRST_USER`, and refused conditional writes to one row would queue behind each other.
+            let mut stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
+            if stored.is_none() {
+                if let Put::Done { version } = self.put(&claim, Expect::Absent).await? {
+                    return Ok(Some(version));
+                }
+                stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
             }
-            stored = self.records().fetch::<Username>(Username::key_of(name)).await?;
-        }
-        let (held, version) = stored.ok_or(Error::Again)?;
-        if held.user != user && !self.is_abandoned(&held).await? {
-            return Ok(None);
-        }
-        match self.put(&claim, Expect::Version(version)).await? {
-            Put::Done { version } => Ok(Some(version)),
-            Put::Conflict { .. } if held.user == user => Err(Error::Again),
-            Put::Conflict { .. } => Ok(None),
-        }
+            let (held, version) = stored.ok_or(Error::Again)?;
+            if held.user != user && !self.is_abandoned(&held).await? {
+                return Ok(None);
+            }
+            match self.put(&claim, Expect::Version(version)).await? {
+                Put::Done { version } => Ok(Some(version)),
+                Put::Conflict { .. } if held.user == user => Err(Error::Again),
+                Put::Conflict { .. } => Ok(None),
+            }
+        })
+        .await
     }
 
     /// A holder with a different name may be in the middle of renaming to this one. Rewriting the holder's row raises its

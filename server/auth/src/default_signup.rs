@@ -6,6 +6,7 @@
 use std::sync::atomic::Ordering;
 
 use features::platform::rows;
+use schema::future::boxed;
 use schema::record::Record;
 use schema::rest::SignUpMode;
 use store::{Expect, Records};
@@ -41,10 +42,13 @@ impl Auth {
     /// Limits the default to local requests, if the installation is new and its setup has not ended.
     #[doc(hidden)]
     pub async fn restrict_default_signup(&self) -> Result<(), Error> {
-        if self.has_marker(NEW_INSTALLATION).await? && self.is_setup_pending().await? {
-            self.set_marker(LOCAL_ONLY).await?;
-        }
-        Ok(())
+        boxed(async move {
+            if self.has_marker(NEW_INSTALLATION).await? && self.is_setup_pending().await? {
+                self.set_marker(LOCAL_ONLY).await?;
+            }
+            Ok(())
+        })
+        .await
     }
 
     /// Whether sign-up is closed to all but direct requests from the node's machine.

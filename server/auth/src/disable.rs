@@ -5,6 +5,7 @@ use features::platform::SERVER;
 use features::tenants::Tenants;
 use features::webhooks::AccountChange;
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::{DisabledAccount, DisabledCause, Extended, LastDisabled, ModerationItem, ModerationRow};
 use schema::refusal::Reason;
 use schema::rest::{Sanction, SanctionKind};
@@ -25,14 +26,17 @@ impl Auth {
 
     /// Errors: `Forbidden` if a deleted or banned account is to be enabled.
     pub async fn set_disabled_by_id(&self, user: UserId, disabled: bool) -> Result<(), Error> {
-        if disabled {
-            return self.disable(user, false).await;
-        }
-        self.check_not_erased(user).await?;
-        if self.is_banned(user).await? {
-            return Err(Error::Forbidden("this account is banned; lift the ban to enable it"));
-        }
-        self.enable(user).await
+        boxed(async move {
+            if disabled {
+                return self.disable(user, false).await;
+            }
+            self.check_not_erased(user).await?;
+            if self.is_banned(user).await? {
+                return Err(Error::Forbidden("this account is banned; lift the ban to enable it"));
+            }
+            self.enable(user).await
+        })
+        .await
     }
 
     async fn enable(&self, user: UserId) -> Result<(), Error> {

@@ -3,6 +3,7 @@
 //! Reusing a rotated token revokes the family, because it means that two parties hold the token. The exception is a lost response: during a
 //! grace period, and until the successor is used, the same device receives the same successor again.
 
+use schema::future::boxed;
 use schema::record::{Grant, Granted, Login, PreviousToken, Revocation};
 use schema::{DeviceId, LoginId, UserId, rest};
 use store::{Expect, Put, Range, RecordsExt};
@@ -180,24 +181,27 @@ impl Auth {
 
     /// Revokes a login and returns whether it existed. After this returns, its tokens are rejected and its sockets have been notified.
     pub(super) async fn end_login(&self, user: UserId, id: LoginId) -> Result<bool, Error> {
-        let until = self.now() + token::ACCEPTED_FOR_MS;
-        let revoke = |login: Option<Login>| async move {
-            let Some(login) = login else { return Ok((None, false)) };
-            if login.revoked {
-                return Ok((None, true));
+        boxed(async move {
+            let until = self.now() + token::ACCEPTED_FOR_MS;
+            let revoke = |login: Option<Login>| async move {
+                let Some(login) = login else { return Ok((None, false)) };
+                if login.revoked {
+                    return Ok((None, true));
+                }
+                self.store_revocation(Revocation { login: id, user, until }).await?;
+                Ok::<_, Error>((Some(Login { revoked: true, ..login }), true))
+            };
+            if !features::platform::rows::transact(self.records(), Login::key_of(user, id), revoke).await? {
+                return Ok(false);
             }
-            self.store_revocation(Revocation { login: id, user, until }).await?;
-            Ok::<_, Error>((Some(Login { revoked: true, ..login }), true))
-        };
-        if !features::platform::rows::transact(self.records(), Login::key_of(user, id), revoke).await? {
-            return Ok(false);
-        }
-        self.revoke_until(id, until);
-        self.notify_revoked(user, id);
-        if let Some(hook) = self.0.on_signed_out.get() {
-            hook(user).await;
-        }
-        Ok(true)
+            self.revoke_until(id, until);
+            self.notify_revoked(user, id);
+            if let Some(hook) = self.0.on_signed_out.get() {
+                hook(user).await;
+            }
+            Ok(true)
+        })
+        .await
     }
 
     /// Deletes ended logins, and signs out the least recently used device if the user is at the limit.

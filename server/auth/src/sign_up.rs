@@ -4,6 +4,7 @@
 //! confirmation is conditional on the claim's version, so a very slow sign-up detects that it has lost the name.
 
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::{Credential, Grant, Record, User};
 use schema::rest::{ServerSettings, SignUpMode};
 use store::{Expect, RecordsExt};
@@ -169,7 +170,7 @@ impl Auth {
 
     /// Like `start_login`, for a session with limited rights.
     pub async fn start_login_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<SignedIn, Error> {
-        self.start_login_with(self.new_grant(user, delegation).await?, user, origin).await
+        boxed(async move { self.start_login_with(self.new_grant(user, delegation).await?, user, origin).await }).await
     }
 
     pub(super) async fn start_login_with(&self, grant: Grant, user: UserId, origin: Origin) -> Result<SignedIn, Error> {

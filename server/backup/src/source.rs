@@ -8,6 +8,7 @@ use bytes::Bytes;
 use features::files::{PartName, Storage, defect};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use hubbub_config::Config;
+use schema::future::boxed;
 use uuid::Uuid;
 
 use super::index::{Checksum, Index};
@@ -32,36 +33,39 @@ pub struct Source {
 impl Source {
     /// A bucket's rows, and all of an archive, are copied to a temporary directory in `node.data_dir`.
     pub async fn open(from: &Location, config: &Config) -> anyhow::Result<Self> {
-        let (mut staging, mut bucket) = (None, None);
-        let reserve_bytes = config.store.reserve_bytes;
-        let mut stage = || anyhow::Ok(staging.insert(Staging::new(&config.node.data_dir)?).path());
-        let directory = match from {
-            Location::Path(path) if path.is_dir() || !path.exists() => path.clone(),
-            Location::Path(path) => {
-                unpack(std::fs::File::open(path).with_context(|| format!("cannot read {from}"))?, stage()?, reserve_bytes).await?
-            }
-            Location::Stream(_) => {
-                ensure!(!io::stdin().is_terminal(), "`-` reads a tar archive; pipe one into this command");
-                unpack(io::stdin(), stage()?, reserve_bytes).await?
-            }
-            Location::Bucket { name, prefix } => {
-                let (objects, directory) = (open_bucket(name, &config.backup_service())?, stage()?);
-                for name in [MANIFEST].into_iter().chain(STORE_FILES) {
-                    let downloaded = objects.download(&format!("{prefix}{name}"), &directory.join(name), reserve_bytes).await;
-                    downloaded.map_err(|error| anyhow!("cannot read a complete backup from {from}: {error}"))?;
+        boxed(async move {
+            let (mut staging, mut bucket) = (None, None);
+            let reserve_bytes = config.store.reserve_bytes;
+            let mut stage = || anyhow::Ok(staging.insert(Staging::new(&config.node.data_dir)?).path());
+            let directory = match from {
+                Location::Path(path) if path.is_dir() || !path.exists() => path.clone(),
+                Location::Path(path) => {
+                    unpack(std::fs::File::open(path).with_context(|| format!("cannot read {from}"))?, stage()?, reserve_bytes).await?
                 }
-                bucket = Some((objects, prefix.clone()));
-                directory
-            }
-        };
-        let verified = directory.clone();
-        let rows = tokio::task::spawn_blocking(move || store::embedded::verify_backup(&verified)).await??;
-        let is_in_bucket = bucket.is_some();
-        let (objects, prefix) = bucket.map_or_else(|| open_directory(&directory, 0).map(|objects| (objects, String::new())), Ok)?;
-        let index = Index::read(&objects, &prefix).await?;
-        ensure!(index.is_some() || !is_in_bucket, "{from} was written by an earlier release; download it and use the directory");
-        let has_files = index.as_ref().map_or(config.files.backup || directory.join(DIRECTORY).is_dir(), |index| !index.is_omitted);
-        Ok(Self { directory, has_files, rows, objects, prefix, index, _staging: staging })
+                Location::Stream(_) => {
+                    ensure!(!io::stdin().is_terminal(), "`-` reads a tar archive; pipe one into this command");
+                    unpack(io::stdin(), stage()?, reserve_bytes).await?
+                }
+                Location::Bucket { name, prefix } => {
+                    let (objects, directory) = (open_bucket(name, &config.backup_service())?, stage()?);
+                    for name in [MANIFEST].into_iter().chain(STORE_FILES) {
+                        let downloaded = objects.download(&format!("{prefix}{name}"), &directory.join(name), reserve_bytes).await;
+                        downloaded.map_err(|error| anyhow!("cannot read a complete backup from {from}: {error}"))?;
+                    }
+                    bucket = Some((objects, prefix.clone()));
+                    directory
+                }
+            };
+            let verified = directory.clone();
+            let rows = tokio::task::spawn_blocking(move || store::embedded::verify_backup(&verified)).await??;
+            let is_in_bucket = bucket.is_some();
+            let (objects, prefix) = bucket.map_or_else(|| open_directory(&directory, 0).map(|objects| (objects, String::new())), Ok)?;
+            let index = Index::read(&objects, &prefix).await?;
+            ensure!(index.is_some() || !is_in_bucket, "{from} was written by an earlier release; download it and use the directory");
+            let has_files = index.as_ref().map_or(config.files.backup || directory.join(DIRECTORY).is_dir(), |index| !index.is_omitted);
+            Ok(Self { directory, has_files, rows, objects, prefix, index, _staging: staging })
+        })
+        .await
     }
 
     /// Verifies the files, and copies the intact objects as they are to `target`.

@@ -16,6 +16,7 @@ use cluster::Member;
 use cluster::link::LinkHandler;
 use cluster::member::{NODE_CERTIFICATE_LIFETIME, Token};
 use cluster::state::SLOTS_MAX;
+use schema::future::boxed;
 
 use crate::config::Config;
 use crate::telemetry::VERSION;
@@ -57,54 +58,57 @@ pub(super) async fn start_without_slots(
     invites: &Invites,
     chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
-    let options = &config.cluster;
-    let folder = folder(&config.node.data_dir);
-    let token = (!options.token.is_empty()).then(|| options.token.parse::<Token>().context("cluster.token")).transpose()?;
-    if let Some(reason) = standalone
-        && (token.is_some() || !options.join.is_empty() && !folder.exists())
-    {
-        bail!(reason);
-    }
-    // Checked before joining, because a node that the others cannot reach would wait for them forever.
-    if token.is_some() && options.listen.is_empty() && !folder.exists() {
-        bail!("a joining node must be reachable; set cluster.listen to an address and port of this machine, such as \"10.0.0.1:7000\"")
-    }
-    let settings = cluster::member::Config {
-        folder,
-        listen: options.listen().map_err(|problem| anyhow::anyhow!("cluster.listen: {problem}"))?,
-        advertise: options.advertise.clone(),
-        zone: options.zone.clone(),
-        weight: options.weight,
-        release: schema::level::FeatureLevel::CURRENT.advertise(VERSION),
-        slots,
-        above,
-        join: None,
-        seeds: options.join.clone(),
-        certificates_last: NODE_CERTIFICATE_LIFETIME,
-    };
-    let start_member = |join| Member::start_without_slots(cluster::member::Config { join, ..settings.clone() }, chat.clone());
-    let member = if standalone.is_none() && token.is_none() {
-        let own_address = if options.advertise.is_empty() { &options.listen } else { &options.advertise };
-        invites.start_member(&settings.folder, settings.listen.map(|_| own_address.as_str()), start_member).await?
-    } else {
-        start_member(token).await?
-    };
-    let cluster_slots = member.ring().slots();
-    if cluster_slots != slots {
-        member.stop().await;
-        bail!(
-            "the cluster has {cluster_slots} slots but the data has {slots}, so it belongs to another cluster; move {} away to \
+    boxed(async move {
+        let options = &config.cluster;
+        let folder = folder(&config.node.data_dir);
+        let token = (!options.token.is_empty()).then(|| options.token.parse::<Token>().context("cluster.token")).transpose()?;
+        if let Some(reason) = standalone
+            && (token.is_some() || !options.join.is_empty() && !folder.exists())
+        {
+            bail!(reason);
+        }
+        // Checked before joining, because a node that the others cannot reach would wait for them forever.
+        if token.is_some() && options.listen.is_empty() && !folder.exists() {
+            bail!("a joining node must be reachable; set cluster.listen to an address and port of this machine, such as \"10.0.0.1:7000\"")
+        }
+        let settings = cluster::member::Config {
+            folder,
+            listen: options.listen().map_err(|problem| anyhow::anyhow!("cluster.listen: {problem}"))?,
+            advertise: options.advertise.clone(),
+            zone: options.zone.clone(),
+            weight: options.weight,
+            release: schema::level::FeatureLevel::CURRENT.advertise(VERSION),
+            slots,
+            above,
+            join: None,
+            seeds: options.join.clone(),
+            certificates_last: NODE_CERTIFICATE_LIFETIME,
+        };
+        let start_member = |join| Member::start_without_slots(cluster::member::Config { join, ..settings.clone() }, chat.clone());
+        let member = if standalone.is_none() && token.is_none() {
+            let own_address = if options.advertise.is_empty() { &options.listen } else { &options.advertise };
+            invites.start_member(&settings.folder, settings.listen.map(|_| own_address.as_str()), start_member).await?
+        } else {
+            start_member(token).await?
+        };
+        let cluster_slots = member.ring().slots();
+        if cluster_slots != slots {
+            member.stop().await;
+            bail!(
+                "the cluster has {cluster_slots} slots but the data has {slots}, so it belongs to another cluster; move {} away to \
              create or join the cluster for this data",
-            settings.folder.display()
-        );
-    }
-    if let Some(reason) = standalone
-        && member.membership().state().nodes.len() > 1
-    {
-        member.stop().await;
-        bail!(reason);
-    }
-    Ok(member)
+                settings.folder.display()
+            );
+        }
+        if let Some(reason) = standalone
+            && member.membership().state().nodes.len() > 1
+        {
+            member.stop().await;
+            bail!(reason);
+        }
+        Ok(member)
+    })
+    .await
 }
 
 /// Adds the cluster's health checks. A removed node is not ready; a node without a quorum keeps serving its slots.

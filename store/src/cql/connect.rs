@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::future::boxed;
 use scylla::client::execution_profile::{ExecutionProfile, ExecutionProfileHandle};
 use scylla::client::session::Session;
 use scylla::client::session_builder::SessionBuilder;
@@ -60,24 +61,30 @@ const KEEPALIVE_INTERVAL: Duration = Duration::from_secs(2);
 const SCHEMA_AGREEMENT_TIMEOUT: Duration = Duration::from_secs(150);
 
 pub async fn connect(config: &CqlConfig) -> Result<Session, Error> {
-    let mut builder = SessionBuilder::new()
-        .known_nodes(&config.contact_points)
-        .connection_timeout(CONNECT_TIMEOUT)
-        .keepalive_interval(KEEPALIVE_INTERVAL)
-        .keepalive_timeout(KEEPALIVE_TIMEOUT)
-        .schema_agreement_timeout(SCHEMA_AGREEMENT_TIMEOUT)
-        .keyspaces_to_fetch([&config.keyspace])
-        // Only migrations change the schema, and they do not use its metadata.
-        .refresh_metadata_on_auto_schema_agreement(false)
-        .fetch_full_schema_metadata(false)
-        .default_execution_profile_handle(plain_profile(config));
-    if !config.user.is_empty() {
-        builder = builder.user(&config.user, &config.password);
-    }
-    if let Some(authority) = &config.authority {
-        builder = builder.tls_context(Some(super::tls::context(authority, &config.contact_points)?));
-    }
-    builder.build().await.map_err(|error| Error::Unusable(connect_error_message(&config.contact_points.join(", "), &root_message(&error))))
+    boxed(async move {
+        let mut builder = SessionBuilder::new()
+            .known_nodes(&config.contact_points)
+            .connection_timeout(CONNECT_TIMEOUT)
+            .keepalive_interval(KEEPALIVE_INTERVAL)
+            .keepalive_timeout(KEEPALIVE_TIMEOUT)
+            .schema_agreement_timeout(SCHEMA_AGREEMENT_TIMEOUT)
+            .keyspaces_to_fetch([&config.keyspace])
+            // Only migrations change the schema, and they do not use its metadata.
+            .refresh_metadata_on_auto_schema_agreement(false)
+            .fetch_full_schema_metadata(false)
+            .default_execution_profile_handle(plain_profile(config));
+        if !config.user.is_empty() {
+            builder = builder.user(&config.user, &config.password);
+        }
+        if let Some(authority) = &config.authority {
+            builder = builder.tls_context(Some(super::tls::context(authority, &config.contact_points)?));
+        }
+        builder
+            .build()
+            .await
+            .map_err(|error| Error::Unusable(connect_error_message(&config.contact_points.join(", "), &root_message(&error))))
+    })
+    .await
 }
 
 /// `why` is the driver's message, which nests several reasons.

@@ -39,6 +39,7 @@ use std::collections::HashMap;
 use std::sync::atomic::AtomicBool;
 
 use schema::SlotId;
+use schema::future::boxed;
 use schema::record::Table;
 
 pub use self::connect::CqlConfig;
@@ -94,20 +95,23 @@ pub struct Cql {
 impl Cql {
     /// Errors: the database is unreachable, or the keyspace's schema does not match this release. The message says what to do.
     pub async fn open(config: &CqlConfig) -> Result<Self, Error> {
-        let session = connect::connect(config).await?;
-        let upgraded = AtomicBool::new(migrate::ensure_current(&session, config).await?);
-        let core: Vec<Table> = Table::ALL.iter().copied().filter(|table| *table <= Table::Removals).collect();
-        let statements = Statements::prepare(&session, config, &core).await?;
-        let findings = inspect::findings(&session, &config.keyspace).await;
-        let metrics = Metrics::new();
-        let gate = Gate::new(metrics.clone());
-        let (positions, oldest, backup_lock, last_survey) = Default::default();
-        let config = config.clone();
-        let link = Link::start(session, config.clone());
-        let mut cql =
-            Self { link, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings };
-        cql.grant = take_grant(&cql, 0).await?;
-        Ok(cql)
+        boxed(async move {
+            let session = connect::connect(config).await?;
+            let upgraded = AtomicBool::new(migrate::ensure_current(&session, config).await?);
+            let core: Vec<Table> = Table::ALL.iter().copied().filter(|table| *table <= Table::Removals).collect();
+            let statements = Statements::prepare(&session, config, &core).await?;
+            let findings = inspect::findings(&session, &config.keyspace).await;
+            let metrics = Metrics::new();
+            let gate = Gate::new(metrics.clone());
+            let (positions, oldest, backup_lock, last_survey) = Default::default();
+            let config = config.clone();
+            let link = Link::start(session, config.clone());
+            let mut cql =
+                Self { link, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings };
+            cql.grant = take_grant(&cql, 0).await?;
+            Ok(cql)
+        })
+        .await
     }
 
     /// Returns an error message if no database node is connected or answers. It sends no query, so a health probe may call it often.

@@ -9,6 +9,7 @@ pub mod path;
 mod references;
 
 use schema::authz::Action;
+use schema::future::boxed;
 use schema::record::{FileRecord, FolderRevision, FolderShard, Installation, Record, StoredFileVersion};
 use schema::rest::{AddFileVersion, FileVersion, FolderPage, FolderStatus};
 use schema::{ErrorCode, FileId, RoomId, UserId};
@@ -125,26 +126,29 @@ impl Files {
         file: Option<&FileRecord>,
         replaces: Option<FileId>,
     ) -> Result<StoredFileVersion, Error> {
-        let (shard, size, file) = (shard_of(room, path), file.map_or(0, FileRecord::size), file.map(|file| file.id));
-        let version = StoredFileVersion { id: rand::random::<u64>() >> 11, number: 0, file, size, user, at: now_ms() };
-        if let Some(file) = file {
-            self.add_reference(file, shard, version.id).await?;
-        }
-        let append = |row: &mut FolderShard| history::append(row, path, &version, replaces);
-        let (mut before, after) = self.change_shard(room, shard, |row| drop(append(row))).await?;
-        let latest = append(&mut before);
-        if let Some(file) = file {
-            if !latest.as_ref().is_ok_and(|latest| latest.id == version.id) {
-                self.release_reference(file, version.id).await?;
+        boxed(async move {
+            let (shard, size, file) = (shard_of(room, path), file.map_or(0, FileRecord::size), file.map(|file| file.id));
+            let version = StoredFileVersion { id: rand::random::<u64>() >> 11, number: 0, file, size, user, at: now_ms() };
+            if let Some(file) = file {
+                self.add_reference(file, shard, version.id).await?;
             }
-            if latest.is_ok() && self.update(file, |file| file.expires_at = None).await?.is_none() {
-                // The file's removal may have passed this shard before the version was written.
-                self.remove_versions_of(room, shard, file).await?;
-                return Err(ErrorCode::NotFound.into());
+            let append = |row: &mut FolderShard| history::append(row, path, &version, replaces);
+            let (mut before, after) = self.change_shard(room, shard, |row| drop(append(row))).await?;
+            let latest = append(&mut before);
+            if let Some(file) = file {
+                if !latest.as_ref().is_ok_and(|latest| latest.id == version.id) {
+                    self.release_reference(file, version.id).await?;
+                }
+                if latest.is_ok() && self.update(file, |file| file.expires_at = None).await?.is_none() {
+                    // The file's removal may have passed this shard before the version was written.
+                    self.remove_versions_of(room, shard, file).await?;
+                    return Err(ErrorCode::NotFound.into());
+                }
             }
-        }
-        self.release_dropped(after).await?;
-        latest
+            self.release_dropped(after).await?;
+            latest
+        })
+        .await
     }
 
     /// Returns the shard as it was before and after.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use schema::fate::Removal;
+use schema::future::boxed;
 use schema::record::{Annotation, RequestKey};
 use schema::rest::Page;
 use schema::{Cmid, Event, RoomId, UserId};
@@ -39,7 +40,7 @@ impl Host {
 
     /// The undeleted messages among `seqs`, and their latest edits, reactions and pins. Other seqs are skipped.
     pub(crate) async fn messages_at_unchecked(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
-        self.node.reader().messages_at(room, seqs).await
+        boxed(async move { self.node.reader().messages_at(room, seqs).await }).await
     }
 
     pub(crate) async fn pinned_seqs_unchecked(&self, room: RoomId, limit: usize) -> Result<Vec<u64>, store::Error> {

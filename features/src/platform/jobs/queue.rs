@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::record::{JobIndex, JobRow, Record};
 use schema::{JobId, SlotId};
@@ -95,23 +96,26 @@ impl Queue {
 
     /// Chooses the row's slot and bucket. The row must be written before its bucket is listed; see the worker's `retire`.
     pub(super) async fn insert(&self, mut row: JobRow) -> Result<(), Error> {
-        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) && legacy::insert(self, row.clone()).await? {
-            return Ok(());
-        }
-        let (records, now, [high, low, ..]) = (self.host.records(), self.now(), *row.id.as_bytes());
-        let (slot, mut bucket) = (SlotId(u16::from_be_bytes([high, low]) % self.host.slots()), Bucket::of(row.due, now));
-        loop {
-            (row.slot, row.bucket) = (slot, bucket.0);
-            records.store(&row, Expect::Absent).await?;
-            let (name, seal) = (row.queue.as_str(), rand::random::<u64>());
-            let list = move |index: &mut JobIndex| Ok::<_, Error>(bucket::list(index, name, bucket, now, seal));
-            let Some(other) = rows::modify(&self.host, JobIndex::empty(slot), list).await? else {
-                agenda::send_hint(&self.host, name, SlotBucket { slot, bucket }, row.due);
+        boxed(async move {
+            if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) && legacy::insert(self, row.clone()).await? {
                 return Ok(());
-            };
-            records.delete(row.key()).await?;
-            bucket = other;
-        }
+            }
+            let (records, now, [high, low, ..]) = (self.host.records(), self.now(), *row.id.as_bytes());
+            let (slot, mut bucket) = (SlotId(u16::from_be_bytes([high, low]) % self.host.slots()), Bucket::of(row.due, now));
+            loop {
+                (row.slot, row.bucket) = (slot, bucket.0);
+                records.store(&row, Expect::Absent).await?;
+                let (name, seal) = (row.queue.as_str(), rand::random::<u64>());
+                let list = move |index: &mut JobIndex| Ok::<_, Error>(bucket::list(index, name, bucket, now, seal));
+                let Some(other) = rows::modify(&self.host, JobIndex::empty(slot), list).await? else {
+                    agenda::send_hint(&self.host, name, SlotBucket { slot, bucket }, row.due);
+                    return Ok(());
+                };
+                records.delete(row.key()).await?;
+                bucket = other;
+            }
+        })
+        .await
     }
 
     pub(super) fn now(&self) -> u64 {

@@ -3,6 +3,7 @@
 //! A row's stamp is the version of the `User` row that it was derived from, so writers can finish in any order.
 
 use schema::UserId;
+use schema::future::boxed;
 use schema::level::FeatureLevel;
 use schema::record::{DirectoryEntry, ERASURE_STAMP, Key, User, UserIndexState, UserTerm};
 use store::{RecordsExt, Write};
@@ -17,10 +18,13 @@ const DEFERRED_MAX: usize = 10_000;
 impl Auth {
     /// Must run before the `User` row is written, so that a crash cannot leave a user who cannot be found.
     pub(crate) async fn index_new_user(&self, user: &User) -> Result<(), Error> {
-        if self.defers_indexing(user.id) {
-            return self.add_legacy_entry(user).await;
-        }
-        Ok(self.records().put_many(insertions(self.terms().await?, user, 1)).await?)
+        boxed(async move {
+            if self.defers_indexing(user.id) {
+                return self.add_legacy_entry(user).await;
+            }
+            Ok(self.records().put_many(insertions(self.terms().await?, user, 1)).await?)
+        })
+        .await
     }
 
     /// Indexes the user's current names.
@@ -82,9 +86,12 @@ impl Auth {
     }
 
     async fn load_terms(&self) -> Result<Terms, Error> {
-        let new = UserIndexState { secret: secret::salt()?, indexed_up_to: String::new(), is_complete: false };
-        let keep = |stored: Option<UserIndexState>| Ok(stored.unwrap_or_else(|| new.clone()));
-        Ok(Terms(self.update(UserIndexState::key_of(), keep).await?.secret))
+        boxed(async move {
+            let new = UserIndexState { secret: secret::salt()?, indexed_up_to: String::new(), is_complete: false };
+            let keep = |stored: Option<UserIndexState>| Ok(stored.unwrap_or_else(|| new.clone()));
+            Ok(Terms(self.update(UserIndexState::key_of(), keep).await?.secret))
+        })
+        .await
     }
 }
 

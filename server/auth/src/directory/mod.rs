@@ -15,6 +15,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::User;
 use tokio::sync::{Mutex, OnceCell};
 
@@ -61,27 +62,30 @@ pub enum UserOrder {
 impl Auth {
     /// `NameAfter` reads until it has `limit` users; [`Self::search_page`] limits that work.
     pub async fn search(&self, query: UserQuery) -> Result<Vec<User>, Error> {
-        let UserQuery { text, among, order, limit } = query;
-        let filter = Filter::new(&text, among);
-        let mut users = Vec::new();
-        match order {
-            _ if limit == 0 => {}
-            UserOrder::Relevance => {
-                users = self.find_relevant(&filter, limit).await?;
-                users.sort_by_cached_key(|user| (filter.rank(user), user.name.to_ascii_lowercase()));
-                users.dedup_by_key(|user| user.id);
-                users.truncate(limit);
-            }
-            UserOrder::NameAfter(after) => {
-                let mut next = Some(after);
-                while let Some(after) = next.take().filter(|_| users.len() < limit) {
-                    let page = self.page(&filter, &after, limit - users.len()).await?;
-                    users.extend(page.users);
-                    next = page.next;
+        boxed(async move {
+            let UserQuery { text, among, order, limit } = query;
+            let filter = Filter::new(&text, among);
+            let mut users = Vec::new();
+            match order {
+                _ if limit == 0 => {}
+                UserOrder::Relevance => {
+                    users = self.find_relevant(&filter, limit).await?;
+                    users.sort_by_cached_key(|user| (filter.rank(user), user.name.to_ascii_lowercase()));
+                    users.dedup_by_key(|user| user.id);
+                    users.truncate(limit);
+                }
+                UserOrder::NameAfter(after) => {
+                    let mut next = Some(after);
+                    while let Some(after) = next.take().filter(|_| users.len() < limit) {
+                        let page = self.page(&filter, &after, limit - users.len()).await?;
+                        users.extend(page.users);
+                        next = page.next;
+                    }
                 }
             }
-        }
-        Ok(users)
+            Ok(users)
+        })
+        .await
     }
 
     /// Tries one source after another until it has `limit` matches. They are unordered and may repeat.

@@ -7,6 +7,7 @@
 use features::platform::credentials::code_grant;
 use features::tenants::split_issuer;
 use schema::UserId;
+use schema::future::boxed;
 use schema::record::{Credential, ExternalIdentity, Grant, Issuer, ManagedAccount, StoredIdentities};
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 use store::RecordsExt;
@@ -165,18 +166,21 @@ impl Auth {
 
     /// Stores an inferred origin. Must precede a first password and any change of the list, which would change the inference.
     pub(crate) async fn settle_origin(&self, user: UserId) -> Result<(), Error> {
-        let row = self.stored_identities(user).await?;
-        let (None, Some(origin)) = (&row.extra.origin, self.origin(&row).await?) else { return Ok(()) };
-        // With a password, the inference rests on the configured providers, which may change.
-        if self.records().get(Credential::key_of(user)).await?.is_some() {
-            return Ok(());
-        }
-        let settle = |row: &mut StoredIdentities| {
-            if row.extra.origin.is_none() && row.record.identities.contains(&origin) {
-                row.extra.origin = Some(origin.clone());
+        boxed(async move {
+            let row = self.stored_identities(user).await?;
+            let (None, Some(origin)) = (&row.extra.origin, self.origin(&row).await?) else { return Ok(()) };
+            // With a password, the inference rests on the configured providers, which may change.
+            if self.records().get(Credential::key_of(user)).await?.is_some() {
+                return Ok(());
             }
-        };
-        self.change_identities(user, settle).await
+            let settle = |row: &mut StoredIdentities| {
+                if row.extra.origin.is_none() && row.record.identities.contains(&origin) {
+                    row.extra.origin = Some(origin.clone());
+                }
+            };
+            self.change_identities(user, settle).await
+        })
+        .await
     }
 
     pub(super) async fn stored_identities(&self, user: UserId) -> Result<StoredIdentities, Error> {

@@ -4,6 +4,7 @@ use std::slice::from_ref;
 
 use features::search::{Condition, Expression, Filter, normalize};
 use hubbub_auth::{Identity, UserOrder, UserQuery, check_username, profile_of};
+use schema::future::boxed;
 use schema::rest::{Profile, SearchRoom};
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId, limits};
@@ -74,20 +75,23 @@ impl<'a> Names<'a> {
     }
 
     async fn joinable(&self, workspace: RoomId) -> Result<Vec<SearchRoom>, Problem> {
-        let (mut rooms, mut after) = (Vec::new(), None);
-        loop {
-            let page = match self.http.0.node.channels(self.caller.user, workspace, after, limits::PAGE_MAX).await {
-                Err(ErrorCode::NotFound | ErrorCode::Forbidden) => Vec::new(),
-                page => page?,
-            };
-            after = page.get(limits::PAGE_MAX - 1).map(|channel| channel.room);
-            for channel in page.into_iter().filter(|channel| !channel.joined) {
-                rooms.push(SearchRoom { room: channel.room, kind: RoomKind::Channel, settings: channel.settings, joined: false });
+        boxed(async move {
+            let (mut rooms, mut after) = (Vec::new(), None);
+            loop {
+                let page = match self.http.0.node.channels(self.caller.user, workspace, after, limits::PAGE_MAX).await {
+                    Err(ErrorCode::NotFound | ErrorCode::Forbidden) => Vec::new(),
+                    page => page?,
+                };
+                after = page.get(limits::PAGE_MAX - 1).map(|channel| channel.room);
+                for channel in page.into_iter().filter(|channel| !channel.joined) {
+                    rooms.push(SearchRoom { room: channel.room, kind: RoomKind::Channel, settings: channel.settings, joined: false });
+                }
+                if after.is_none() {
+                    return Ok(rooms);
+                }
             }
-            if after.is_none() {
-                return Ok(rooms);
-            }
-        }
+        })
+        .await
     }
 
     /// The user that `me`, an id or a username means.
