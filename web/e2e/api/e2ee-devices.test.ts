@@ -168,7 +168,7 @@ test('a member without a device gets the keys once the sender is online', async 
   expect(await late.e2ee.decrypt(earlier)).toHaveProperty('failure');
 });
 
-test('a recovery key restores history and signs the new device', async () => {
+test('a recovery key restores history and signs the new device', { tags: 'quick' }, async () => {
   const event = await ann.send(room, 'history');
   await expect(ben.e2ee.restore('anything')).rejects.toMatchObject({ code: 'not_found' });
   await hasStatus(ben, { signed: true, backup: 'none', unsavedKeys: 1 });

@@ -30,7 +30,7 @@ beforeEach(async () => {
 });
 afterAll(() => node?.stop());
 
-test('two folders converge after conflicting edits', async () => {
+test('two folders converge after conflicting edits', { tags: 'quick' }, async () => {
   a.write({ 'plan.md': 'base', 'a-edits': 'base', 'b-edits': 'base', same: 'base' });
   await converge();
   a.write({ 'plan.md': 'from A', 'a-edits': 'A', same: 'equal', new: 'new A', 'x/child': 'in x', y: 'file y' });

@@ -9,7 +9,8 @@ import { caller, workspaceWithChannel } from '../src/moderation';
 test('rules and timeouts reach every node', async () => {
   const cluster = await Group.start(2);
   onTestFinished(() => cluster.stop());
-  const eventually = <T>(read: () => Promise<T> | T) => expect.poll(read, { interval: 200 });
+  // Bounds how long a node may act on old rules.
+  const eventually = <T>(read: () => Promise<T> | T) => expect.poll(read, { timeout: 45_000, interval: 200 });
   const api = new Api(cluster.urls[0]!);
   const [ann, ben] = [await api.person('Ann'), await api.person('Ben')];
   await eventually(() => cluster.status(0).match(/\b128\b/g)).toHaveLength(2);

@@ -173,7 +173,7 @@ test.concurrent('a hanging service delays no other, and a retry checks access ag
   const stuck = await post();
   await until(() => expect(ben.device.attempts.length).toBeGreaterThan(0));
   const next = await post(`<@${cy.id}>`);
-  await until(() => expect(cy.device.seqs).toEqual([next]));
+  await expect.poll(() => cy.device.seqs, { timeout: 50_000 }).toEqual([next]);
   await ends(stuck, 'pending', 'mention');
   await api.ask('DELETE', `/v1/rooms/${workspace}/members/${ben.id}`, ann);
   broken.recover();

@@ -48,7 +48,7 @@ describe('direct rooms', () => {
   }
   const statuses = (by: Actor, routes: string[]) => Promise.all(routes.map((route) => by.status(route)));
 
-  test('each member deletes only their own content, also after a block', async () => {
+  test('each member deletes only their own content, also after a block', { tags: 'quick' }, async () => {
     const [me, peer] = await pair();
     const room = await me.direct(peer);
     const [mine, theirs] = [await contentOf(me, room), await contentOf(peer, room)];
@@ -91,7 +91,7 @@ describe('direct rooms', () => {
 });
 
 describe('blocks', () => {
-  test('a blocked user cannot add the blocker to any kind of room', async () => {
+  test('a blocked user cannot add the blocker to any kind of room', { tags: 'quick' }, async () => {
     const [me, peer] = await pair();
     const shared = await peer.create('workspace', [me]);
     const existing = [await peer.create('group'), await peer.create('workspace'), await peer.create('channel', [], { workspace: shared })];

@@ -160,7 +160,7 @@ test("attaching another tenant's file gives no access to it", async () => {
   expect(await ann.status(`GET /files/${parameters.file}`)).toBe(404);
 });
 
-test('searches and lists stay inside the tenant', async () => {
+test('searches and lists stay inside the tenant', { tags: 'quick' }, async () => {
   const paths = ['/users?q=bob', '/users?q=customer', `/users?ids=${bob.id}`, '/search?q=bob', '/search?q=confiden&type=rooms', '/bots'];
   for (const path of paths) expect(leaks('', (await send(ann, `GET ${path}`)).text), path).toEqual([]);
   expect(await bob.read('/users?q=bob')).toContain(SECRET);

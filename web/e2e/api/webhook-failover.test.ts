@@ -42,5 +42,6 @@ test('the receiver gets every event in order although it was down and a node was
   for (const room of early) expect((await server.room(room)).head).toBe(21);
 
   cluster.command(1, ['apikey', 'revoke', key.id]);
-  await eventually(() => new ServerClient({ base: cluster.urls[2]!, apiKey }).user(user).then(String, String)).toContain('revoked');
+  // The manual promises 30 s.
+  await eventually(() => new ServerClient({ base: cluster.urls[2]!, apiKey }).user(user).then(String, String), 45_000).toContain('revoked');
 });

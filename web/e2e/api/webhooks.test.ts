@@ -99,7 +99,8 @@ test('a failing event holds back only its own room and endpoint, and is logged w
   const [stuck, healthy] = [await backend.room(ann), await backend.room(ann)];
   receiver.respond = ({ data }) => (data.room === stuck && data.seq === 4 ? { status: 500, body: data } : {});
   await Promise.all([post(stuck, 9), post(healthy, 9)]);
-  await eventually(() => receiver.seqs(healthy)).toEqual(range(1, 10));
+  // Waiting twice for the hanging endpoint would exceed this.
+  await eventually(() => receiver.seqs(healthy), 30_000).toEqual(range(1, 10));
   await eventually(() => server.webhooks.deliveries(id)).toContainEqual(
     expect.objectContaining({ room: stuck, seq: 4, status: 500, error: 'HTTP 500' }),
   );

@@ -3,12 +3,12 @@
 import { vi } from 'vitest';
 import type { HubbubNode } from './node';
 
-const BUSY = /^hubbub_(feed_lag_seconds|feed_pending_scans|actors_tail_bytes)\S* (?!0$).*/m;
+const BUSY = /^hubbub_(feed_lag_seconds|feed_pending_scans|jobs_lag_seconds|actors_tail_bytes)\S* (?!0$).*/m;
 const POLL_MS = 200;
 /** The node updates these gauges once a second, so a single reading can predate the work. */
 const IDLE_READINGS = 8;
 
-/** Waits until the projector and every feed consumer have caught up. No gauge counts due jobs: wait for a job's effect instead. */
+/** Waits until the projector, every feed consumer and the jobs that are due have caught up. */
 export async function settle(node: HubbubNode, idleReadings: number = IDLE_READINGS): Promise<void> {
   let idle = 0;
   const check = async (): Promise<void> => {
