@@ -15,14 +15,13 @@ concurrency:
 
 env:
   RUSTUP_TOOLCHAIN: "1.95"
-  CARGO_INCREMENTAL: "0"
 
 jobs:
-  # Together these jobs run what `.ci/run` does without arguments. A test in xtask checks that.
+  # Together these jobs run the stages of `cargo xtask test --with-services`. A test in xtask checks that.
   test:
     name: ${{ matrix.job }}
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    timeout-minutes: 90
     strategy:
       fail-fast: false
       matrix:
@@ -52,9 +51,34 @@ jobs:
           key: ${{ matrix.job }}
       - run: .ci/run ${{ matrix.stages }}
 
+  # The README's commands, in a path with a space.
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 90
+    defaults:
+      run:
+        working-directory: My Projects
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          path: My Projects
+      - uses: actions/setup-node@v5
+        with:
+          node-version: latest
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal
+      - run: cargo xtask test --quick
+      - name: Start the demo and fetch its first page
+        run: |
+          cargo xtask up > target/up.log &
+          until grep 'Ctrl-C stops it' target/up.log; do kill -0 $!; sleep 1; done
+          curl --fail --silent --show-error http://127.0.0.1:8080/
+          kill $!
+      - run: cargo build --workspace --bins --examples
+      - run: target/debug/hubbub-bench quick --start --server target/debug/hubbub
+
   compat:
     runs-on: ubuntu-24.04
-    timeout-minutes: 90
+    timeout-minutes: 120
     steps:
       - uses: actions/checkout@v5
         with:
@@ -66,8 +90,6 @@ jobs:
       - uses: Swatinem/rust-cache@v2
       - run: .ci/install
       - run: cargo xtask compat
-        env:
-          CARGO_TARGET_DIR: ${{ github.workspace }}/target
 
   scylladb:
     runs-on: ubuntu-24.04
@@ -141,8 +163,6 @@ jobs:
           key: ${{ matrix.arch }}
       - run: cargo install --locked cargo-deb@3.8.0
       - run: cargo xtask dist
-        env:
-          CARGO_TARGET_DIR: target # In CI, xtask otherwise builds in the user's cache, where the next step does not look.
       - run: .github/scripts/release.sh package target/packages
       - name: Install the package and Chromium
         env:

@@ -1,4 +1,4 @@
-# Checks whose result can change without a commit. See docs/contribute/releasing.md.
+# Checks that are too long for every push, or whose result can change without a commit. See docs/contribute/releasing.md.
 name: Scheduled checks
 
 on:
@@ -15,9 +15,24 @@ permissions:
 
 env:
   RUSTUP_TOOLCHAIN: "1.95"
-  CARGO_INCREMENTAL: "0"
 
 jobs:
+  all:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 360
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0 # The releases are built from history.
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: rustup toolchain install "$RUSTUP_TOOLCHAIN" --profile minimal --component clippy,rustfmt
+      - name: Free disk space for the builds
+        run: sudo rm -rf /usr/local/lib/android /usr/share/dotnet
+      # Power cuts and network faults need root.
+      - run: sudo --preserve-env env "PATH=$PATH" "HOME=$HOME" .ci/run --all
+
   advisories:
     runs-on: ubuntu-24.04
     timeout-minutes: 30

@@ -84,7 +84,8 @@ impl Case {
         let turn: Option<usize> = filter.strip_prefix("turn=").and_then(|turn| turn.parse().ok());
         let others = || ALL.iter().filter(|case| !case.small);
         let is_in_rotation = turn.is_some_and(|turn| others().nth(turn % others().count()).is_some_and(|case| case.name == self.name));
-        let is_in_group = filter == "all" || filter == "small" && self.small || filter == "service" && self.checks_service();
+        let kind = if self.checks_service() { "service" } else { "healed" };
+        let is_in_group = filter == "all" || filter == "small" && self.small || filter == kind;
         filter == self.name || is_in_group || is_in_rotation
     }
 

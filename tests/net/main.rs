@@ -1,7 +1,7 @@
 //! Runs a cluster and its store, each process in its own network namespace. Each case injects one fault. Most heal it under load, and the
 //! history checker must then find no violation in any client's history. The `service` cases assert service while the fault persists.
 //!
-//! Run cases with `cargo test --workspace --test net -- small` (or `all`, `service`, or their names). Without arguments the program only
+//! Run cases with `cargo test --workspace --test net -- small` (or `all`, `healed`, `service`, or names). Without arguments the program only
 //! lists them, because they need root and take minutes. `cargo xtask test --only net` runs all of them. NET_REPORTS names a directory for
 //! the reports, HUBBUB_BIN another server, and HUBBUB_CQL a local database for the `service` cases, instead of a store process.
 

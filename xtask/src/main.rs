@@ -16,6 +16,7 @@ mod r#gen;
 mod licences;
 mod linters;
 mod monitoring;
+mod output;
 mod ports;
 mod process_tree;
 mod redis;
@@ -36,7 +37,7 @@ struct Cli {
 enum Task {
     /// Build and start a local demo; Ctrl-C stops it
     Up(up::Options),
-    /// Run the checks and tests (see --services, --all and --list)
+    /// Run the checks and tests (see --quick, --all and --list)
     Test(test::Options),
     /// Test against every release: its SDK, its load harness and a rolling upgrade
     Compat,

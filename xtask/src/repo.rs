@@ -1,5 +1,6 @@
 //! Finds the repository's root and lists its files. Files that git ignores are excluded.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -38,16 +39,22 @@ pub fn enter() -> Result<()> {
     std::env::set_current_dir(&root).with_context(|| format!("cannot enter {}", root.display()))
 }
 
-/// Returns every text file that git tracks or would track after `git add`.
-pub fn sources() -> Result<Vec<Source>> {
+/// Returns the relative path of every file that git tracks or would track after `git add`.
+pub fn paths(repository: &Path) -> Result<BTreeSet<String>> {
     let listed = Command::new("git")
         .args(["ls-files", "--cached", "--others", "--exclude-standard", "-z"])
+        .current_dir(repository)
         .output()
         .context("cannot run git, which lists the repository's files")?;
     ensure!(listed.status.success(), "`git ls-files` failed: {}", String::from_utf8_lossy(&listed.stderr).trim());
+    let list = String::from_utf8(listed.stdout).context("a file name is not UTF-8")?;
+    Ok(list.split_terminator('\0').map(str::to_owned).collect())
+}
+
+/// Returns the text files among `paths`.
+pub fn sources() -> Result<Vec<Source>> {
     let mut sources = Vec::new();
-    for path in listed.stdout.split(|byte| *byte == 0).filter(|path| !path.is_empty()) {
-        let path = String::from_utf8(path.to_vec()).context("a file name is not UTF-8")?;
+    for path in paths(Path::new("."))? {
         // Skips deleted files that git still lists, and binary files.
         let Ok(bytes) = std::fs::read(&path) else { continue };
         if let Ok(text) = String::from_utf8(bytes) {

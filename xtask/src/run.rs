@@ -1,6 +1,6 @@
 //! Runs other programs and streams or captures their output. No shell is involved, so arguments need no quoting.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Read};
 use std::path::PathBuf;
 use std::process::{Child, Command, Stdio};
 use std::sync::mpsc::{self, RecvTimeoutError};
@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
 
+use crate::output::Relay;
 use crate::process_tree;
 use crate::test::cpu;
 
@@ -24,38 +25,24 @@ pub struct Output {
 /// Maximum lines captured per program. The oldest are dropped, because test runners print their summaries last.
 const LINES_MAX: usize = 20_000;
 
-/// Returns a Cargo command. In CI the target directory is in the user's cache, so that a warm machine rebuilds only what changed.
 pub fn cargo() -> Command {
-    let mut command = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    if let Some(folder) = cached_target() {
-        command.env("CARGO_TARGET_DIR", folder);
-    }
-    command
-}
-
-/// Passes the target directory to a program that calls Cargo itself.
-pub fn with_target(command: &mut Command) -> Result<&mut Command> {
-    Ok(command.env("CARGO_TARGET_DIR", target_folder()?))
-}
-
-fn cached_target() -> Option<PathBuf> {
-    if !crate::test::in_ci() || std::env::var_os("CARGO_TARGET_DIR").is_some() {
-        return None;
-    }
-    Some(cache_folder()?.join("target"))
+    Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
 /// Returns Hubbub's directory in the user's cache, for files that are slow to obtain but replaceable.
-pub fn cache_folder() -> Option<PathBuf> {
+pub fn cache_folder() -> Result<PathBuf> {
     let cache = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
-    let cache = cache.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache")))?;
-    Some(cache.join("hubbub"))
+    let cache = cache.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache")));
+    Ok(cache.context("no cache directory; set HOME or XDG_CACHE_HOME")?.join("hubbub"))
+}
+
+/// Cargo's description of the workspace.
+pub fn metadata() -> Result<serde_json::Value> {
+    Ok(serde_json::from_str(&capture(cargo().args(["metadata", "--format-version", "1", "--no-deps", "--offline"]))?)?)
 }
 
 pub fn target_folder() -> Result<PathBuf> {
-    let metadata = capture(cargo().args(["metadata", "--format-version", "1", "--no-deps", "--offline"]))?;
-    let metadata: serde_json::Value = serde_json::from_str(&metadata)?;
-    Ok(metadata["target_directory"].as_str().context("`cargo metadata` has no target directory")?.into())
+    Ok(metadata()?["target_directory"].as_str().context("`cargo metadata` has no target directory")?.into())
 }
 
 pub fn npm(folder: &str) -> Command {
@@ -71,14 +58,6 @@ const SILENCE_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// hanging test fails and the others still run.
 pub fn stream(command: &mut Command) -> Result<Output> {
     stream_with_timeout(command, SILENCE_TIMEOUT)
-}
-
-/// Prints a line. On a named thread other than the main one, the name comes first, to tell concurrent test stages apart.
-pub fn print_line(line: &str) {
-    let _ = match std::thread::current().name().filter(|name| *name != "main") {
-        Some(name) => writeln!(std::io::stdout(), "[{name}] {line}"),
-        None => writeln!(std::io::stdout(), "{line}"),
-    };
 }
 
 /// Like `stream`, but a non-zero exit status is an error.
@@ -117,6 +96,7 @@ fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Resu
     .collect::<Vec<_>>();
     drop(lines);
     let mut captured = std::collections::VecDeque::new();
+    let mut relay = Relay::start();
     let mut is_silent = false;
     while !is_silent {
         let line = match incoming.recv_timeout(silence_timeout) {
@@ -128,7 +108,7 @@ fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Resu
                 format!("{program} produced no output for {} s and was killed", silence_timeout.as_secs())
             }
         };
-        print_line(&line);
+        relay.line(&line);
         if captured.len() == LINES_MAX {
             captured.pop_front();
         }
@@ -138,6 +118,9 @@ fn stream_with_timeout(command: &mut Command, silence_timeout: Duration) -> Resu
     // After a timeout, an orphaned descendant may still hold the pipe open.
     for reader in readers.into_iter().filter(|_| !is_silent) {
         let _ = reader.join();
+    }
+    if !status.success() {
+        relay.failed(captured.make_contiguous());
     }
     Ok(Output { success: status.success(), code: status.code(), lines: captured.into() })
 }

@@ -39,7 +39,7 @@ pub fn arguments(only: &[String]) -> Result<Vec<String>> {
         let names: Vec<_> = PEERS.iter().map(|peer| peer.name).collect();
         ensure!(names.contains(&name.as_str()), "unknown peer `{name}`; choose from {}", names.join(", "));
     }
-    let cache = run::cache_folder().context("no cache directory; set HOME or XDG_CACHE_HOME")?.join("peers");
+    let cache = run::cache_folder()?.join("peers");
     fs::create_dir_all(&cache).with_context(|| format!("cannot create {}", cache.display()))?;
     let mut arguments = Vec::new();
     for peer in PEERS.iter().filter(|peer| only.is_empty() || only.iter().any(|name| name == peer.name)) {

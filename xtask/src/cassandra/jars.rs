@@ -16,7 +16,7 @@ const TIMEOUT_OPTIONS: [&str; 2] = ["-Dmaven.wagon.rto=60000", "-Daether.connect
 
 /// Returns the directory that contains the JARs.
 pub fn fetch() -> Result<PathBuf> {
-    let cache = run::cache_folder().context("no cache directory for Cassandra; set HOME")?;
+    let cache = run::cache_folder()?;
     let folder = cache.join(format!("cassandra-{VERSION}"));
     if folder.exists() {
         return Ok(folder);

@@ -6,35 +6,38 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::build;
-use super::suites::{browser_suite, run_and_tally, service_tests};
+use super::rust::service_tests;
+use super::suites::{browser_suite, run_and_tally};
 use super::tally::Tally;
 use super::task::{READY_LINE, TaskProcess};
 use crate::{cassandra, run};
 
-pub fn run_stage() -> Result<Tally> {
-    let mut tally = with_cluster(1, &["--quick-tables"], |_| service_tests(&["cql::", "--skip", "cql::cluster::"]))?;
+pub fn one_node() -> Result<Tally> {
+    with_cluster(1, &["--quick-tables"], |_| service_tests(&["cql::", "--skip", "cql::cluster::"]))
+}
+
+pub fn three_nodes() -> Result<Tally> {
     // No `--quick-tables` here, because a killed node must still have its tables after a restart.
-    tally.add(with_cluster(3, &[], |output| {
+    with_cluster(3, &[], |output| {
         let kill = output.iter().find_map(|line| line.strip_prefix("kill -9 ")?.split(' ').next());
         let mut test = service_tests(&["cql::cluster::"]);
         test.env("HUBBUB_CQL_VICTIM", kill.unwrap_or_default());
         test
-    })?);
-    Ok(tally)
+    })
 }
 
-/// Runs a directory of `web/e2e` whose tests share one Cassandra node.
-pub fn e2e(directory: &str) -> Result<Tally> {
+/// Runs one shard, such as `1/2`, of a directory of `web/e2e` whose tests share one Cassandra node.
+pub fn e2e(directory: &str, shard: &str) -> Result<Tally> {
     let mut tests = browser_suite(directory)?;
     crate::client::build()?;
-    tests.env("HUBBUB_BIN", build::server()?);
+    tests.args(["--shard", shard]).env("HUBBUB_BIN", build::server()?);
     with_cluster(1, &["--quick-tables"], |_| tests)
 }
 
 /// Runs a test against a new Cassandra cluster, named in `HUBBUB_CQL`. `test` receives the cluster's start-up output.
 pub fn with_cluster(nodes: u16, extra_args: &[&str], test: impl FnOnce(&[String]) -> Command) -> Result<Tally> {
     // The thread is named after its stage, so each stage gets its own directory.
-    let home = run::target_folder()?.join(format!("cassandra-{}", std::thread::current().name().unwrap_or_default()));
+    let home = run::target_folder()?.join(format!("cassandra-{}", std::thread::current().name().unwrap_or_default().replace('/', "-")));
     let port = cassandra::free_port(nodes)?.to_string();
     let count = nodes.to_string();
     let arguments = ["cassandra", "--fresh", "--nodes", &count, "--port", &port].into_iter().chain(extra_args.iter().copied());

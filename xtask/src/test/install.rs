@@ -11,7 +11,8 @@ use super::tally::Tally;
 use crate::run;
 
 pub fn run() -> Result<Tally> {
-    let binary = install_head(run::cargo, &std::env::current_dir()?, &run::target_folder()?.join("install"))?;
+    // Outside the checkout, whose path may have spaces, which jemalloc refuses without our Cargo configuration.
+    let binary = install_head(run::cargo, &std::env::current_dir()?, &run::cache_folder()?.join("install"))?;
     run_and_tally(browser_suite("installed")?.env("HUBBUB_BIN", binary))
 }
 
@@ -28,8 +29,8 @@ fn install_head(cargo: impl Fn() -> Command, repository: &Path, root: &Path) -> 
     }
     let mut install = cargo();
     install.args(["install", "--locked", "--force", "--git", &url, "--rev", &head, "hubbub", "--root"]).arg(root);
-    // `cargo install --git` does not read this checkout's `.cargo/config.toml`, which has set the last three for this process.
-    for variable in ["HUBBUB_EMBED_WEB", "CFLAGS", "MAKEFLAGS", "JEMALLOC_SYS_WITH_MALLOC_CONF"] {
+    // `cargo install --git` does not read this checkout's `.cargo/config.toml`, which has set the last four for this process.
+    for variable in ["HUBBUB_EMBED_WEB", "CFLAGS", "MAKEFLAGS", "CONFIG_SITE", "JEMALLOC_SYS_WITH_MALLOC_CONF"] {
         install.env_remove(variable);
     }
     run::checked(install.env("CARGO_TARGET_DIR", target))?;

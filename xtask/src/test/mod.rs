@@ -8,12 +8,14 @@ pub mod cpu;
 mod install;
 mod observe;
 mod parallel;
+mod passes;
 mod redis;
 mod report;
+mod rust;
 mod slowest;
 mod stages;
 mod suites;
-mod tally;
+pub mod tally;
 mod task;
 mod up;
 pub mod venv;
@@ -21,15 +23,17 @@ pub mod venv;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::num::NonZeroUsize;
+use std::path::Path;
 use std::time::Instant;
 
 use anyhow::{Result, ensure};
+use passes::Passes;
 use report::Row;
-use stages::{Phase, STAGES, Stage, Tier};
+use stages::{Phase, QUICK, SMOKE, STAGES, Stage, Tier};
 use tally::{Tally, WHOLE_STAGE};
 
-use crate::doctor;
-use crate::run::print_line;
+use crate::output::{self, print_line};
+use crate::{doctor, run};
 
 /// Each suite runs several tests at once, so two of them keep a small machine busy.
 const DEFAULT_JOBS: usize = 2;
@@ -37,6 +41,12 @@ const DEFAULT_SLOWEST: usize = 10;
 
 #[derive(clap::Args, Default)]
 pub struct Options {
+    /// Check every feature on one node, and run the simulations; details go to a log
+    #[arg(long, conflicts_with = "only")]
+    quick: bool,
+    /// Run a sample of the other stages: a cluster with a kill, Cassandra, the release fixtures and a browser
+    #[arg(long, conflicts_with = "only")]
+    smoke: bool,
     /// Run the formatters, linters and repository checks instead of the default stages
     #[arg(long, conflicts_with = "only")]
     lints: bool,
@@ -52,13 +62,16 @@ pub struct Options {
     /// Run the default stages and those of --lints, --browser and --extra
     #[arg(long, conflicts_with = "only")]
     full: bool,
-    /// Run the stages of --full and --services, as CI does
+    /// Run the stages of --full and --services, as the GitHub workflow does
     #[arg(long, conflicts_with_all = ["services", "all", "only"])]
     with_services: bool,
     /// Run every stage, including power cuts, network faults, alerts and long kill loops
     #[arg(long, conflicts_with = "only")]
     all: bool,
-    /// Run only these stages, from any tier (see --list)
+    /// Skip the stages that have passed on the same sources
+    #[arg(long)]
+    resume: bool,
+    /// Run only these stages or suites, from any tier (see --list)
     #[arg(long, value_name = "STAGE", value_delimiter = ',')]
     only: Vec<String>,
     /// Number of stages that run at the same time [default: 2]
@@ -80,9 +93,12 @@ impl Options {
         if !self.only.is_empty() {
             return self.only.iter().any(|name| stage.is_named(name));
         }
+        if (self.quick && QUICK.contains(&stage.name)) || (self.smoke && SMOKE.contains(&stage.name)) {
+            return true;
+        }
         let full = self.full || self.with_services || self.all;
         match stage.tier {
-            Tier::Default => full || !(self.lints || self.browser || self.extra || self.services),
+            Tier::Default => full || !(self.quick || self.smoke || self.lints || self.browser || self.extra || self.services),
             Tier::Lints => full || self.lints,
             Tier::Browser => full || self.browser,
             Tier::Extra => full || self.extra,
@@ -98,7 +114,8 @@ pub fn run(options: &Options) -> Result<()> {
     }
     if options.list {
         for stage in STAGES {
-            println!("{:<14} {:<10} {}", stage.name, stage.tier.flag(), stage.about);
+            let sample = [(QUICK, "--quick"), (SMOKE, "--smoke")].into_iter().find(|(names, _)| names.contains(&stage.name));
+            println!("{:<18} {:<10} {:<7} {}", stage.name, stage.tier.flag(), sample.map_or("", |(_, flag)| flag), stage.about);
         }
         return Ok(());
     }
@@ -106,22 +123,27 @@ pub fn run(options: &Options) -> Result<()> {
         ensure!(STAGES.iter().any(|stage| stage.is_named(name)), "unknown stage `{name}`; see `cargo xtask test --list`");
     }
     let (selected, omitted): (Vec<_>, Vec<_>) = STAGES.iter().partition(|stage| options.selects(stage));
-    let started = Instant::now();
-    let rows = run_stages(&selected, options.jobs.map_or(DEFAULT_JOBS, NonZeroUsize::get));
-    report::print_slowest(&rows, options.slowest.unwrap_or(DEFAULT_SLOWEST));
-    report::print_table(&rows, started.elapsed());
-    for tier in omitted.chunk_by(|a, b| a.tier == b.tier) {
-        let names: Vec<_> = tier.iter().map(|stage| stage.name).collect();
-        let command = format!("cargo xtask test {}", tier[0].tier.flag());
-        println!("not run: {} (use `{}`, or --only STAGE)", names.join(", "), command.trim_end());
+    let target = run::target_folder()?;
+    let passes = Passes::open(Path::new("."), target.join("passed"))?;
+    let (resumed, pending): (Vec<&Stage>, Vec<_>) = selected.into_iter().partition(|stage| options.resume && passes.contains(stage.name));
+    if options.quick {
+        let log = target.join("test.log");
+        output::log_to(&log)?;
+        println!("Building and running the tests. Their full output is in {}", log.display());
     }
-    conclude(&rows)
+    let started = Instant::now();
+    let rows = run_stages(&pending, options.jobs.map_or(DEFAULT_JOBS, NonZeroUsize::get), &passes);
+    report::print_slowest(&rows, options.slowest.unwrap_or(if options.quick { 0 } else { DEFAULT_SLOWEST }));
+    report::print_table(&rows, started.elapsed());
+    report::print_resumed(&resumed);
+    report::print_omitted(&omitted);
+    conclude(&rows, resumed.len())
 }
 
-fn run_stages(stages: &[&'static Stage], jobs: usize) -> Vec<Row> {
+fn run_stages(stages: &[&'static Stage], jobs: usize, passes: &Passes) -> Vec<Row> {
     let run_phase = |jobs: usize, is_member: fn(Phase) -> bool| {
         let members = stages.iter().filter(|stage| is_member(stage.phase));
-        parallel::run(jobs, members.map(|stage| (stage.name, || run_stage(stage))))
+        parallel::run(jobs, members.map(|stage| (stage.name, || run_stage(stage, passes))))
     };
     let runnable = stages.iter().filter(|stage| doctor::missing(stage.needs).is_none());
     let builds: BTreeSet<_> = runnable.flat_map(|stage| stage.builds()).collect();
@@ -131,16 +153,25 @@ fn run_stages(stages: &[&'static Stage], jobs: usize) -> Vec<Row> {
     let first: [(_, &(dyn Fn() -> Vec<Row> + Sync)); 2] = [("checks", &check), ("build", &build)];
     let mut rows: Vec<_> = parallel::run(jobs, first).into_iter().flatten().collect();
     rows.extend(run_phase(jobs, |phase| matches!(phase, Phase::Suite(_))));
-    rows.extend(run_phase(1, |phase| phase == Phase::Alone));
+    rows.extend(run_phase(1, |phase| matches!(phase, Phase::Alone(_))));
     rows
 }
 
-fn run_stage(stage: &Stage) -> Row {
+fn run_stage(stage: &Stage, passes: &Passes) -> Row {
     print_line(&format!("started: {}", stage.about));
-    measure(stage.name, || match doctor::missing(stage.needs) {
+    let record = |tally: &Tally| {
+        if let Err(error) = passes.record(stage.name, tally) {
+            print_line(&format!("cannot record the result for --resume: {error:#}"));
+        }
+    };
+    // An interrupted stage must not keep an earlier pass.
+    record(&Tally::failure());
+    let row = measure(stage.name, || match doctor::missing(stage.needs) {
         Some(reason) => Ok(Tally::skip(format!("{WHOLE_STAGE}{reason}"))),
         None => stage.builds().iter().try_for_each(|build| build.ensure()).and_then(|()| (stage.run)()),
-    })
+    });
+    record(&row.tally);
+    row
 }
 
 fn measure(name: &'static str, run: impl FnOnce() -> Result<Tally>) -> Row {
@@ -155,7 +186,7 @@ fn measure(name: &'static str, run: impl FnOnce() -> Result<Tally>) -> Row {
     row
 }
 
-fn conclude(rows: &[Row]) -> Result<()> {
+fn conclude(rows: &[Row], resumed: usize) -> Result<()> {
     let total = |count: fn(&Tally) -> usize| rows.iter().map(|row| count(&row.tally)).sum::<usize>();
     let (passed, failed, skipped) = (total(|t| t.passed), total(|t| t.failed), total(|t| t.skipped.len()));
     if skipped == 0 {
@@ -165,11 +196,11 @@ fn conclude(rows: &[Row]) -> Result<()> {
     }
     let failing: Vec<_> = rows.iter().filter(|row| row.tally.failed > 0).map(|row| row.name).collect();
     ensure!(failing.is_empty(), "failed: {}", failing.join(", "));
-    ensure!(passed > 0, "every selected stage was skipped");
+    ensure!(passed + resumed > 0, "every selected stage was skipped");
     Ok(())
 }
 
-pub fn in_ci() -> bool {
+fn in_ci() -> bool {
     std::env::var("CI").is_ok_and(|value| value == "true" || value == "1")
 }
 
@@ -185,8 +216,14 @@ mod tests {
         STAGES.iter().filter(|stage| options.selects(stage)).map(|stage| stage.name).collect()
     }
 
-    fn names(list: &str) -> BTreeSet<&str> {
-        list.split(' ').collect()
+    /// The stages of these suites.
+    fn names(list: &str) -> BTreeSet<&'static str> {
+        let parts = |suite| {
+            let parts = Vec::from_iter(STAGES.iter().filter(|stage| stage.suite() == suite).map(|stage| stage.name));
+            assert!(!parts.is_empty(), "{suite}");
+            parts
+        };
+        list.split(' ').flat_map(parts).collect()
     }
 
     #[test]
@@ -195,6 +232,26 @@ mod tests {
         assert_eq!(selected("--browser --extra"), names("browser foreign up"));
         assert_eq!(selected("--full"), &selected("") | &selected("--lints --browser --extra"));
         assert_eq!(selected("--only power,guards,lints"), names("power regression lints"));
+    }
+
+    #[test]
+    fn a_suite_name_selects_all_its_parts() {
+        assert_eq!(selected("--only net,rust/core"), BTreeSet::from(["net/healed", "net/service", "net/cassandra", "rust/core"]));
+    }
+
+    #[test]
+    fn quick_and_smoke_are_disjoint_samples_of_what_the_workflow_runs() {
+        assert_eq!(selected("--quick --smoke").len(), QUICK.len() + SMOKE.len());
+        assert!(selected("--quick --smoke").is_subset(&selected("--with-services")));
+    }
+
+    #[test]
+    fn quick_needs_no_optional_tool_and_no_load_harness() {
+        use build::Build::{Client, CoreTests, Demo};
+        for stage in STAGES.iter().filter(|stage| QUICK.contains(&stage.name)) {
+            assert!(stage.needs.is_empty(), "{}", stage.name);
+            assert!(stage.builds().iter().all(|build| [CoreTests, Demo, Client].contains(build)), "{}", stage.name);
+        }
     }
 
     #[test]

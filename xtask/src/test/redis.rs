@@ -5,7 +5,8 @@ use std::sync::mpsc;
 
 use anyhow::{Context, Result};
 
-use super::suites::{run_and_tally, service_tests};
+use super::rust::service_tests;
+use super::suites::run_and_tally;
 use super::tally::Tally;
 use crate::redis::Redis;
 use crate::run;

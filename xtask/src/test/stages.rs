@@ -1,13 +1,16 @@
 //! The table of test stages, by tier. Within a phase, stages start in this order, so long ones come first.
+//!
+//! A suite that could take more than 15 minutes on two cores is divided into stages named `suite/part`.
 
 use anyhow::Result;
 
 use self::Phase::{Alone, Check, Suite};
 use self::Tier::{All, Browser, Default, Extra, Lints, Services};
-use super::build::Build::{Client, Server, ServiceTests, Tests};
+use super::build::Build::{Client, CoreTests, Demo, Server, ServiceTests, SystemTests, Tests};
 use super::build::{self, Build};
+use super::suites::Files::{Every, Except, Only};
 use super::tally::Tally;
-use super::{cassandra, compat, install, observe, redis, suites, up};
+use super::{cassandra, compat, install, observe, redis, rust, suites, up};
 use crate::{check, licences, linters, tidy};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -17,16 +20,20 @@ pub enum Tier {
     Lints,
     Browser,
     Extra,
-    /// Starts real services. CI runs this tier and those above it, so `.ci/install` must install what they need.
+    /// Starts real services. Every push runs this tier and those above it, so `.ci/install` must install what they need.
     Services,
     /// Takes long or needs root.
     All,
 }
 
 impl Stage {
+    pub fn suite(&self) -> &'static str {
+        self.name.split_once('/').map_or(self.name, |(suite, _)| suite)
+    }
+
     /// `guards` is the released name of `regression`.
     pub fn is_named(&self, name: &str) -> bool {
-        self.name == name || (self.name, name) == ("regression", "guards")
+        self.name == name || self.suite() == name || (self.name, name) == ("regression", "guards")
     }
 }
 
@@ -42,6 +49,17 @@ impl Tier {
         }
     }
 
+    pub fn adds(self) -> &'static str {
+        match self {
+            Self::Default => "unit tests, clusters, load runs, release fixtures and the features' other cases",
+            Self::Lints => "formatters, linters and repository rules",
+            Self::Browser => "the web client in Chromium",
+            Self::Extra => "independent clients and the demo",
+            Self::Services => "Cassandra, Redis, S3 and other services, the SDKs and the deployment files",
+            Self::All => "power cuts, network faults, alerts, upgrades and installation",
+        }
+    }
+
     const fn stage(self, phase: Phase, name: &'static str, about: &'static str, needs: Tools, run: fn() -> Result<Tally>) -> Stage {
         Stage { tier: self, phase, name, about, needs, run }
     }
@@ -54,8 +72,8 @@ pub enum Phase {
     Check,
     /// Runs beside other suites, after these builds.
     Suite(&'static [Build]),
-    /// Runs alone, because it measures, injects faults, compiles or fills two cores by itself.
-    Alone,
+    /// Runs alone, because it measures, injects faults, starts clusters, compiles or fills two cores by itself.
+    Alone(&'static [Build]),
 }
 
 /// Tools by their names in `doctor`.
@@ -82,9 +100,20 @@ const OBSERVE: Tools = &["Prometheus", "Redis", "Java", "Maven"];
 
 impl Stage {
     pub fn builds(&self) -> &'static [Build] {
-        if let Suite(builds) = self.phase { builds } else { &[] }
+        if let Suite(builds) | Alone(builds) = self.phase { builds } else { &[] }
     }
 }
+
+/// `--quick`: needs only the build of `up`, a few test binaries and the README's tools.
+pub const QUICK: &[&str] = &["rust/core", "api/quick", "web/unit", "docs/links"];
+
+/// `--smoke`: what `.ci/run` adds to `--quick` and `--lints`.
+pub const SMOKE: &[&str] = &["rust/release", "api/failover", "web/types", "docs/guides", "browser/smoke", "cassandra/one", "rules"];
+
+const FAILOVER_FILES: &[&str] = &["webhook-failover"];
+const SMOKE_FILES: &[&str] = &["first-day", "release"];
+
+const NODE: &[Build] = &[Server, Client];
 
 pub const STAGES: &[Stage] = &[
     Lints.stage(Check, "format", "rustfmt", &["rustfmt"], || one(check::format())),
@@ -93,40 +122,68 @@ pub const STAGES: &[Stage] = &[
     Lints.stage(Check, "web-lints", "oxlint and oxfmt", &[], || one(linters::typescript())),
     Lints.stage(Check, "python-lints", "ruff and mypy", &["Python"], || one(linters::python())),
     Lints.stage(Check, "lints", "clippy", &["clippy"], || one(check::lints())),
-    Browser.stage(Alone, "browser", "the web client in Chromium", &["Chromium"], suites::browser),
-    Default.stage(Suite(&[Tests]), "rust", "unit, integration and simulation tests", &[], suites::rust),
-    Default.stage(Suite(&[Server, Client]), "api", "the features through their public API", &[], suites::api),
-    Default.stage(Suite(&[Server]), "docs", "links and examples in the manual", &[], suites::docs),
-    Default.stage(Suite(&[Client]), "web", "web client types, unit tests and size budget", &[], suites::web),
+    Browser.stage(Alone(NODE), "browser/smoke", "a first day, and each release's stored data, in Chromium", &["Chromium"], || {
+        suites::browser(Only(SMOKE_FILES))
+    }),
+    Browser.stage(Alone(NODE), "browser/1", "the web client in Chromium", &["Chromium"], || suites::browser(Except(SMOKE_FILES, "1/3"))),
+    Browser.stage(Alone(NODE), "browser/2", "the web client in Chromium", &["Chromium"], || suites::browser(Except(SMOKE_FILES, "2/3"))),
+    Browser.stage(Alone(NODE), "browser/3", "the web client in Chromium", &["Chromium"], || suites::browser(Except(SMOKE_FILES, "3/3"))),
+    Default.stage(Suite(&[CoreTests]), "rust/core", "formats, store, membership, actors, features and simulations", &[], rust::core),
+    Default.stage(Suite(&[Demo, Client]), "api/quick", "every feature on one node", &[], || suites::api("quick", Every)),
+    Default.stage(Suite(&[Tests]), "rust/api", "HTTP, WebSocket, sign-in and fuzz tests", &[], rust::api),
+    Default.stage(Suite(NODE), "api/1", "the features' other cases", &[], || suites::api("rest", Except(&[], "1/2"))),
+    Default.stage(Suite(&[Tests]), "rust/unit", "unit tests, and the small test binaries", &[], rust::unit),
+    Default.stage(Suite(NODE), "api/2", "the features' other cases", &[], || suites::api("rest", Except(&[], "2/2"))),
+    Default.stage(Suite(&[SystemTests]), "rust/system", "the server and its commands", &[], || rust::system(&[])),
+    Default.stage(Suite(&[Demo, Client]), "docs/guides", "the examples in the manual", &[], || suites::docs("guides")),
+    Default.stage(Suite(&[]), "docs/links", "the links in the manual", &[], || suites::docs("links")),
+    Default.stage(Suite(&[Client]), "web/unit", "unit tests of the SDK and the web client", &[], suites::web_unit),
+    Default.stage(Suite(&[Client]), "web/types", "TypeScript types and size budgets", &[], suites::web_types),
+    Default.stage(Alone(&[SystemTests]), "rust/release", "each release's data and interfaces", &[], || rust::system(rust::RELEASE)),
+    Default.stage(Alone(&[SystemTests]), "rust/cluster", "clusters of processes", &[], || rust::system(rust::CLUSTER)),
+    Default.stage(Alone(&[SystemTests]), "rust/load", "load runs, overload and kills", &[], || rust::system(rust::LOAD)),
+    Default.stage(Alone(NODE), "api/failover", "a cluster whose nodes are killed", &[], || suites::api("cluster", Only(FAILOVER_FILES))),
+    Default.stage(Alone(NODE), "api/cluster", "the features on clusters", &[], || suites::api("cluster", Except(FAILOVER_FILES, "1/1"))),
     Extra.stage(Suite(&[Server]), "foreign", "independent Python and Node clients", &["Python"], suites::independent_clients),
-    Extra.stage(Suite(&[Server, Client]), "up", "`cargo xtask up` with one and three nodes", &[], || up::run_stage("up", up::STEPS)),
-    Services.stage(
-        Suite(&[Server, Client]),
-        "integrations",
-        "the features with S3, OpenSearch, SMTP, TURN and Cassandra",
-        SERVICES,
-        || cassandra::e2e("services"),
-    ),
-    Services.stage(Suite(&[Server, Client]), "clients", "the packaged SDKs and generated clients", CLIENTS, suites::clients),
-    Services.stage(Suite(&[ServiceTests]), "cassandra", "the store on one and three Cassandra nodes", CASSANDRA, cassandra::run_stage),
-    Services.stage(Suite(&[Server, Client]), "deploy", "the files in deploy/", DEPLOY, suites::deploy),
-    Services.stage(Suite(&[Server, Client]), "up-cassandra", "`cargo xtask up` on Cassandra", CASSANDRA, || {
+    Extra.stage(Alone(NODE), "up", "`cargo xtask up` with one and three nodes", &[], || up::run_stage("up", up::STEPS)),
+    Services.stage(Suite(NODE), "integrations", "the features with S3, OpenSearch, SMTP, TURN and Cassandra", SERVICES, || {
+        cassandra::e2e("services", "1/1")
+    }),
+    Services.stage(Suite(NODE), "clients", "the packaged SDKs and generated clients", CLIENTS, suites::clients),
+    Services.stage(Suite(&[ServiceTests]), "cassandra/one", "the store on one Cassandra node", CASSANDRA, cassandra::one_node),
+    Services.stage(Alone(&[ServiceTests]), "cassandra/three", "the store on three nodes, with a kill", CASSANDRA, cassandra::three_nodes),
+    Services.stage(Suite(NODE), "deploy", "the files in deploy/", DEPLOY, suites::deploy),
+    Services.stage(Alone(NODE), "up-cassandra", "`cargo xtask up` on Cassandra", CASSANDRA, || {
         up::run_stage("up-cassandra", up::CASSANDRA_STEPS)
     }),
     Services.stage(Suite(&[ServiceTests]), "redis", "the shared cache on Redis, with outages", &["Redis"], redis::run_stage),
     Services.stage(Check, "rules", "alerts and panels on test series", &["Prometheus"], || one(observe::test_rules())),
     All.stage(Check, "workflow", "the GitHub Actions workflows", &["actionlint"], || one(linters::workflow())),
-    All.stage(Alone, "power", "20 simulated power cuts (needs root)", &["Python"], suites::power),
-    All.stage(Alone, "kills", "200 kills of a node under load", &[], suites::kills),
-    All.stage(Alone, "regression", "idle memory, reconnects, resizing and work per post", &["nginx"], suites::regression_checks),
-    All.stage(Alone, "observe", "dashboards and alerts", OBSERVE, || observe::run_stage(&build::server()?)),
-    All.stage(Alone, "compat-clients", "each release's SDK and load harness against this build", &[], compat::clients),
-    All.stage(Alone, "compat-store", "rolling upgrades on the store process", &[], compat::upgrade_on_store_process),
-    All.stage(Alone, "compat-cql", "rolling upgrades on Cassandra", CASSANDRA, compat::upgrade_on_cassandra),
-    All.stage(Alone, "slow", "long runs against real services", SLOW, || cassandra::e2e("slow")),
-    All.stage(Alone, "net", "every network fault on a cluster (needs root)", NET, suites::net),
-    All.stage(Alone, "production", "the production guide in network namespaces (needs root)", PRODUCTION, suites::production),
-    All.stage(Alone, "install", "`cargo install` of HEAD, with its embedded client", &["Chromium"], install::run),
+    All.stage(Alone(&[]), "power", "20 simulated power cuts (needs root)", &["Python"], suites::power),
+    All.stage(Alone(&[]), "kills", "200 kills of a node under load", &[], suites::kills),
+    All.stage(Alone(&[]), "regression", "idle memory, reconnects, resizing and work per post", &["nginx"], suites::regression_checks),
+    All.stage(Alone(&[]), "observe", "dashboards and alerts", OBSERVE, || observe::run_stage(&build::server()?)),
+    All.stage(Alone(&[]), "compat-clients/0.1", "that release's SDK and load harness", &[], || compat::clients("0.1")),
+    All.stage(Alone(&[]), "compat-clients/0.2", "that release's SDK and load harness", &[], || compat::clients("0.2")),
+    All.stage(Alone(&[]), "compat-clients/0.3", "that release's SDK and load harness", &[], || compat::clients("0.3")),
+    All.stage(Alone(&[]), "compat-clients/0.4", "that release's SDK and load harness", &[], || compat::clients("0.4")),
+    All.stage(Alone(&[]), "compat-store/0.1", "a rolling upgrade on the store process", &[], || compat::upgrade_on_store_process("0.1")),
+    All.stage(Alone(&[]), "compat-store/0.2", "a rolling upgrade on the store process", &[], || compat::upgrade_on_store_process("0.2")),
+    All.stage(Alone(&[]), "compat-store/0.3", "a rolling upgrade on the store process", &[], || compat::upgrade_on_store_process("0.3")),
+    All.stage(Alone(&[]), "compat-store/0.4", "a rolling upgrade on the store process", &[], || compat::upgrade_on_store_process("0.4")),
+    All.stage(Alone(&[]), "compat-cql/0.1", "a rolling upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.1")),
+    All.stage(Alone(&[]), "compat-cql/0.2", "a rolling upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.2")),
+    All.stage(Alone(&[]), "compat-cql/0.3", "a rolling upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.3")),
+    All.stage(Alone(&[]), "compat-cql/0.4", "a rolling upgrade on Cassandra", CASSANDRA, || compat::upgrade_on_cassandra("0.4")),
+    All.stage(Alone(&[]), "slow/1", "long runs against real services", SLOW, || cassandra::e2e("slow", "1/4")),
+    All.stage(Alone(&[]), "slow/2", "long runs against real services", SLOW, || cassandra::e2e("slow", "2/4")),
+    All.stage(Alone(&[]), "slow/3", "long runs against real services", SLOW, || cassandra::e2e("slow", "3/4")),
+    All.stage(Alone(&[]), "slow/4", "long runs against real services", SLOW, || cassandra::e2e("slow", "4/4")),
+    All.stage(Alone(&[]), "net/healed", "network faults that heal under load (needs root)", NET, || suites::net("healed")),
+    All.stage(Alone(&[]), "net/service", "service during lasting network faults (needs root)", NET, || suites::net("service")),
+    All.stage(Alone(&[]), "net/cassandra", "service during lasting faults, on Cassandra (needs root)", NET, suites::net_on_cassandra),
+    All.stage(Alone(&[]), "production", "the production guide in network namespaces (needs root)", PRODUCTION, suites::production),
+    All.stage(Alone(&[]), "install", "`cargo install` of HEAD, with its embedded client", &["Chromium"], install::run),
 ];
 
 /// Counts a check as one test.

@@ -15,29 +15,26 @@ const API_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=3"];
 /// A browser file keeps about one core busy.
 const BROWSER_WORKERS: [&str; 2] = ["--fileParallelism", "--maxWorkers=2"];
 
-pub fn rust() -> Result<Tally> {
-    run_and_tally(&mut timed_tests(&[]))
-}
-
 pub fn kills() -> Result<Tally> {
     run_and_tally(run::cargo().args(["test", "--workspace", "--test", "system", "kill::"]).env("HUBBUB_KILLS", "200"))
 }
 
 pub fn power() -> Result<Tally> {
-    run_and_tally(run::with_target(Command::new("python3").arg("store/tests/power_cut.py"))?)
+    run_and_tally(Command::new("python3").arg("store/tests/power_cut.py").env("CARGO_TARGET_DIR", run::target_folder()?))
 }
 
-pub fn net() -> Result<Tally> {
-    let cases = |filter: &str| {
-        let mut tests = run::cargo();
-        tests.args(["test", "--workspace", "--test", "net", "--", filter]).env_remove("HUBBUB_CQL").env_remove("HUBBUB_BIN");
-        tests
-    };
-    let mut tally = run_and_tally(&mut cases("all"))?;
-    if tally.skipped.is_empty() {
-        tally.add(cassandra::with_cluster(1, &["--quick-tables"], |_| cases("service"))?);
-    }
-    Ok(tally)
+pub fn net(group: &str) -> Result<Tally> {
+    run_and_tally(&mut net_cases(group))
+}
+
+pub fn net_on_cassandra() -> Result<Tally> {
+    cassandra::with_cluster(1, &["--quick-tables"], |_| net_cases("service"))
+}
+
+fn net_cases(group: &str) -> Command {
+    let mut tests = run::cargo();
+    tests.args(["test", "--workspace", "--test", "net", "--", group]).env_remove("HUBBUB_CQL").env_remove("HUBBUB_BIN");
+    tests
 }
 
 pub fn production() -> Result<Tally> {
@@ -49,29 +46,57 @@ pub fn production() -> Result<Tally> {
     run_and_tally(Command::new("python3").arg("tests/deploy/production_test.py").env("HUBBUB_BIN", node).env("XTASK_BIN", xtask))
 }
 
-pub fn web() -> Result<Tally> {
-    let mut tally = run_and_tally(run::npm("web").args(["run", "test"]))?;
+pub fn web_unit() -> Result<Tally> {
+    run_and_tally(run::npm("web").args(["run", "test"]))
+}
+
+pub fn web_types() -> Result<Tally> {
     let types = run::checked(run::npm("web").args(["run", "check"]));
     let budget = run::checked(Command::new("node").arg("app/build/budget.mjs").current_dir("web"));
-    tally.add(Tally::of(types.and(budget).is_ok()));
+    Ok(Tally::of(types.and(budget).is_ok()))
+}
+
+pub fn docs(name: &str) -> Result<Tally> {
+    run_and_tally(Command::new("node").arg("--test").arg(format!("tests/docs/{name}.test.mjs")).env("HUBBUB_BIN", build::server_path()?))
+}
+
+/// Which files of a Vitest directory to run.
+#[derive(Clone, Copy)]
+pub enum Files {
+    Every,
+    Only(&'static [&'static str]),
+    /// One shard, such as `1/2`, of all but the named files.
+    Except(&'static [&'static str], &'static str),
+}
+
+impl Files {
+    fn arguments(self, directory: &str) -> Vec<String> {
+        match self {
+            Self::Every => Vec::new(),
+            Self::Only(names) => names.iter().map(|name| format!("{directory}/{name}.test.ts")).collect(),
+            Self::Except(names, shard) => {
+                names.iter().map(|name| format!("--exclude=**/{name}.test.ts")).chain([format!("--shard={shard}")]).collect()
+            }
+        }
+    }
+}
+
+/// `part` is `quick`, `cluster` or `rest`. Clusters run one at a time.
+pub fn api(part: &str, files: Files) -> Result<Tally> {
+    let mut tests = e2e_suite("api")?;
+    tests.args(files.arguments("api")).args(["--mode", part]).env("HUBBUB_BIN", build::server_path()?);
+    if part != "cluster" {
+        tests.args(API_WORKERS);
+    }
+    let output = run::stream(&mut tests)?;
+    let mut tally = tally_of(&output);
+    // Vitest also counts the tests of the other parts as skipped. Only a real skip has this line.
+    tally.skipped.truncate(output.lines.iter().filter(|line| line.contains("SKIP (")).count());
     Ok(tally)
 }
 
-pub fn docs() -> Result<Tally> {
-    run_and_tally(
-        Command::new("node")
-            .args(["--test", "tests/docs/links.test.mjs", "tests/docs/guides.test.mjs"])
-            .env("HUBBUB_BIN", build::server()?),
-    )
-}
-
-pub fn api() -> Result<Tally> {
-    run_and_tally(e2e_suite("api")?.args(API_WORKERS).env("HUBBUB_BIN", build::server()?))
-}
-
-pub fn browser() -> Result<Tally> {
-    build::Build::Client.ensure()?;
-    run_and_tally(browser_suite("tests")?.args(BROWSER_WORKERS).env("HUBBUB_BIN", build::server()?))
+pub fn browser(files: Files) -> Result<Tally> {
+    run_and_tally(browser_suite("tests")?.args(files.arguments("tests")).args(BROWSER_WORKERS).env("HUBBUB_BIN", build::server_path()?))
 }
 
 pub fn clients() -> Result<Tally> {
@@ -122,22 +147,6 @@ pub fn regression_checks() -> Result<Tally> {
     Ok(tally)
 }
 
-pub fn service_tests(filters: &[&str]) -> Command {
-    let mut tests = timed_tests(&["--test", "services"]);
-    tests.args(filters);
-    tests
-}
-
-/// `cargo test` with the duration of each test. Further arguments go to the test binaries.
-fn timed_tests(targets: &[&str]) -> Command {
-    let mut tests = run::cargo();
-    // `--report-time` is unstable. A runner enables it in the test binaries alone, without affecting the build.
-    // Rustdoc would refuse it, so every library sets `doctest = false`.
-    tests.args(["test", "--workspace", "--no-fail-fast", "--config", "target.'cfg(all())'.runner=['env', 'RUSTC_BOOTSTRAP=1']"]);
-    tests.args(targets).args(["--", "-Zunstable-options", "--report-time"]);
-    tests
-}
-
 /// Runs the tests in one directory of `web/e2e`.
 pub fn e2e_suite(directory: &str) -> Result<Command> {
     client::install()?;
@@ -157,5 +166,9 @@ pub fn run_and_tally(command: &mut Command) -> Result<Tally> {
     if output.code == Some(EXIT_SKIPPED) {
         return Ok(Tally::skip(format!("{WHOLE_STAGE}It needs root on Linux, with loop devices and network namespaces; see its output.")));
     }
-    Ok(Tally { durations: slowest::read(&output.lines), ..tally::read(&output.lines, output.success) })
+    Ok(tally_of(&output))
+}
+
+fn tally_of(output: &run::Output) -> Tally {
+    Tally { durations: slowest::read(&output.lines), ..tally::read(&output.lines, output.success) }
 }

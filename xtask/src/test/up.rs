@@ -62,7 +62,7 @@ pub fn run_stage(directory: &str, steps: &[Step]) -> Result<Tally> {
     let mut tally = Tally::default();
     for (behaviour, step) in steps {
         step(&fixture).with_context(|| format!("failed: {behaviour}"))?;
-        run::print_line(&format!("ok: {behaviour}"));
+        crate::output::print_line(&format!("ok: {behaviour}"));
         tally.add(Tally::success());
     }
     Ok(tally)

@@ -22,8 +22,7 @@ pub fn run(options: &Options) -> Result<PathBuf> {
     let binary = run::target_folder()?.join(if options.release { "release/hubbub" } else { "debug/hubbub" });
     println!("[1/2] building the server and the web client");
     if !binary.exists() {
-        let minutes = if options.release { 40 } else { 17 };
-        println!("The first build takes about {minutes} minutes on two cores. Later builds compile only what changed.");
+        println!("The first build compiles about 500 crates. Later builds compile only what changed.");
     }
     let started = Instant::now();
     std::thread::scope(|scope| {
