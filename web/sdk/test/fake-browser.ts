@@ -61,6 +61,7 @@ export class FakePage {
   constructor(
     server: FakeServer,
     readonly browser: FakeBrowser = new FakeBrowser(),
+    persist: boolean = true,
   ) {
     const open = (): WebSocket => {
       const socket = server.open() as unknown as FakeSocket;
@@ -73,7 +74,7 @@ export class FakePage {
     this.client = this.run(() => newClient(server, { open }));
     const state = new PageState(this.client);
     this.drafts = state.drafts;
-    this.run(() => state.persist());
+    if (persist) this.run(() => state.persist());
     this.run(() => this.client.start());
   }
 

@@ -49,7 +49,7 @@ async function withUnsentText(): Promise<FakePage> {
 }
 
 /**
- * The protocol has no conditional write. If two uploads cross, the later device merges both drafts, but it cannot if its socket ends
+ * The protocol has no conditional write. If two uploads cross, either device merges both drafts, but neither can if both sockets end
  * within that round trip. Collects the drafts that were overwritten in this way.
  */
 function watchCrossedUploads(): string[] {
@@ -59,8 +59,8 @@ function watchCrossedUploads(): string[] {
   server.handle = (socket, frame) => {
     handle(socket, frame);
     if (!frame.draft) return;
-    const crossed = last && last.socket !== socket && Date.now() - last.at <= 2 * LATENCY_MS && last.text;
-    if (crossed) setTimeout(() => socket.readyState !== 1 && overwritten.push(crossed), LATENCY_MS);
+    const crossed = last && last.socket !== socket && Date.now() - last.at <= 2 * LATENCY_MS && last;
+    if (crossed) setTimeout(() => socket.readyState !== 1 && crossed.socket.readyState !== 1 && overwritten.push(crossed.text), LATENCY_MS);
     last = { socket, at: Date.now(), text: frame.draft.text };
   };
   return overwritten;
@@ -139,6 +139,37 @@ test.each([
   expect([draftOf(await reload(laptop)), draftOf(phone)]).toEqual(['Notes: Friday', 'Notes: Friday']);
 });
 
+test.each([true, false])('two drafts whose uploads cross are merged once (the later socket ends: %s)', async (socketEnds) => {
+  const laptop = await open();
+  const phone = await open();
+  write(laptop, 'laptop');
+  await advance(2);
+  write(phone, 'phone');
+  await advance(1_001 + LATENCY_MS);
+  if (socketEnds) phone.browser.disconnect();
+  await settle();
+  expect([draftOf(laptop), draftOf(phone), storedKeys(laptop)]).toEqual(['laptop\nphone', 'laptop\nphone', []]);
+});
+
+test('a draft that another device clears as soon as it arrives stays cleared', async () => {
+  const laptop = await open();
+  const phone = await open();
+  write(laptop, 'hello');
+  await advance(1_001 + 2 * LATENCY_MS);
+  expect(draftOf(phone)).toBe('hello');
+  write(phone, '');
+  await settle();
+  expect([draftOf(laptop), draftOf(phone)]).toEqual(['', '']);
+});
+
+test('a sign-out tells a mounted composer that its draft is erased', async () => {
+  const page = await withUnsentText();
+  let shown = draftOf(page);
+  page.drafts.on('change', () => (shown = draftOf(page)));
+  void page.run(({ client }) => client.auth.logOut());
+  expect(shown).toBe('');
+});
+
 test('a draft that is cleared during its upload stays cleared', async () => {
   const page = await open();
   write(page, 'hello');
@@ -177,6 +208,17 @@ test.each(['a sign-out', "another user's sign-in"])('%s erases unsent text', asy
   server.user = ME;
   page = await reload(page);
   expect([posted(), draftOf(page), storedKeys(page)]).toEqual([[], '', []]);
+});
+
+test.each([true, false])('a client that reconnects as another user drops its drafts (persist: %s)', async (persist) => {
+  const page = new FakePage(server, undefined, persist);
+  await settle();
+  page.browser.goOffline();
+  write(page, 'private');
+  server.user = OTHER;
+  page.browser.isOnline = true;
+  await settle();
+  expect([page.client.rooms.me, draftOf(page), server.drafts.get(ROOM)]).toEqual([OTHER, '', undefined]);
 });
 
 test('an edit that is refused after a reload becomes a draft', async () => {

@@ -14,6 +14,12 @@ export class PageState {
 
   constructor(private readonly client: Client) {
     this.drafts = new Drafts(this.storage, client);
+    let author = client.rooms.me;
+    client.on('ready', ({ user }) => {
+      // Without persistence the storage is never opened, so it does not notice another user.
+      if (!this.isPersistent && author && author !== user) for (const key of this.storage.keys()) this.storage.set(key, undefined);
+      author = user;
+    });
   }
 
   /** Keeps unsent text in the browser from now on. It follows other tabs until the returned function is called. */
