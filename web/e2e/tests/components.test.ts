@@ -278,11 +278,15 @@ test('unsent messages, drafts and edits survive the page, but not a sign-out', a
   await chat.tab.close();
 });
 
-test('a live chat returns a pending message to its field after a reload, and allows pushes in the background', async () => {
-  const { id: fan } = await backend.server.upsertUser({ external_id: 'pending/fan', display: 'Fan' });
-  const { id: room } = await backend.server.ensureRoom({ external_id: 'pending' });
+async function liveChat(name: string): Promise<Widget> {
+  const { id: fan } = await backend.server.upsertUser({ external_id: `${name}/fan`, display: 'Fan' });
+  const { id: room } = await backend.server.ensureRoom({ external_id: name });
   await backend.server.setAccess(room, { viewers: 'anyone', post: true });
-  const chat = await open('name="pending"', fan);
+  return open(`name="${name}"`, fan);
+}
+
+test('a live chat returns a pending message to its field after a reload, and allows pushes in the background', async () => {
+  const chat = await liveChat('pending');
   const setDown = await withOutages(chat);
   await setDown(true);
   await chat.post('pending');
@@ -291,6 +295,44 @@ test('a live chat returns a pending message to its field after a reload, and all
   await setDown(false);
   await eventually(() => chat.tab.composer.inputValue()).toBe('pending\ntyped');
   await Promise.all([attentionReport(chat, false), chat.tab.page.evaluate(() => void (document.hasFocus = () => false))]);
+  await chat.tab.close();
+});
+
+test('a live chat returns pending messages in order, and takes them back if the page is restored', async () => {
+  const chat = await liveChat('restored');
+  const { page, composer } = chat.tab;
+  const transition = (type: string) => page.evaluate((name) => dispatchEvent(new PageTransitionEvent(name, { persisted: true })), type);
+  const setDown = await withOutages(chat);
+  await setDown(true);
+  await chat.post('one');
+  await chat.post('two');
+  await composer.fill('typed');
+  await transition('pagehide');
+  expect.soft(await composer.inputValue()).toBe('one\ntwo\ntyped');
+  await transition('pageshow');
+  await setDown(false);
+  await eventually(() => chat.texts()).toEqual(['one', 'two']);
+  expect(await composer.inputValue()).toBe('typed');
+  await chat.tab.close();
+});
+
+test('a live chat keeps a submitted edit until it is confirmed', async () => {
+  const chat = await liveChat('editing');
+  const { page } = chat.tab;
+  const field = page.getByLabel('Edit message');
+  const setDown = await withOutages(chat);
+  await chat.post('tpyo');
+  await chat.act(chat.rows.first(), 'Edit');
+  await setDown(true);
+  await field.fill('typo');
+  await field.press('Enter');
+  await page.reload();
+  await setDown(false);
+  await chat.act(chat.rows.first(), 'Edit');
+  expect(await field.inputValue()).toBe('typo');
+  await field.press('Enter');
+  await eventually(() => chat.texts()).toEqual(['typo']);
+  await eventually(() => page.evaluate(() => JSON.stringify(localStorage))).not.toContain('typo');
   await chat.tab.close();
 });
 

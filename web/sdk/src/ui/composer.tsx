@@ -51,12 +51,7 @@ export function Composer({ onSend, onTyping, onUpload, editing, seq }: ComposerP
     setRetry(undefined);
     keep?.('');
     field.current?.focus();
-    const restore = (): void => (isEdit ? keep?.(text) : draft.restore(text));
-    const sending = onSend({ text: text.trim(), ...(attachments.length > 0 && { attachments }) });
-    // A live chat's pending message exists only in this page.
-    if (!isEdit) addEventListener('pagehide', restore, { once: true });
-    const settled = sending.finally(() => removeEventListener('pagehide', restore));
-    settled.then(
+    onSend({ text: text.trim(), ...(attachments.length > 0 && { attachments }) }).then(
       () => uploads.list.forEach(({ key }) => uploads.remove(key)),
       (error: Error) => {
         const { reason, retryAfterMs } = error as Partial<RequestError>;
@@ -64,7 +59,8 @@ export function Composer({ onSend, onTyping, onUpload, editing, seq }: ComposerP
         const isPaced = isBusy || reason === 'slow_mode';
         setProblem(isBusy ? labels.overBudget : isPaced ? labels.slowMode : labels.notSent(error));
         if (isPaced && retryAfterMs) setRetry({ at: Date.now() + retryAfterMs, isBusy });
-        restore();
+        if (isEdit) keep?.(text);
+        else draft.restore(text);
       },
     );
   };

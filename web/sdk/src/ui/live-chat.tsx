@@ -2,8 +2,7 @@
 
 import { createContext, useContext, useEffect, useMemo, useRef, type ReactElement, type ReactNode } from 'react';
 import { watchAttention } from '../browser/attention';
-import { Drafts } from '../browser/drafts';
-import { UserStorage } from '../browser/user-storage';
+import { editKey } from '../browser/drafts';
 import { useRoomViewer } from '../react/viewer';
 import type { OutgoingMessage, UserId } from '../types';
 import type { ViewerMessage } from '../viewer/messages';
@@ -11,6 +10,7 @@ import type { RoomViewer } from '../viewer/viewer';
 import { Composer as DefaultComposer } from './composer';
 import { FloatingReactions as DefaultFloatingReactions } from './floating-reactions';
 import { Header as DefaultHeader } from './header';
+import { useLiveDrafts } from './live-drafts';
 import { MessageLog } from './message-log';
 import { Pins as DefaultPins } from './pins';
 import { viewerRights, without } from './rights';
@@ -73,18 +73,6 @@ function displayed(source: ViewerMessage, me: UserId | null): DisplayedMessage {
   return result;
 }
 
-/** The server stores no drafts for viewers. Each user gets new ones, so that a late refusal cannot return text to the next user. */
-function useLocalDrafts(me: UserId | null, persist: boolean): Drafts {
-  const { user, storage } = useMemo(() => ({ user: me, storage: new UserStorage() }), [me]);
-  const drafts = useMemo(() => new Drafts(storage), [storage]);
-  useEffect(() => {
-    if (user && persist) storage.open(user);
-    drafts.resume();
-    return storage.watch();
-  }, [user, persist, storage, drafts]);
-  return drafts;
-}
-
 function LivePane({ viewer, title, moderator = false, persist = true }: LiveChatProps): ReactElement {
   const { labels, parts, locale, hide } = useSettings();
   const { Composer = DefaultComposer, FloatingReactions = DefaultFloatingReactions, Header = DefaultHeader, Pins = DefaultPins } = parts;
@@ -101,8 +89,8 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
   // The links depend on the policy, so a new one replaces the function.
   const policy = subscribed && roomOptions?.show_attachments ? access?.viewers : undefined;
   const attachmentUrl = useMemo(() => policy && viewer.attachmentUrl.bind(viewer), [viewer, policy]);
-  const drafts = useLocalDrafts(me, persist);
   const draftKey = `${viewer.room}/live`;
+  const { drafts, pending } = useLiveDrafts(me, draftKey, persist);
   // A live chat shows no message that is pushed, so it reports only that it is not in use.
   useEffect(
     () => (me ? watchAttention((isInUse) => !isInUse && viewer.state === 'live' && viewer.allowPushes()) : undefined),
@@ -116,7 +104,11 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
       draftKey,
       WithName,
       react: (seq, emoji, on) => viewer.react(seq, emoji, on),
-      edit: (seq, text) => viewer.edit(seq, text),
+      edit: (seq, text) => {
+        // The editor removes this draft when the confirmation closes it.
+        drafts.set(editKey(draftKey, seq), text);
+        return viewer.edit(seq, text);
+      },
       remove: (seq) => viewer.delete(seq),
       report: (seq, category) => viewer.report(seq, category),
       attachmentUrl,
@@ -131,7 +123,8 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
   };
   const send = (message: OutgoingMessage): Promise<number> => {
     follow();
-    return viewer.post(message);
+    pending.add(message);
+    return viewer.post(message).finally(() => pending.delete(message));
   };
   const isQuiet = (live.at(-1)?.at ?? 0) - (live.at(-2)?.at ?? -Infinity) >= ANNOUNCE_GAP_MS;
   const watching = subscribed && viewers > 0 && <p>{labels.watching(viewers.toLocaleString(locale))}</p>;
