@@ -99,6 +99,26 @@ test.each(['a sign-out', "another user's sign-in"])('%s erases unsent work', asy
   await eventually(() => tab.page.evaluate(async () => JSON.stringify(await indexedDB.databases()))).not.toContain('documents');
 });
 
+test('unsent work is neither sent nor shown if the cookie has become that of another user', async () => {
+  const { ben, room, tab, network } = await start();
+  network.isLossy = true;
+  await tab.say('unsent message');
+  await tab.composer.fill('unsent draft');
+  await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toContain('unsent message');
+  const body = JSON.stringify({ name: ben.name, password: ben.password, device: crypto.randomUUID() });
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body };
+  expect(await tab.page.evaluate(async (init) => (await fetch('/v1/auth/login', init)).ok, request)).toBe(true);
+  await tab.page.goto(`${node.url}/icon.svg`);
+  network.isLossy = false;
+  await tab.page.goto(`${node.url}/r/${room}`);
+  await eventually(() => storedRows(tab, 'hubbub', 'session')).toContain(ben.id);
+  await tab.enter(room);
+  expect.soft(await tab.composer.inputValue()).toBe('');
+  await tab.say('from Ben');
+  await eventually(() => api.texts(ben, room)).toContain('from Ben');
+  expect(await api.texts(ben, room)).toEqual(['Agenda', 'from Ben']);
+});
+
 test('an edit in progress survives a look at another room', async () => {
   const { room, other, tab } = await start();
   await tab.composer.press('ArrowUp');

@@ -343,15 +343,15 @@ export class Client extends Emitter<ClientEvents> {
     this.rooms.greet(ready);
     // A listener may have stopped the client.
     if (this.connection.state !== 'open') this.rooms.pause();
-    // Only now are the heads known that a queued message needs for `after`.
-    const resume = (): void => this.outbox.setOnline(this.connection.state === 'open');
-    if (!this.sharesStore) resume();
     this.presenceRequests.onReady(ready);
     if (this.shown) this.show(this.shown);
     this.markers.onReady(ready);
     this.emit('ready', ready);
+    // Only now are the heads known that a queued message needs for `after`, and a listener has cleared another user's entries.
+    const resume = (): void => this.outbox.setOnline(this.connection.state === 'open');
     // Another tab may have sent an entry meanwhile. Only its stored `after` lets the server recognise a repeat.
     if (this.sharesStore) void this.outbox.reload().then(resume, resume);
+    else resume();
     for (const gap of gapsOf(this.notResumed.splice(0), ready)) this.emit('said', { gap });
   }
 

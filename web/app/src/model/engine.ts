@@ -218,6 +218,11 @@ export class Engine {
   }
 
   private async ready(ready: Ready): Promise<void> {
+    // Another page of this host can replace the cookie with that of another user.
+    if (ready.user !== unsent.user) {
+      unsent.open(ready.user);
+      this.client.outbox.clear();
+    }
     this.flush();
     const online = Object.fromEntries(ready.rooms.flatMap(({ room, online: count }) => (count ? [[room, count]] : [])));
     setApp((was) => ({ me: ready.user, awaySince: 0, typing: {}, online: { ...was.online, ...online } }));
