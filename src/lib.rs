@@ -4,12 +4,11 @@
 
 pub mod app;
 pub mod cli;
-#[rustfmt::skip]
-mod deprecated;
+mod compat;
 
 pub use {hubbub_admin as admin, hubbub_auth as auth, hubbub_backup as backup, hubbub_config as config, hubbub_telemetry as telemetry};
 
-pub use crate::deprecated::root::*;
+pub use crate::compat::aliases::root::*;
 
 /// Client connections.
 pub mod edge {

@@ -7,11 +7,10 @@
 mod backoff;
 #[doc(hidden)]
 pub mod clock;
+mod compat;
 pub mod config;
 mod connect;
 mod delivery;
-#[rustfmt::skip]
-mod deprecated;
 pub mod error;
 pub mod history;
 mod journal;
@@ -27,7 +26,7 @@ pub mod slot;
 mod telemetry;
 pub mod tick;
 
-pub use crate::deprecated::root::*;
+pub use crate::compat::aliases::root::*;
 pub use clock::now_ms;
 pub use config::Config;
 pub use delivery::{ViewerRequest, subscribers, worker_queue};

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-pub use crate::deprecated::detector::*;
+pub use crate::compat::aliases::detector::*;
 
 /// How often each node sends a heartbeat to the leader.
 pub const HEARTBEAT_MS: u64 = 50;

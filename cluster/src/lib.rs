@@ -3,8 +3,7 @@
 //! [`Member`] is the server's entry point: it manages keys, joining and the listener. It wraps [`Membership`], which runs Raft and failure
 //! detection.
 
-#[rustfmt::skip]
-mod deprecated;
+mod compat;
 pub mod detector;
 #[doc(hidden)]
 pub mod fitness;
@@ -16,7 +15,7 @@ mod raft;
 pub mod ring;
 pub mod state;
 
-pub use crate::deprecated::root::*;
+pub use crate::compat::aliases::root::*;
 pub use member::Member;
 pub use membership::Membership;
 pub use ring::{Kind, NodeId, Placement, Ring, Table, slot_of};

@@ -7,7 +7,7 @@ use schema::{Event, RoomId};
 use crate::client::{Api, Error, is_temporary};
 use crate::history::{Clock, Entry, Recorder};
 
-pub use crate::deprecated::audit::*;
+pub use crate::compat::aliases::audit::*;
 
 const PAGE_SIZE: usize = 200;
 

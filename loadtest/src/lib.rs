@@ -8,9 +8,8 @@ pub mod canary;
 pub mod check;
 pub mod client;
 pub mod cluster;
+mod compat;
 mod deployment;
-#[rustfmt::skip]
-mod deprecated;
 mod elasticity;
 pub mod history;
 pub mod load;
@@ -28,4 +27,4 @@ mod spelling;
 pub mod users;
 pub mod view;
 
-pub use crate::deprecated::root::*;
+pub use crate::compat::aliases::root::*;

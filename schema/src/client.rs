@@ -10,7 +10,7 @@ use crate::content::{Attachment, Custom, Thread};
 use crate::event::{Message, Origin, RequestedSettings, Role, RoomKind, RoomSettings, SettingsUpdate};
 use crate::id::{Cmid, DeviceId, RoomId, UserId};
 
-pub use crate::deprecated::client::*;
+pub use crate::compat::aliases::client::*;
 
 /// Fields that make an ordered request exactly-once. Retry it unchanged, on any node, until it is answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ use crate::ciphertext::Ciphertext;
 use crate::content::{Attachment, Custom, Thread};
 use crate::id::{Cmid, RoomId, UserId};
 
-pub use crate::deprecated::event::*;
+pub use crate::compat::aliases::event::*;
 
 /// An entry in a room's ordered history.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

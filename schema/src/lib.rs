@@ -6,10 +6,9 @@ pub mod block;
 pub mod ciphertext;
 pub mod client;
 pub mod code;
+mod compat;
 pub mod content;
 pub mod cql;
-#[rustfmt::skip]
-mod deprecated;
 pub mod emoji;
 pub mod event;
 pub mod fate;

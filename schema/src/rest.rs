@@ -61,7 +61,7 @@ mod tenants;
 mod transfer;
 mod workspaces;
 
-pub use crate::deprecated::rest::*;
+pub use crate::compat::aliases::rest::*;
 pub use accounts::*;
 pub use assistant::*;
 pub use audience::*;

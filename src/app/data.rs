@@ -26,7 +26,7 @@ use crate::backup::{Backup, Backups};
 use crate::config::{self, Additions, Backend, Config};
 use crate::telemetry::health::{Check, Health};
 
-pub use crate::deprecated::app_data::*;
+pub use crate::compat::aliases::app_data::*;
 
 const DISK_CHECK_INTERVAL: Duration = Duration::from_secs(5);
 

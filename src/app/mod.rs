@@ -38,7 +38,7 @@ use crate::config::Config;
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 
-pub use crate::deprecated::app::*;
+pub use crate::compat::aliases::app::*;
 pub use address::bind;
 pub use configured::check;
 pub use serve::serve;

@@ -1,6 +1,6 @@
 //! Pure. A circuit breaker. After enough consecutive failures it rejects all calls except a periodic probe.
 
-pub use crate::deprecated::breaker::*;
+pub use crate::compat::aliases::breaker::*;
 
 /// Consecutive failures that open the breaker.
 pub const FAILURES_MAX: u32 = 32;

@@ -5,11 +5,10 @@
 pub mod breaker;
 pub mod cell;
 mod clock;
+mod compat;
 pub mod conformance;
 pub mod copy;
 pub mod cql;
-#[rustfmt::skip]
-mod deprecated;
 pub mod embedded;
 pub mod encryption;
 pub mod ephemeral;
@@ -35,7 +34,7 @@ pub mod sim;
 use std::future::Future;
 use std::pin::Pin;
 
-pub use crate::deprecated::root::*;
+pub use crate::compat::aliases::root::*;
 pub use cql::{Cql, CqlConfig};
 pub use embedded::{BackupSummary, Embedded, EmbeddedConfig, restore};
 pub use ephemeral::Ephemeral;

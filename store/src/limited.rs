@@ -22,7 +22,7 @@ use crate::breaker::Breaker;
 use crate::locks::NodeMutex;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
-pub use crate::deprecated::limited::*;
+pub use crate::compat::aliases::limited::*;
 
 const SELF_PROBE_INTERVAL: Duration = Duration::from_millis(250);
 const PAUSED: &str = "the store is not responding and calls are paused";

@@ -22,7 +22,7 @@ pub use super::routed_receipts::RoutedReceipts;
 pub use crate::history::EncodedPage;
 use crate::telemetry::trace::WriteTrace;
 
-pub use crate::deprecated::worker_queue::*;
+pub use crate::compat::aliases::worker_queue::*;
 
 /// A server event shared by many connections and encoded at most once per wire format.
 #[derive(Clone, Debug)]

@@ -54,7 +54,7 @@ use crate::routing::Peers;
 use cache::PageCache;
 use edits::LatestEdits;
 
-pub use crate::deprecated::history::*;
+pub use crate::compat::aliases::history::*;
 pub(crate) use confirm::Mark;
 pub(crate) use owner::ALL_MESSAGES;
 pub use owner::Confirmation;

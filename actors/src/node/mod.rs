@@ -42,8 +42,8 @@ use crate::room::reply::{Destination, Reply, Responder};
 use crate::routing::Peers;
 use crate::session::SessionMessage;
 
+pub use crate::compat::aliases::node::*;
 pub use crate::connect::ConnectRequest;
-pub use crate::deprecated::node::*;
 #[doc(hidden)]
 pub use inbox::RoomSelection;
 pub use inbox::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};

@@ -19,7 +19,7 @@ use super::state::State;
 use crate::error::Refused;
 use crate::restrictions::LOADS_MAX;
 
-pub use crate::deprecated::room_core::*;
+pub use crate::compat::aliases::room_core::*;
 
 /// A request, with the token that the actor assigned to it.
 #[derive(Clone, Debug)]

@@ -11,7 +11,7 @@ use store::RecordsExt;
 use super::core::{Fact, Need};
 use crate::history::{Confirmation, Reader};
 
-pub use crate::deprecated::room_facts::*;
+pub use crate::compat::aliases::room_facts::*;
 
 fn moved_error() -> store::Error {
     store::Error::Unknown("room moved to another node".into())

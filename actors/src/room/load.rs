@@ -15,7 +15,7 @@ use super::state::State;
 use crate::history::Reader;
 use crate::telemetry::metrics::metrics;
 
-pub use crate::deprecated::room_load::*;
+pub use crate::compat::aliases::room_load::*;
 
 /// The number of newest events that an activated room holds in memory, in addition to its whole tail.
 const RECENT_EVENTS: u64 = 64;

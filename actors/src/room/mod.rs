@@ -29,7 +29,7 @@ pub(crate) mod service;
 mod state;
 mod validate;
 
-pub use crate::deprecated::room::*;
+pub use crate::compat::aliases::room::*;
 pub use actor::{Request, RoomActor, RoomMessage};
 pub use core::{Core, Effect, Fact, Input, Need, Outcome, RoomRequest};
 pub use members::Members;

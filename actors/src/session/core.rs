@@ -16,7 +16,7 @@ pub use super::rooms::{DraftState, SessionRoom, UserState};
 use super::rooms::{JoinOutcome, LeaveOutcome, ReadChange, Rooms};
 use crate::error::Refused;
 
-pub use crate::deprecated::session_core::*;
+pub use crate::compat::aliases::session_core::*;
 
 pub const BEYOND_HEAD: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
 

@@ -19,7 +19,7 @@ mod rooms;
 mod service;
 pub(crate) mod unsaved;
 
-pub use crate::deprecated::session::*;
+pub use crate::compat::aliases::session::*;
 pub use actor::{SessionActor, SessionMessage};
 pub use cache::{CacheGeneration, SessionCache};
 pub use core::Attachment;

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use schema::ConnectionId;
 
+pub use crate::compat::aliases::session_pending_response::*;
 use crate::delivery::subscribers::Subscribers;
 pub use crate::delivery::unavailable;
-pub use crate::deprecated::session_pending_response::*;
 
 /// Responds `unavailable` if dropped before completion, as when the session moves. The request is safe to retry.
 pub struct PendingResponse(Option<(ConnectionId, u32, Arc<Subscribers>)>);

@@ -32,4 +32,4 @@ pub use crate::journal::{
 pub use actor::SlotActor;
 pub(crate) use context::SlotContext;
 
-pub use crate::deprecated::slot::*;
+pub use crate::compat::aliases::slot::*;

@@ -28,7 +28,7 @@ mod tcp;
 mod tls;
 mod transport;
 
-pub use crate::deprecated::link::*;
+pub use crate::compat::aliases::link::*;
 pub use authority::{Authority, AuthorityError, CertificateRequest, Credentials, NODE_CERTIFICATE_LIFETIME, fingerprint};
 pub use bootstrap::{BootstrapRequest, send_bootstrap_request};
 pub use codec::{Decoder, FrameError, encode};

@@ -30,7 +30,7 @@ use join::ClusterLaneHandler;
 use probe::MembershipProber;
 use renew::CertificateRenewer;
 
-pub use crate::deprecated::member::*;
+pub use crate::compat::aliases::member::*;
 pub use crate::link::NODE_CERTIFICATE_LIFETIME;
 pub use join::JoinRequest;
 pub use probe::MembershipQuery;

@@ -66,7 +66,7 @@ use peers::DiscoveredAddress;
 use quiet::Quiet;
 use quorum::Quorum;
 
-pub use crate::deprecated::membership::*;
+pub use crate::compat::aliases::membership::*;
 pub use crate::raft::Identity;
 pub use start::{Config, FOUNDER, RaftStorage};
 pub use status::ClusterStatus;

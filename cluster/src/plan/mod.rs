@@ -13,7 +13,7 @@ use schema::record::SLOTS;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-pub use crate::deprecated::plan::*;
+pub use crate::compat::aliases::plan::*;
 pub use voters::{VOTERS_MAX, voters};
 
 /// The default limit on concurrent slot moves, for each 256 slots of a cluster.

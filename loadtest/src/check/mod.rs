@@ -26,7 +26,7 @@ pub use index::Index;
 
 use crate::history::Run;
 
-pub use crate::deprecated::check::*;
+pub use crate::compat::aliases::check::*;
 
 macro_rules! rules {
     ($($name:ident = $file:ident, $guarantee:literal;)*) => {

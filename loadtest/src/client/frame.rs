@@ -10,7 +10,7 @@ use schema::wire::Format;
 
 use super::Error;
 
-pub use crate::deprecated::client_frame::*;
+pub use crate::compat::aliases::client_frame::*;
 
 /// Larger than any message that a node sends. A greater length means that the parser has lost the frame boundary.
 const MESSAGE_BYTES_MAX: usize = 32 << 20;

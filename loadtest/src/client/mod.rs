@@ -41,7 +41,7 @@ pub use trust::{Tls, Trust};
 use crate::history::{Clock, Recorder};
 use driver::{Command, Driver};
 
-pub use crate::deprecated::client::*;
+pub use crate::compat::aliases::client::*;
 
 const COMMANDS_MAX: usize = 256;
 

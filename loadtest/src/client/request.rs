@@ -3,7 +3,7 @@
 use schema::client::{self, RequestHeader, RoomCommand};
 use schema::{ClientEvent, EventBody, UserId};
 
-pub use crate::deprecated::client_request::*;
+pub use crate::compat::aliases::client_request::*;
 
 /// Builds the frame for a request. The `origin` of imported messages is dropped, because clients cannot send it.
 ///

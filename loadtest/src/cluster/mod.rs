@@ -26,7 +26,7 @@ use crate::run::MonitoredNode;
 use relay::Relay;
 use store::Store;
 
-pub use crate::deprecated::cluster::*;
+pub use crate::compat::aliases::cluster::*;
 
 /// How long a cluster may take to become healthy.
 const SETTLE_TIMEOUT: Duration = Duration::from_secs(90);

@@ -33,7 +33,7 @@ use crate::cluster::Database;
 use crate::process::{self, Process};
 use crate::users::{self, TestUser};
 
-pub use crate::deprecated::load::*;
+pub use crate::compat::aliases::load::*;
 
 /// The 128-byte text of every post.
 const TEXT: &str =

@@ -16,7 +16,7 @@ use crate::client::frame::{self, Incoming, Message};
 use crate::client::{Error, Socket, Target, request};
 use crate::users::TestUser;
 
-pub use crate::deprecated::load_raw::*;
+pub use crate::compat::aliases::load_raw::*;
 
 /// Counters that all connections of a run share.
 #[derive(Debug, Default)]

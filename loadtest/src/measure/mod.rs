@@ -5,7 +5,7 @@ pub mod own;
 mod samples;
 mod tally;
 
-pub use crate::deprecated::measure::*;
+pub use crate::compat::aliases::measure::*;
 pub use latencies::Latencies;
 pub(crate) use samples::Samples;
 pub use tally::{ActionKind, ActionStats, Tally};

@@ -15,7 +15,7 @@ use crate::scenario::{Persona, Scenario, Think};
 use load::LoadCurve;
 use random::Weights;
 
-pub use crate::deprecated::plan::*;
+pub use crate::compat::aliases::plan::*;
 
 /// Returns the scheduled actions per second at `at_s`, summed over all users.
 pub fn intended_per_second(scenario: &Scenario, at_s: f64) -> f64 {

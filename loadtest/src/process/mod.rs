@@ -24,7 +24,7 @@ use rustix::process::{Resource, Signal, getrlimit};
 use crate::canary::Log;
 use crate::client::{Api, Target};
 
-pub use crate::deprecated::process::*;
+pub use crate::compat::aliases::process::*;
 pub(crate) use admin::Metrics;
 pub use admin::{is_ready, metric, metric_by_labels};
 pub(crate) use overrides::{ConfigOverride, parse_override, with_overrides};

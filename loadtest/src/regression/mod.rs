@@ -19,7 +19,7 @@ use crate::process;
 use crate::run::{self, MonitoredNode};
 use crate::scenario::Scenario;
 
-pub use crate::deprecated::regression::*;
+pub use crate::compat::aliases::regression::*;
 
 #[derive(Clone, Debug)]
 pub struct Options {

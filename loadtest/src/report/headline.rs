@@ -2,7 +2,7 @@
 
 use super::{Figure, Latency, Moment, RunReport};
 
-pub use crate::deprecated::report_headline::*;
+pub use crate::compat::aliases::report_headline::*;
 
 fn figure(name: &str, value: f64, unit: &str, less_is_better: bool, detail: String) -> Figure {
     Figure { name: name.to_owned(), value, unit: unit.to_owned(), less_is_better, detail }

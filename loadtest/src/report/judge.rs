@@ -4,7 +4,7 @@ use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict};
 use crate::measure::ActionKind;
 use crate::scenario::{self, PERSONA_ACTIONS};
 
-pub use crate::deprecated::report_judge::*;
+pub use crate::compat::aliases::report_judge::*;
 
 /// The exit code of a run that passed.
 pub const GREEN: u8 = 0;

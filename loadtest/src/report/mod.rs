@@ -12,5 +12,5 @@ pub mod screen;
 pub(crate) mod search;
 pub mod summary;
 
-pub use crate::deprecated::report::*;
+pub use crate::compat::aliases::report::*;
 pub use run::*;

@@ -7,7 +7,7 @@ use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::{Integrity, Latency, RunReport, Verdict};
 
-pub use crate::deprecated::report_summary::*;
+pub use crate::compat::aliases::report_summary::*;
 
 const LINE_WIDTH: usize = 80;
 /// The number of violations that the summary lists.

@@ -61,7 +61,7 @@ use fleet::Fleet;
 use job::{CoordinatorMessage, Outcome, WorkerMessage};
 use nodes::ResourceMonitor;
 
-pub use crate::deprecated::run::*;
+pub use crate::compat::aliases::run::*;
 
 #[derive(Clone)]
 pub struct Options {

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::measure::ActionKind;
 
-pub use crate::deprecated::scenario_access_log::*;
+pub use crate::compat::aliases::scenario_access_log::*;
 
 #[derive(Debug, Default)]
 pub struct AccessLogStats {

@@ -20,7 +20,7 @@ pub(crate) use validate::USERS_MAX;
 
 use crate::measure::ActionKind;
 
-pub use crate::deprecated::scenario::*;
+pub use crate::compat::aliases::scenario::*;
 
 /// A scenario file.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]

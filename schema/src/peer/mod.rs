@@ -22,7 +22,7 @@ use crate::client::Status;
 use crate::event::{Event, Role, RoomKind, RoomSettings};
 use crate::id::{RoomId, UserId};
 
-pub use crate::deprecated::peer::*;
+pub use crate::compat::aliases::peer::*;
 
 /// A room's summary, without its member list or events.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -5,7 +5,7 @@ use uuid::Uuid;
 
 use crate::id::{Cmid, RoomId, UserId};
 
-pub use crate::deprecated::peer_trace::*;
+pub use crate::compat::aliases::peer_trace::*;
 
 /// Identifies the message whose trace is wanted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -57,7 +57,7 @@ use serde::{Serialize, de::DeserializeOwned};
 
 use crate::wire::{DecodeError, from_msgpack, to_msgpack};
 
-pub use crate::deprecated::record::*;
+pub use crate::compat::aliases::record::*;
 pub use account::{Credential, DisabledAccount, Invite, Login, PreviousToken, Revocation, SigningKey, User, Username};
 pub use assistant::AssistantRoom;
 pub use backup::{BackupStatus, KnownStorage, Restored};

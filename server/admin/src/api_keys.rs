@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{AdminResponse, Refused};
 
-pub use crate::deprecated::admin_api_keys::*;
+pub use crate::compat::aliases::admin_api_keys::*;
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]

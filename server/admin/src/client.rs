@@ -15,7 +15,7 @@ use tokio::task::JoinHandle;
 use super::command::AddedCommand;
 use super::{AdminCommand, AdminResponse, Refused, socket};
 
-pub use crate::deprecated::admin_client::*;
+pub use crate::compat::aliases::admin_client::*;
 
 const RESPONSE_BYTES_MAX: usize = 64 * 1024 * 1024;
 

@@ -16,7 +16,7 @@ use crate::import::{Batch, Progress};
 use crate::observe::Board;
 use crate::plan::Measurements;
 
-pub use crate::deprecated::admin_command::*;
+pub use crate::compat::aliases::admin_command::*;
 
 #[derive(Clone, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]

@@ -28,7 +28,7 @@ use crate::import::{Importer, export};
 use crate::observe::{Observer, journey};
 use crate::plan::{self, Measurements, StoreUsage, UsageSampler};
 
-pub use crate::deprecated::admin_handler::*;
+pub use crate::compat::aliases::admin_handler::*;
 pub use hubbub_backup::Backup;
 
 const USERS_PAGE_MAX: usize = 1000;

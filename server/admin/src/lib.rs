@@ -7,8 +7,7 @@ pub mod canary;
 pub mod client;
 pub mod cluster;
 pub mod command;
-#[rustfmt::skip]
-mod deprecated;
+mod compat;
 pub mod handler;
 pub mod import;
 #[doc(hidden)]
@@ -20,7 +19,7 @@ pub mod socket;
 pub mod transfer;
 mod users;
 
-pub use crate::deprecated::admin::*;
+pub use crate::compat::aliases::admin::*;
 pub use command::{AdminCommand, AdminResponse, Refused};
 pub use handler::{AdminHandler, ExecuteCommand};
 pub use hubbub_telemetry::metrics;

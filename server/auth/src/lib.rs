@@ -7,9 +7,8 @@ mod account_data;
 mod admin;
 mod announce;
 mod claims;
+mod compat;
 mod default_signup;
-#[rustfmt::skip]
-mod deprecated;
 mod directory;
 mod disable;
 mod erase;
@@ -89,7 +88,7 @@ use revoked::{Revoked, TokenStatus};
 use token::{Claims, Keyring};
 use verified::VerifiedTokens;
 
-pub use crate::deprecated::auth::*;
+pub use crate::compat::aliases::auth::*;
 
 /// Concurrent store reads for one request.
 const READS_IN_FLIGHT: usize = 16;

@@ -12,7 +12,7 @@ use schema::wire::{DecodeError, Format};
 use schema::{ErrorCode, RoomSettings};
 use serde::Deserialize;
 
-pub use crate::deprecated::edge_decode::*;
+pub use crate::compat::aliases::edge_decode::*;
 
 /// How an I/O worker accounts for an event before passing it on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

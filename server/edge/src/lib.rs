@@ -7,9 +7,8 @@ mod accept;
 pub(crate) mod addresses;
 mod budget;
 mod certificates;
+mod compat;
 pub mod decode;
-#[rustfmt::skip]
-mod deprecated;
 pub mod frame;
 pub mod handshake;
 pub mod heartbeat;
@@ -41,7 +40,7 @@ use schema::client::{ClientEvent, Hello, Subscribe};
 use schema::wire::Format;
 use schema::{ConnectionId, RoomId, UserId};
 
-pub use crate::deprecated::edge::*;
+pub use crate::compat::aliases::edge::*;
 pub use accept::{Listener, Secure};
 pub use addresses::Addresses;
 #[doc(hidden)]

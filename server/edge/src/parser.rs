@@ -8,7 +8,7 @@ use fastwebsockets::unmask;
 use super::frame::{HEAD_BYTES_MAX, Head, Opcode, Violation, read_close, read_head};
 use super::heartbeat::Tick;
 
-pub use crate::deprecated::edge_parser::*;
+pub use crate::compat::aliases::edge_parser::*;
 
 #[derive(Clone, Copy, Debug)]
 pub struct ParserLimits {

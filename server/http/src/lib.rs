@@ -16,6 +16,7 @@ mod body;
 mod calls;
 mod channel_preview;
 mod channels;
+mod compat;
 mod cookie;
 mod cors;
 mod devices;
@@ -49,7 +50,6 @@ mod privacy;
 mod problem;
 mod reactions;
 mod reading;
-pub mod released;
 mod request;
 mod rights;
 mod rooms;
@@ -84,6 +84,7 @@ use tokio::sync::Semaphore;
 
 use crate::before_send::Gate;
 
+pub use compat::problem as released;
 #[doc(hidden)]
 pub use integration::ServerApi;
 pub use peer::Peer;

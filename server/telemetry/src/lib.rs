@@ -1,7 +1,6 @@
 //! Logs, metrics, traces and health probes. Imports no other layer of the server.
 
-#[rustfmt::skip]
-mod deprecated;
+mod compat;
 mod exposition;
 pub mod health;
 pub mod logs;

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::exposition::set_value;
 use super::{VERSION, sums};
 
-pub use crate::deprecated::telemetry_metrics::*;
+pub use crate::compat::aliases::telemetry_metrics::*;
 
 static HANDLE: Mutex<Option<PrometheusHandle>> = Mutex::new(None);
 

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use super::StandaloneReason;
 
-pub use crate::deprecated::app_cluster_placement::*;
+pub use crate::compat::aliases::app_cluster_placement::*;
 
 /// How long a slot's owner prepares for a handover. The new owner recovers unfinished work from the journal.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);

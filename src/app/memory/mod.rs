@@ -11,7 +11,7 @@ use crate::config::limits::Limits;
 use crate::telemetry::memory as system;
 
 pub use self::core::{Core, Level, Measures, Thresholds};
-pub use crate::deprecated::app_memory::*;
+pub use crate::compat::aliases::app_memory::*;
 
 /// Returns the configured memory limit, or else the system's.
 pub fn limit_bytes(limits: &Limits) -> u64 {

@@ -11,7 +11,7 @@ use futures_util::future::join_all;
 use crate::ephemeral::{Budget, CACHED_BYTES_MAX, Digest, Taken, VALUE_BYTES_MAX};
 use crate::{Ephemeral, Error, StoreFuture};
 
-pub use crate::deprecated::conformance_ephemeral::*;
+pub use crate::compat::aliases::conformance_ephemeral::*;
 
 /// An ephemeral store under test, with its clock.
 pub trait Subject: Send + Sync + 'static {

@@ -54,7 +54,7 @@ use link::Link;
 use metrics::Metrics;
 use statements::Statements;
 
-pub use crate::deprecated::cql::*;
+pub use crate::compat::aliases::cql::*;
 
 /// The driver's log target, and the lowest level at which its output is useful.
 pub const DRIVER_LOG_FILTER: (&str, &str) = ("scylla", "warn");

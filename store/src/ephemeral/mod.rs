@@ -24,7 +24,7 @@ pub use self::memory::{Clock, Memory};
 pub use self::remote::{Redis, RedisConfig};
 use crate::{Error, StoreFuture};
 
-pub use crate::deprecated::ephemeral::*;
+pub use crate::compat::aliases::ephemeral::*;
 
 pub type Digest = [u8; 32];
 

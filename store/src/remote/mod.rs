@@ -45,4 +45,4 @@ pub use self::secret::{SECRET_BYTES_MIN, Secret};
 pub use self::server::check;
 pub use self::server::{Server, ServerConfig};
 pub use self::tls::{Acceptor, is_loopback};
-pub use crate::deprecated::remote::*;
+pub use crate::compat::aliases::remote::*;

@@ -15,7 +15,7 @@ use super::{Entry, Subscribers};
 use crate::routing::MessageBatches;
 use crate::telemetry::metrics::metrics;
 
-pub use crate::deprecated::subscribers_idle::*;
+pub use crate::compat::aliases::subscribers_idle::*;
 
 /// Counted from when the room first became idle, even if subscribers come and go meanwhile.
 pub const IDLE_RETENTION: Duration = Duration::from_secs(30);

@@ -42,8 +42,8 @@ use schema::viewer::{ALL_VIEWERS, is_for_viewers};
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
 use store::locks::NodeMutex;
 
+pub use crate::compat::aliases::subscribers::*;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
-pub use crate::deprecated::subscribers::*;
 use crate::history::{View, access_after};
 use crate::routing::{MessageBatches, Peers};
 use crate::telemetry::metrics::metrics;

@@ -6,7 +6,7 @@
 
 use cluster::NodeId;
 
-pub use crate::deprecated::subscribers_remote_state::*;
+pub use crate::compat::aliases::subscribers_remote_state::*;
 use crate::routing::STALL_SECONDS;
 
 /// A stall is reported again at this interval, for clients that subscribed later or were too slow to get the notice.

@@ -13,7 +13,7 @@ use store::{Append, Appended, Error, Fenced};
 
 use super::block::OpenBlock;
 
-pub use crate::deprecated::slot_core::*;
+pub use crate::compat::aliases::slot_core::*;
 
 /// Blocks per read during a takeover.
 pub const READ_BLOCKS: usize = 64;

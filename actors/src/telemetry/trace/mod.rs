@@ -22,7 +22,7 @@ pub use traces::{Subject, Traces};
 
 use crate::telemetry::metrics::metrics;
 
-pub use crate::deprecated::trace::*;
+pub use crate::compat::aliases::trace::*;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub struct Config {

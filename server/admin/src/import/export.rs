@@ -7,7 +7,7 @@ use schema::{EventBody, UserId, rest};
 
 use super::line::{RawLine, date_time};
 
-pub use crate::deprecated::admin_import_export::*;
+pub use crate::compat::aliases::admin_import_export::*;
 
 /// Returns the authors and mentioned users of a page.
 pub fn referenced_users(page: &rest::Page) -> BTreeSet<UserId> {

@@ -4,7 +4,7 @@ use features::transfer::read::time;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-pub use crate::deprecated::admin_import_line::*;
+pub use crate::compat::aliases::admin_import_line::*;
 pub use hubbub_telemetry::date_time;
 
 /// One imported message.

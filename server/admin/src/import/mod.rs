@@ -21,7 +21,7 @@ use schema::{ErrorCode, Role, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{Expect, Put, Records, RecordsExt};
 
-pub use crate::deprecated::admin_import::*;
+pub use crate::compat::aliases::admin_import::*;
 pub use line::Line;
 
 /// Lines posted between two updates of the cursor.

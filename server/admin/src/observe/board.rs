@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::cluster::Overview;
 
-pub use crate::deprecated::admin_observe_board::*;
+pub use crate::compat::aliases::admin_observe_board::*;
 
 /// The metrics requested from each node.
 pub const NAMES: [&str; 12] =

@@ -24,7 +24,7 @@ pub use node_report::Reporter;
 use crate::canary;
 use board::{NAMES, Sample, between};
 
-pub use crate::deprecated::admin_observe::*;
+pub use crate::compat::aliases::admin_observe::*;
 
 /// Rates are computed since the previous sample. An older sample says nothing about the current load.
 const SAMPLE_AGE_MS_MAX: u64 = 10_000;

@@ -19,7 +19,7 @@ mod sampler;
 mod stored;
 
 pub use self::core::{Machine, Measurements, NodeLimits, StoreUsage};
-pub use crate::deprecated::admin_plan::*;
+pub use crate::compat::aliases::admin_plan::*;
 pub use estimate::{MEASURE_COMMAND, PlanRequest, check, plan};
 pub use run::read;
 pub use sampler::UsageSampler;

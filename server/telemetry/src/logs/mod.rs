@@ -27,7 +27,7 @@ use self::queue::Queue;
 use self::repeats::Repeats;
 use self::reports::Reports;
 
-pub use crate::deprecated::telemetry_logs::*;
+pub use crate::compat::aliases::telemetry_logs::*;
 pub use config::{Log, LogFormat};
 pub use context::{LogContext, RequestId};
 pub use level::{check, level, set_level};
