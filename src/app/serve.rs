@@ -96,7 +96,6 @@ impl Running {
         self.features.shutdown().await;
         self.engagement.save().await;
         self.node.flush().await?;
-        self.node.announce_shutdown();
         self.active.save().await;
         self.member.stop().await;
         Ok(())

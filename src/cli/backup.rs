@@ -15,7 +15,7 @@ use tokio::net::UnixListener;
 
 use super::connection::{AdminConnection, DataPolicy};
 use super::output;
-use crate::admin::{AdminCommand, AdminResponse, client, socket};
+use crate::admin::{AdminCommand, AdminResponse, socket};
 use crate::backup::{Location, Report, Request, Source, require_all};
 use crate::config::Config;
 
@@ -83,17 +83,8 @@ pub async fn run(args: BackupArgs, config: &Config, json: bool) -> anyhow::Resul
 
 pub async fn create(connection: &AdminConnection, request: Request) -> anyhow::Result<Report> {
     let _spinner = spinner(connection);
-    let mut response = connection.execute(AdminCommand::CreateBackup(Box::new(request.clone()))).await;
-    // A node of an earlier release has only the plain command.
-    if let Err(error) = &response
-        && matches!(error.downcast_ref(), Some(client::Error::Broken(why)) if why.contains("unknown variant"))
-    {
-        let Location::Path(to) = request.to else { bail!("the running node is of an earlier release, which backs up only to a directory") };
-        response = connection.execute(AdminCommand::Backup { to }).await;
-    }
-    match response? {
+    match connection.execute(AdminCommand::CreateBackup(Box::new(request))).await? {
         AdminResponse::BackupReport(report) => Ok(report),
-        AdminResponse::Backup { rows, bytes, .. } => Ok(Report { rows, bytes, ..Report::default() }),
         _ => bail!("unexpected response; the node may run a different version"),
     }
 }

@@ -85,7 +85,6 @@ pub async fn run(command: ClusterCommand, config: &Config, json: bool) -> anyhow
     };
     let shows_notes = !json && matches!(cluster_command, command::ClusterAdminCommand::Status {});
     output::print_response(&running.call(&AdminCommand::Cluster(cluster_command)).await?, None, json);
-    // A node of an earlier release refuses this command.
     if shows_notes
         && let Ok(Some(running)) = client::connect(data_dir).await
         && let Ok(notes) = running.call(&AdminCommand::HealthNotes {}).await

@@ -8,11 +8,7 @@ use crate::admin::{AdminCommand, AdminResponse};
 
 /// The JSON form is one object, `{"rooms":[…]}`, on one line.
 pub async fn list(connection: &AdminConnection, json: bool) -> anyhow::Result<()> {
-    let Ok(mut response) = connection.execute(AdminCommand::ListRoomsPage { cursor: None }).await else {
-        // A node of an earlier release has only the command without pages. Any other failure repeats here.
-        output::print_response(&connection.execute(AdminCommand::ListRooms {}).await?, None, json);
-        return Ok(());
-    };
+    let mut response = connection.execute(AdminCommand::ListRoomsPage { cursor: None }).await?;
     let (mut text, mut separator) = (String::from(if json { r#"{"rooms":["# } else { "" }), "");
     loop {
         let AdminResponse::RoomPage { rooms, next } = response else {

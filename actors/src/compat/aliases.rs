@@ -174,7 +174,8 @@ impl Node {
     }
     #[deprecated(note = "use `set_trace_parent`")]
     pub fn belongs(&self, user: UserId, order: &RequestHeader, parent: Parent) { self.set_trace_parent(user, order, parent) }
-    #[deprecated(note = "use `announce_shutdown`")] pub fn end(&self) { self.announce_shutdown() }
+    #[deprecated(note = "peers need no announcement; it does nothing")] pub fn announce_shutdown(&self) {}
+    #[deprecated(note = "peers need no announcement; it does nothing")] pub fn end(&self) {}
     #[deprecated(note = "use `node_metrics`")]
     pub async fn figures(&self, names: &[&str]) -> Vec<NodeMetrics> { self.node_metrics(names).await }
     #[deprecated(note = "use `start_tracing`")]

@@ -105,7 +105,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
-    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &ctx.router.ring, &session_rooms, &resume).await;
+    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume).await;
     let reader: &Reader = &prepared.reader;
     let outcomes = join_rooms(ctx, reader, &slots, user, session_rooms, connection).await.map_err(refusal)?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));

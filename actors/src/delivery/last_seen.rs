@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use schema::UserId;
 use schema::client::Status;
-use schema::level::FeatureLevel;
 use schema::record::UserSettings;
 use store::RecordsExt;
 use tokio::time::{Instant, timeout_at};
@@ -19,9 +18,6 @@ impl Delivery {
     /// The time to publish with a change to `status` that became due at `due`. `None` if the user hides it, if no watcher would receive it,
     /// or if the setting cannot be read in time.
     pub async fn last_seen(&self, user: UserId, status: Status, due: Instant) -> Option<u64> {
-        if self.ring.feature_level() < FeatureLevel::WORKSPACES {
-            return Some(now_ms());
-        }
         if !self.presence.would_announce(user, status) || due.elapsed() >= SETTINGS_TIMEOUT {
             return None;
         }

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use schema::level::FeatureLevel;
 use schema::peer::{Audience, PeerMessage};
 use schema::server::Signal;
 use schema::{RoomId, ServerEvent, SlotId, UserId};
@@ -16,10 +15,8 @@ impl Delivery {
             Audience::Room(room) => self.reader.owner(room).into_iter().collect(),
             Audience::Nodes => self.peers.reachable_nodes(),
         };
-        if self.ring.feature_level() >= FeatureLevel::WORKSPACES {
-            for node in &remote {
-                self.peers.send(*node, &PeerMessage::Notice { to, kind: kind.clone(), data: data.clone() });
-            }
+        for node in &remote {
+            self.peers.send(*node, &PeerMessage::Notice { to, kind: kind.clone(), data: data.clone() });
         }
         if remote.is_empty() || to == Audience::Nodes {
             self.receive_notice(to, kind, data);
@@ -32,7 +29,7 @@ impl Delivery {
         for owner in owners {
             if owner == self.ring.node() {
                 self.receive_notice(Audience::Nodes, kind.to_owned(), data.to_owned());
-            } else if self.ring.feature_level() >= FeatureLevel::WORKSPACES {
+            } else {
                 self.peers.send(owner, &PeerMessage::Notice { to: Audience::Nodes, kind: kind.to_owned(), data: data.to_owned() });
             }
         }

@@ -2,10 +2,9 @@
 
 use std::sync::Arc;
 
-use schema::level::FeatureLevel;
 use schema::record::Receipt;
 use schema::server::{Read, ReadMark};
-use schema::{RoomId, ServerEvent, UserId};
+use schema::{RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::Delivery;
@@ -14,16 +13,8 @@ use super::subscribers::LARGE_MESSAGES_MAX;
 const ROWS_PAGE: usize = 1_000;
 
 impl Delivery {
-    /// Whether all nodes can send receipts only to the authors they concern.
-    pub(super) fn routes_receipts(&self) -> bool {
-        self.ring.feature_level() >= FeatureLevel::OPEN_ROOMS
-    }
-
     pub(super) fn broadcast_receipts(self: &Arc<Self>, read: Read) {
         let room = read.room;
-        if !self.routes_receipts() {
-            return self.subscribers.broadcast_ephemeral(room, ServerEvent::Read(read), None);
-        }
         let Some(head) = self.subscribers.route_receipts(read) else { return };
         let this = self.clone();
         tokio::spawn(async move {

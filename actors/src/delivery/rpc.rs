@@ -6,7 +6,6 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use parking_lot::RwLock;
 use schema::ErrorCode;
-use schema::level::FeatureLevel;
 use schema::peer::{PeerRequest, PeerResponse, RoomRpc};
 use schema::server::Refusal;
 
@@ -25,9 +24,6 @@ pub type RpcHandlers = RwLock<HashMap<&'static str, RpcHandler>>;
 
 impl Delivery {
     pub async fn rpc(&self, request: RoomRpc) -> Result<String, Refusal> {
-        if self.ring.feature_level() < FeatureLevel::WORKSPACES {
-            return Err(Refusal::new(0, ErrorCode::Unavailable));
-        }
         if request.data.len() > FRAME_BYTES {
             return Err(Refusal::new(0, ErrorCode::TooLong));
         }

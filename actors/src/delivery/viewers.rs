@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use schema::level::FeatureLevel;
 use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::peer::PeerMessage;
 use schema::server::{Online, Refusal};
@@ -40,9 +39,7 @@ impl Delivery {
     /// Ends the user's subscriptions to the room `scope` or to that workspace's channels, on all nodes. It is best effort.
     pub fn end_viewing(&self, user: UserId, scope: RoomId) {
         self.subscribers.end_viewing(user, scope);
-        if self.ring.feature_level() >= FeatureLevel::OPEN_ROOMS {
-            self.peers.reachable_nodes().into_iter().for_each(|node| _ = self.peers.send(node, &PeerMessage::EndViewing { user, scope }));
-        }
+        self.peers.reachable_nodes().into_iter().for_each(|node| _ = self.peers.send(node, &PeerMessage::EndViewing { user, scope }));
     }
 
     /// Sends the current counts of a room to a member's connection that has begun to show it.
@@ -52,7 +49,7 @@ impl Delivery {
         if view.online > 0 {
             self.subscribers.send(connection, ServerEvent::Online(Online { room, count: view.online }));
         }
-        if view.members > RECEIPT_MEMBERS_MAX && self.routes_receipts() {
+        if view.members > RECEIPT_MEMBERS_MAX {
             match self.reader.owner(room) {
                 None => self.subscribers.send_read_counts(room, user, connection),
                 Some(owner) => _ = self.peers.send(owner, &PeerMessage::ReadCounts { room, user, connection }),

@@ -8,7 +8,6 @@ use cluster::NodeId;
 use futures_util::future::try_join_all;
 use quick_cache::sync::Cache;
 use schema::RoomId;
-use schema::level::FeatureLevel;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomHead;
 use store::records::decode;
@@ -53,7 +52,7 @@ impl Reader {
         for (batch, result) in batches.into_iter().zip(results) {
             batch.iter().zip(result).for_each(|(index, activity)| found[*index] = activity);
         }
-        // These rooms are between owners, or their owner runs an older release.
+        // These rooms are between owners.
         let missing: Vec<usize> = (0..rooms.len()).filter(|index| found[*index].is_none()).collect();
         for batch in missing.chunks(CONCURRENT_VIEWS) {
             let reads: Vec<_> = batch.iter().map(|index| self.cached_view(rooms[*index])).collect();
@@ -68,9 +67,6 @@ impl Reader {
     /// The result is empty if a remote owner does not answer.
     async fn activity_at(&self, owner: Option<NodeId>, rooms: Vec<RoomId>) -> Result<Vec<Option<Activity>>, Error> {
         let Some(owner) = owner else { return self.local_activity(&rooms).await };
-        if self.ring.feature_level() < FeatureLevel::APPLICATIONS {
-            return Ok(Vec::new());
-        }
         match self.peers.rpc(owner, &PeerRequest::Activity { rooms }).await {
             Some(PeerResponse::Activity { rooms }) => Ok(rooms),
             _ => Ok(Vec::new()),

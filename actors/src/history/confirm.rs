@@ -131,12 +131,7 @@ impl Reader {
     ) -> UnconfirmedChanges {
         let mut calls = Vec::new();
         for (owner, part) in unconfirmed.into_requests(|user| self.session_slot(user), |slot| self.ring.placement(slot).owner) {
-            let is_settled = match owner == self.ring.node() {
-                true => confirm_locally(&part),
-                // An older node rescans after every lost link.
-                false => !self.ring.understands_extra(owner),
-            };
-            if !is_settled {
+            if owner != self.ring.node() || !confirm_locally(&part) {
                 calls.push(self.request_confirmation(owner, part));
             }
         }

@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
-use schema::level::FeatureLevel;
 use schema::record::{Annotation, RequestKey};
 use schema::{Cmid, Event, EventBody, RoomId, UserId};
 use store::records::decode;
@@ -64,9 +63,8 @@ impl Reader {
         if !matches!(event.body, EventBody::Edit { .. }) {
             return false;
         }
-        // A repeated import recognises its own edits. A node below this level would take a retry of the rewritten post for a new one.
-        let is_removable = || !event.is_imported_edit() && self.ring.feature_level() >= FeatureLevel::APPLICATIONS;
-        event.is_redaction() || (!self.keeps_edit_history() && is_removable())
+        // A repeated import recognises its own edits.
+        event.is_redaction() || (!self.keeps_edit_history() && !event.is_imported_edit())
     }
 
     /// Copies a page's contiguous `events` without edited-out text. `marks` are the page's annotations, and `tail` was read before them.

@@ -30,7 +30,7 @@ impl Reader {
     }
 
     async fn routed_memberships(&self, user: UserId) -> Option<Vec<MembershipChange>> {
-        if !self.is_upgraded() || !self.has_remote_slots() {
+        if !self.has_remote_slots() {
             return None;
         }
         timeout(MEMBERSHIPS_TIMEOUT, self.memberships_via_session_owner(user)).await.ok()?

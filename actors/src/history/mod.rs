@@ -147,14 +147,6 @@ impl Reader {
     pub fn commits(&self) -> &Commits {
         &self.commits
     }
-    pub(crate) fn is_upgraded(&self) -> bool {
-        self.ring.feature_level() >= schema::level::FeatureLevel::WORKSPACES
-    }
-    /// Whether any member of the cluster runs 0.3.0 or an earlier release.
-    #[doc(hidden)]
-    pub fn has_older_nodes(&self) -> bool {
-        self.ring.has_older_nodes()
-    }
     pub fn slots(&self) -> u16 {
         self.ring.slots()
     }

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use schema::future::boxed;
-use schema::level::FeatureLevel;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Cmid, Event, RoomId, SlotId, UserId};
 use store::Fenced;
@@ -238,14 +237,11 @@ impl Reader {
         confirmation: Confirmation,
         messages: &Range<u64>,
     ) -> Option<FetchedTail> {
-        let (sure, has_excerpts) = (confirmation == Confirmation::Now, self.ring.feature_level() >= FeatureLevel::SCALABLE_FEATURES);
+        let sure = confirmation == Confirmation::Now;
         let mut tail: Vec<Arc<Event>> = Vec::new();
         loop {
             let after = tail.last().map_or(0, |event| event.seq);
-            let request = match has_excerpts {
-                true => PeerRequest::TailExcerpt { room, after, sure, messages: (messages.start, messages.end) },
-                false => PeerRequest::Tail { room, after, sure },
-            };
+            let request = PeerRequest::TailExcerpt { room, after, sure, messages: (messages.start, messages.end) };
             let PeerResponse::Tail { events, more, head } = self.peers.rpc(owner, &request).await? else { return None };
             tail.extend(events.into_iter().map(Arc::new));
             if !more {

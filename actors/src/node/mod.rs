@@ -225,7 +225,7 @@ impl Node {
             responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
             return None;
         }
-        if act.feature_level() > self.feature_level() {
+        if !services.ring.supports(act.capability()) {
             let why = "this feature is unavailable until every node of the cluster is upgraded";
             responder.refuse(Refused { code: schema::ErrorCode::Unavailable, why }, Some(RETRY_NODE_MS));
             return None;
@@ -289,14 +289,6 @@ impl Node {
     /// Tells all connections to disconnect.
     pub fn drain_connections(&self, drain: Drain) {
         self.services.subscribers.worker_queues().iter().for_each(|queue| queue.push(WorkerCommand::Drain(drain)));
-    }
-
-    /// Tells peers that all notifications are sent and no room is left here, so no rescan is needed. Does nothing while a slot is local.
-    pub fn announce_shutdown(&self) {
-        let services = &self.services;
-        if !(0..services.ring.slots()).any(|slot| services.ring.is_local(SlotId(slot))) {
-            services.peers.reachable_nodes().into_iter().for_each(|node| _ = services.peers.send(node, &PeerMessage::End {}));
-        }
     }
 
     /// Saves the slot's sessions and projects its tail, so that the next owner has less to read.

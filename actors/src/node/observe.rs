@@ -5,7 +5,6 @@ use std::collections::HashMap;
 
 use futures_util::future::join_all;
 use schema::client::RequestHeader;
-use schema::level::FeatureLevel;
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceTarget};
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Cmid, RoomId, UserId};
@@ -112,11 +111,8 @@ impl Node {
     pub fn on_report(&self, read: impl Fn() -> String + Send + Sync + 'static) {
         let _ = self.services.inbound.on_report.set(Box::new(read));
     }
-    /// The reports of the other nodes that respond. There are none while a node of an earlier release is a member.
+    /// The reports of the other nodes that respond.
     pub async fn peer_reports(&self) -> Vec<(u64, String)> {
-        if self.feature_level() < FeatureLevel::SCALABLE_FEATURES {
-            return Vec::new();
-        }
         let reports = self.call_all(&PeerRequest::NodeReport {}).await.into_iter().filter_map(|(node, response)| match response {
             PeerResponse::NodeReport { json } => Some((node, json)),
             _ => None,

@@ -20,9 +20,6 @@ impl PeerReceiver for Inbound {
     fn unreachable(&self, node: NodeId) {
         self.rooms.forwards.mark_for_resend(|to, _| to == node);
     }
-    fn owns_slots(&self, node: NodeId) -> bool {
-        self.ring.table().slots.iter().any(|slot| slot.owner == node)
-    }
 }
 
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {

@@ -1,4 +1,4 @@
-//! Handles the peer messages and RPCs that 0.3.0 does not know.
+//! Handles the peer messages and RPCs of `schema::peer::extra`.
 
 use std::sync::Arc;
 

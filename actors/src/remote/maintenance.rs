@@ -15,7 +15,6 @@ const RESEND_DELAY: Duration = Duration::from_millis(20);
 
 /// The task runs until the node is dropped.
 pub(super) fn spawn(ctx: &Arc<Inbound>) {
-    let mut was_mixed = rescan::is_needed_after_link_loss(ctx);
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(async move {
         let mut interval = crate::tick::interval(Duration::from_secs(1));
@@ -28,12 +27,6 @@ pub(super) fn spawn(ctx: &Arc<Inbound>) {
                 _ = interval.tick() => {
                     let Some(strong) = ctx.upgrade() else { return };
                     tick(&strong);
-                    // The last older node may have lost notifications when it stopped.
-                    let is_mixed = rescan::is_needed_after_link_loss(&strong);
-                    if was_mixed && !is_mixed && strong.peers.is_clustered() {
-                        rescan::schedule_all(&strong);
-                    }
-                    was_mixed = is_mixed;
                     continue;
                 }
                 () = rooms.forwards.resend_now.notified() => {}
@@ -50,7 +43,7 @@ pub(super) fn spawn(ctx: &Arc<Inbound>) {
 
 fn tick(ctx: &Arc<Inbound>) {
     let (peers, subscribers) = (&ctx.peers, &ctx.subscribers);
-    subscribers.evict_idle_batched(Instant::now(), |node| ctx.ring.understands_extra(node));
+    subscribers.evict_idle(Instant::now());
     ctx.sessions.asleep.expire(Instant::now());
     peers.handovers.lock().expire(Instant::now());
     peers.forwarded_markers.lock().expire(Instant::now().into_std());
@@ -59,8 +52,8 @@ fn tick(ctx: &Arc<Inbound>) {
     ctx.rooms.forwards.expire();
     ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
     if peers.is_clustered() {
-        subscribers.retry_subscriptions_batched(|node| ctx.ring.understands_extra(node));
-        subscribers.mute_ignored_counts(|node| ctx.ring.understands_extra(node));
+        subscribers.retry_subscriptions();
+        subscribers.mute_ignored_counts();
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);

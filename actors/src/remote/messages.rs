@@ -21,8 +21,8 @@ pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
 pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: PeerMessage) {
     let subscribers = &ctx.subscribers;
     match message {
-        PeerMessage::Begin { missed } => resync::on_link_session_started(ctx, from, missed),
-        PeerMessage::End {} => ctx.peers.notifications.lock().on_shutdown(from),
+        PeerMessage::Begin { .. } => resync::on_link_session_started(ctx, from),
+        PeerMessage::End {} => {}
         PeerMessage::Requests { room, requests, followed } => {
             requests.iter().for_each(|request| subscribers.tracer.record_forwarded(from.0, request.user, &request.order, &followed));
             handle_requests(ctx, from, room, requests);
@@ -58,7 +58,6 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Receipt { room, user, seq, delivered } => ctx.relay.receipt(room, user, seq, delivered),
         PeerMessage::Online { room, count } => ctx.relay.set_remote_count(room, (from, table), count),
         PeerMessage::Changed { user, room, seq, change } => {
-            ctx.peers.notifications.lock().on_notification(from);
             if ctx.router.session_owner(user).is_some() && table <= ctx.ring.version() {
                 // The new session owner may have fetched the cached session already, or be about to.
                 ctx.sessions.invalidate_cached_updates(user, matches!(change, UserChange::Mentioned { .. }));

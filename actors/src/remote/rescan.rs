@@ -38,11 +38,6 @@ struct Pending {
     is_running: bool,
 }
 
-/// Whether a lost link must be taken to have lost notifications, because some node does not confirm them.
-pub(super) fn is_needed_after_link_loss(ctx: &Inbound) -> bool {
-    ctx.ring.has_older_nodes() || !ctx.reader.is_upgraded()
-}
-
 /// Schedules a rescan of these users.
 pub(super) fn schedule_users(ctx: &Arc<Inbound>, users: impl IntoIterator<Item = UserId>) {
     let users: Vec<UserId> = users.into_iter().collect();
@@ -54,7 +49,7 @@ pub(super) fn schedule_users(ctx: &Arc<Inbound>, users: impl IntoIterator<Item =
 }
 
 /// Schedules a rescan of all connected users. Those who connect later get their rooms from the store.
-pub(super) fn schedule_all(ctx: &Arc<Inbound>) {
+fn schedule_all(ctx: &Arc<Inbound>) {
     ctx.sessions.asleep.invalidate_updates();
     schedule(ctx, |pending| pending.all_users = true);
 }

@@ -165,7 +165,7 @@ fn confirm_unchanged(ctx: &Inbound, mut requests: Vec<Resubscription>) -> Vec<Re
         counts.extend(online.map(|online| (request.room, online)));
         online.is_none()
     });
-    batches.send(&ctx.peers, |node| ctx.ring.understands_extra(node));
+    batches.send(&ctx.peers);
     for (room, online) in counts {
         // A newer count may have overtaken the batch.
         if online == 0 || ctx.subscribers.view(room).is_some_and(|view| view.online != online) {

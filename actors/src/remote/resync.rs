@@ -24,8 +24,7 @@ const REATTACH_ATTEMPTS: usize = 15;
 
 /// The outbound link to `node` is up. The node may have missed earlier messages.
 pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
-    let missed = ctx.peers.notifications.lock().take_missed(node);
-    ctx.peers.send(node, &PeerMessage::Begin { missed });
+    ctx.peers.send(node, &PeerMessage::Begin { missed: false });
     resync_peer(ctx, node, false);
     resend_membership_changes(ctx, |user| ctx.router.session_owner(user) == Some(node));
     rescan::retry_confirmations(ctx);
@@ -36,16 +35,13 @@ fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool
     ctx.reader.memberships().matching(filter).into_iter().for_each(|(user, change)| ctx.sessions.notify_membership(user, change));
 }
 
-/// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost. `missed`: notifications were lost.
-pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, missed: bool) {
+/// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost.
+pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId) {
     ctx.peers.tail_users.lock().forget_node(node);
     let was_long_outage = ctx.peers.outages.lock().end(node, Instant::now().into_std());
     resync_peer(ctx, node, was_long_outage);
-    let has_missed = ctx.peers.notifications.lock().on_link_session_started(node, missed);
+    ctx.peers.notifications.lock().on_link_session_started(node);
     update_notification_coverage(ctx);
-    if has_missed && rescan::is_needed_after_link_loss(ctx) {
-        rescan::schedule_all(ctx);
-    }
     rescan::schedule_if_marked(ctx, node);
 }
 
@@ -66,10 +62,7 @@ fn resync_peer(ctx: &Arc<Inbound>, node: NodeId, was_long_outage: bool) {
 
 /// The inbound link from `node` has ended. Drops the node's subscriptions, watches and attachments; it renews those that it still needs.
 pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
-    let may_have_missed = ctx.peers.notifications.lock().on_link_session_ended(node);
-    if may_have_missed && rescan::is_needed_after_link_loss(ctx) {
-        ctx.sessions.asleep.invalidate_updates();
-    }
+    ctx.peers.notifications.lock().on_link_session_ended(node);
     // A node that has handed its slots over may never return, and no takeover reads its mark.
     if ctx.ring.table().slots.iter().all(|slot| slot.owner != node) {
         rescan::schedule_if_marked(ctx, node);
@@ -124,7 +117,7 @@ pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
 /// `needs_refresh` selects the slots whose session owner was unreachable for long.
 fn resync_slots(ctx: &Arc<Inbound>, is_affected: impl Fn(SlotId) -> bool, needs_refresh: impl Fn(SlotId) -> bool) {
     let is_affected_room = |room: RoomId| is_affected(ctx.reader.slot(room));
-    ctx.subscribers.resubscribe_batched(&ctx.reader, &is_affected_room, |node| ctx.ring.understands_extra(node));
+    ctx.subscribers.resubscribe(&ctx.reader, &is_affected_room);
     ctx.relay.resend_counts(&is_affected_room);
     ctx.delivery.watch(ctx.presence.watched(|user| is_affected(ctx.router.session_slot(user))));
     let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());

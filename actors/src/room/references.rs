@@ -1,7 +1,7 @@
 //! Pure. Lets an imported post name its thread's root or quoted message before that has a seq, so that one commit can hold both.
 //!
-//! A reference takes the place of the seq and is made from the target's cmid. It exceeds every head, so a room that cannot resolve it,
-//! such as one on an older node, refuses the post.
+//! A reference takes the place of the seq and is made from the target's cmid. It exceeds every head, so a room that cannot resolve it
+//! refuses the post.
 
 use schema::Cmid;
 use schema::client::RoomCommand;

@@ -37,10 +37,9 @@ impl MessageBatches {
         excess
     }
 
-    /// A node that does not understand batches gets the messages one by one.
-    pub fn send(self, peers: &Peers, understands_batches: impl Fn(NodeId) -> bool) {
+    pub fn send(self, peers: &Peers) {
         for (node, messages) in self.0 {
-            if messages.len() > 1 && understands_batches(node) {
+            if messages.len() > 1 {
                 for messages in split_into_frames(messages) {
                     peers.send_extra(node, &ExtraMessage::Batch { messages });
                 }

@@ -75,7 +75,6 @@ pub(crate) trait PeerReceiver: Send + Sync {
     fn handle(self: Arc<Self>, event: LinkEvent);
     /// The outbound link to `node` is down: messages sent to it may be lost.
     fn unreachable(&self, node: NodeId);
-    fn owns_slots(&self, node: NodeId) -> bool;
 }
 
 pub(crate) enum LinkEvent {
@@ -102,7 +101,7 @@ impl Peers {
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
         self.send_bytes(to, to_msgpack(message))
     }
-    /// Like [`Self::send`]. The caller must have checked `Ring::understands_extra`.
+    /// Like [`Self::send`].
     pub(crate) fn send_extra(&self, to: NodeId, message: &ExtraMessage) -> bool {
         self.send_bytes(to, to_msgpack(message))
     }
@@ -125,7 +124,7 @@ impl Peers {
     pub(crate) async fn rpc_with_timeout(&self, to: NodeId, request: &PeerRequest, timeout: Duration) -> Option<PeerResponse> {
         self.call(to, to_msgpack(request), timeout).await
     }
-    /// Like [`Self::rpc`]. The caller must have checked `Ring::understands_extra`.
+    /// Like [`Self::rpc`].
     pub(crate) async fn rpc_extra(&self, to: NodeId, request: &ExtraRequest) -> Option<ExtraResponse> {
         self.call(to, to_msgpack(request), RPC_TIMEOUT).await
     }
@@ -232,13 +231,8 @@ impl ConnectionObserver for Peers {
     fn away(&self, node: NodeId) {
         // Waits for a start that is in progress.
         drop(self.buffered.lock());
-        let handler = self.receiver.get().and_then(Weak::upgrade);
-        if let Some(handler) = &handler {
+        if let Some(handler) = self.receiver.get().and_then(Weak::upgrade) {
             handler.unreachable(node);
-        }
-        // A node without slots owns no sessions, so it cannot miss a notification.
-        if handler.is_none_or(|handler| handler.owns_slots(node)) {
-            self.notifications.lock().record_missed(node);
         }
     }
 }

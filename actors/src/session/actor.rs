@@ -7,9 +7,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use schema::peer::PeerMessage;
-use schema::record::MentionRow;
 use schema::{ConnectionId, Role, RoomId, ServerEvent, UserId};
-use store::Write;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
@@ -331,11 +329,7 @@ impl State {
                 self.write().await;
             }
             // Legacy rows are no longer written. `load` deletes those that remain.
-            Effect::ForgetMentions { .. } if ctx.reader.is_upgraded() => {}
-            Effect::ForgetMentions { room, seqs } => {
-                let deletions = seqs.into_iter().map(|seq| Write::delete(MentionRow::key_of(user, room, seq), seq)).collect();
-                ctx.reader.records.put_many(deletions).await?;
-            }
+            Effect::ForgetMentions { .. } => {}
             Effect::Enter { room, connections } => Box::pin(self.enter_room(room, connections)).await,
             Effect::Exit { room, connections } => {
                 ctx.delivery.update_online_counts(ctx.presence.remove_room(&ctx.subscribers, user, room));

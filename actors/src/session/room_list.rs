@@ -1,7 +1,6 @@
 //! Sends a session's room list to another node, in several responses if it exceeds one frame.
 
 use cluster::NodeId;
-use schema::level::FeatureLevel;
 use schema::peer::{PeerRequest, PeerResponse, SessionRoom};
 use schema::{ErrorCode, RoomId, UserId};
 
@@ -41,8 +40,7 @@ impl Sessions {
             bytes += ROOM_BYTES + entry.draft.len() + size_of_val(entry.mentions.as_slice());
             bytes > FRAME_BYTES
         });
-        // An older node cannot ask for the rest. It gets the whole list, or the link's error if that is too large.
-        match first_excess.filter(|_| self.ring.feature_level() >= FeatureLevel::APPLICATIONS) {
+        match first_excess {
             Some(count) => {
                 rooms.truncate(count);
                 PeerResponse::RoomsPart { rooms }

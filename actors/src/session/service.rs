@@ -105,8 +105,7 @@ impl Sessions {
     pub(crate) fn notify(self: &Arc<Self>, user: UserId, room: RoomId, seq: u64, change: UserChange) {
         match self.router.session_owner(user) {
             None => self.handle_notification(user, room, seq, change),
-            Some(owner) if self.peers.send(owner, &PeerMessage::Changed { user, room, seq, change }) => {}
-            Some(owner) => self.peers.notifications.lock().record_missed(owner),
+            Some(owner) => _ = self.peers.send(owner, &PeerMessage::Changed { user, room, seq, change }),
         }
     }
     /// Handles a room's notification for a user whose session is local.

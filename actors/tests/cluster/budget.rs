@@ -60,7 +60,7 @@ async fn a_viewer_over_the_reaction_limit_can_still_withdraw_one() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn settings_last_until_the_next_save_even_if_an_older_node_makes_it() {
+async fn settings_last_until_the_next_save_even_if_it_has_none() {
     let cluster = TestCluster::new(2).await;
     let room = cluster.create_group(1, 1, user(1), &[]).await;
     open_with_budget(cluster.node(1), room).await;
@@ -70,7 +70,7 @@ async fn settings_last_until_the_next_save_even_if_an_older_node_makes_it() {
     assert_eq!(reader.stage_viewer_settings(room, unsubmitted, SETTINGS).await.unwrap_err().code, ErrorCode::IdConflict);
     assert_eq!(reader.access_settings(room).await.unwrap(), (OPEN, Some(SETTINGS)));
 
-    // An older node submits the command without storing settings.
+    // A released caller submits the command without storing settings.
     cluster.node(1).set_access(user(1), room, OPEN).await.unwrap();
     assert_eq!(reader.access_settings(room).await.unwrap(), (OPEN, None));
     for _ in 0..3 {

@@ -144,21 +144,6 @@ async fn online_counts_and_ended_subscriptions_are_batched_per_node() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn older_node_gets_only_released_messages() {
-    let cluster = TestCluster::without_offline_delay(3).await;
-    cluster.nodes.iter().for_each(|node| node.ring.set_older_nodes(vec![NodeId(3)]));
-    let fixture = Fixture::new(cluster, 20).await;
-    assert_eq!(fixture.connect(1, None).await.0.rooms.len(), 20);
-    assert_eq!(fixture.followed_singly().len(), 10);
-    fixture.assert_every_room_is_live(1).await;
-    pass(Duration::from_secs(20)).await;
-    assert!(fixture.rooms_with_online_count(1) >= 20);
-    fixture.disconnect(1);
-    pass(Duration::from_secs(60)).await;
-    assert_eq!([2, 3].map(|to| fixture.cluster.node(1).has_sent_extra(to)), [true, false]);
-}
-
-#[tokio::test(start_paused = true)]
 async fn tails_that_exceed_a_frame_take_several_responses() {
     let fixture = Fixture::new(TestCluster::without_projection(3).await, 20).await;
     let text = "x".repeat(4_000);

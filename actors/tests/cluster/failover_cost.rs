@@ -159,22 +159,6 @@ async fn failing_store_is_retried_per_slot_with_backoff() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn older_nodes_renew_their_subscriptions_without_batches() {
-    let mut fixture = Fixture::new().await;
-    fixture.cluster.nodes.iter().for_each(|node| node.ring.set_older_nodes(vec![NodeId(1), NodeId(2)]));
-    let frames_before = [1, 2].map(|n| fixture.cluster.node(n).link_message_count());
-    fixture.cluster.fail_over(3, 2);
-    pass(Duration::from_millis(500)).await;
-    assert_eq!(fixture.take_confirmed().len(), ROOMS);
-    for (n, before) in (1..).zip(frames_before) {
-        assert!(fixture.cluster.node(n).link_message_count() - before >= ROOMS);
-    }
-    fixture.cluster.node(2).post(fixture.bob, fixture.rooms[0], 1, "after").await.unwrap();
-    pass(PROMPTLY).await;
-    fixture.assert_received(1, fixture.rooms[0], &[2]);
-}
-
-#[tokio::test(start_paused = true)]
 async fn scan_skips_the_rooms_that_have_no_listener() {
     let mut cluster = TestCluster::with_slots(3, Config { slots: 4, ..Config::default() }).await;
     let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(2));

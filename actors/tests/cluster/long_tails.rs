@@ -1,7 +1,6 @@
 //! Reads of a room with many unprojected messages, as on a store with a write barrier.
 
 use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
 use schema::{Event, EventBody, RoomId, UserId};
 
 use crate::support::{TestCluster, header};
@@ -44,11 +43,9 @@ async fn a_remote_read_does_not_fetch_the_whole_tail() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_outline_omits_only_plain_messages_and_older_nodes_send_everything() {
+async fn an_outline_omits_only_plain_messages() {
     let (cluster, room, _) = busy_room().await;
     for node in [1, 2] {
         assert_eq!(seqs(&cluster.node(node).node.reader().tail_outline(room).await.unwrap()), [2, 5, MESSAGES + 1, MESSAGES + 2]);
     }
-    cluster.node(2).ring.set_feature_level(FeatureLevel::WORKSPACES);
-    assert_eq!(seqs(&cluster.node(2).node.reader().tail_outline(room).await.unwrap()), Vec::from_iter(2..=MESSAGES + 2));
 }

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
 use schema::{RoomId, UserId};
 
 use crate::support::ClusterNode;
@@ -90,13 +89,6 @@ async fn a_session_owner_with_an_older_table_is_not_trusted() {
     cluster.net.cut(NodeId(4), NodeId(1));
     let room = cluster.create_group(4, 4, user, &[]).await;
     assert_eq!(rooms(&cluster, 2, user).await, [room]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_cluster_with_older_nodes_asks_every_owner() {
-    let (cluster, user) = stable_cluster(5).await;
-    cluster.node(2).ring.set_feature_level(FeatureLevel::BASE);
-    assert_eq!(cost(&cluster, 2, user).await, 4);
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,7 +4,6 @@ use std::cmp::Reverse;
 
 use actors::node::InboxQuery;
 use schema::client::Status;
-use schema::level::FeatureLevel;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse, ReadMarker, SessionRoom};
 use schema::record::{DraftRow, MemberRow, RoomHead, RoomListEntry, RoomRow};
 use schema::wire::to_msgpack;
@@ -33,7 +32,6 @@ async fn seed_rooms(cluster: &TestCluster, user: UserId, count: u64) {
     cluster.store.put_many(writes).await.unwrap();
 }
 
-/// Older nodes exchange the whole list.
 #[test]
 fn ten_thousand_busy_rooms_fit_in_one_link_frame() {
     let mark = ReadMarker { seq: 1_000_000, ordinal: 1_000_000, delivered: 1_000_000 };
@@ -97,6 +95,4 @@ async fn every_node_orders_the_inbox_by_the_activity_at_the_owners() {
         assert_eq!(first_page(node).await, expected, "node {node}");
         assert!(cluster.node(node).rpc_count() - before < 50, "the RPCs must not grow with the user's rooms");
     }
-    cluster.node(2).ring.set_feature_level(FeatureLevel::WORKSPACES);
-    assert_eq!(first_page(2).await, expected, "without the activity RPC");
 }

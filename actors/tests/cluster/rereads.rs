@@ -207,21 +207,6 @@ async fn change_stays_in_the_tail_if_neither_peer_nor_store_records_it() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn cluster_with_an_older_node_rescans_after_a_link_reset_and_after_its_upgrade() {
-    let cluster = connected_cluster().await;
-    cluster.nodes.iter().for_each(|node| node.ring.set_older_nodes(vec![NodeId(2)]));
-    let (n, room) = join_unnoticed(&cluster).await;
-    cluster.node(3).node.flush().await.unwrap();
-    reset_link(&cluster, 3, 2);
-    settle().await;
-    assert!(has_received(&cluster, n, room));
-    let before = reads(&cluster);
-    cluster.nodes.iter().for_each(|node| node.ring.set_older_nodes(Vec::new()));
-    settle().await;
-    assert_eq!(reads(&cluster) - before, usize::from(USERS));
-}
-
-#[tokio::test(start_paused = true)]
 async fn connections_outlast_a_session_owner_that_is_slow_to_serve() {
     let mut cluster = connected_cluster().await;
     let (n, room) = (sessions_on(&cluster, 3)[0], cluster.create_group(1, 1, user(1), &[user(2)]).await);

@@ -49,7 +49,6 @@ struct Traffic {
     /// Includes the content of batches.
     messages: Mutex<Vec<(NodeId, PeerMessage)>>,
     requests: watch::Sender<Vec<(NodeId, PeerRequest)>>,
-    extra_messages: Mutex<Vec<(NodeId, ExtraMessage)>>,
     extra_requests: watch::Sender<Vec<(NodeId, ExtraRequest)>>,
     /// A batch counts once.
     message_frames: AtomicUsize,
@@ -62,7 +61,7 @@ impl PeerTransport for RecordingTransport {
         self.traffic.message_frames.fetch_add(1, Ordering::Relaxed);
         match from_msgpack(&message) {
             Ok(message) => self.traffic.messages.lock().push((to, message)),
-            Err(_) => self.traffic.extra_messages.lock().push((to, from_msgpack(&message).expect("a valid peer message"))),
+            Err(_) => drop(from_msgpack::<ExtraMessage>(&message).expect("a valid peer message")),
         }
         if let Ok(ExtraMessage::Batch { messages }) = from_msgpack(&message) {
             self.traffic.messages.lock().extend(messages.into_iter().map(|message| (to, message)));
@@ -163,12 +162,6 @@ impl ClusterNode {
     /// The messages and RPCs that this node has sent, and one response for each RPC.
     pub fn link_message_count(&self) -> usize {
         self.traffic.message_frames.load(Ordering::Relaxed) + 2 * self.rpc_count()
-    }
-
-    /// Whether this node has sent node `to` anything that 0.3.0 does not know.
-    pub fn has_sent_extra(&self, to: u64) -> bool {
-        self.traffic.extra_messages.lock().iter().any(|(node, _)| node.0 == to)
-            || self.traffic.extra_requests.borrow().iter().any(|(node, _)| node.0 == to)
     }
 
     /// Makes the other nodes look too busy to answer this node's RPCs. The links stay up.

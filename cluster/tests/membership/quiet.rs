@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use cluster::detector::{CHECK_INTERVAL_MS, TIMEOUT_MS};
 use cluster::link::{Lane, Limits, LinkHandler, Mesh};
-use cluster::{Command, NodeId, Spec, State, Status};
+use cluster::{NodeId, State, Status};
 
-use crate::membership::fixture::{TestCluster, spec};
+use crate::membership::fixture::TestCluster;
 
 /// Heartbeats, responses to appends, and pings and pongs on the cluster lane.
 const QUIET_WRITES_MAX: u64 = 8;

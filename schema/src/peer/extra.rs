@@ -1,5 +1,5 @@
-//! Peer messages and RPCs that 0.3.0 does not know. They are tagged like the released ones, and a decoder tries them for a tag that the
-//! released enum lacks. A node must send one only to a peer that understands it: see `Ring::understands_extra`.
+//! Peer messages and RPCs beyond the released enums, which cannot gain variants. They are tagged like the released ones, and a decoder
+//! tries them for a tag that the released enum lacks.
 
 use serde::{Deserialize, Serialize};
 
@@ -35,7 +35,7 @@ pub enum ExtraRequest {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExtraResponse {
-    /// Encoded like `PeerResponse::Unavailable`, which is an older node's response to a request that it cannot decode.
+    /// Encoded like `PeerResponse::Unavailable`, which is the response to a request that a node cannot decode.
     Unavailable,
     /// In the order of the request. `None`: the room is not ready here. If the list is shorter, the caller asks again for the rest.
     Join { rooms: Vec<Option<JoinedRoom>> },

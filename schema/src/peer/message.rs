@@ -19,11 +19,11 @@ pub use crate::client::RoomCommand;
 pub enum PeerMessage {
     /// To any peer, as the first message of a link session: earlier messages may have been lost, so the recipient must resynchronise.
     Begin {
-        /// The sending process failed to deliver at least one `Changed` notification, so the recipient must rescan its users' room lists.
+        /// Ignored: the sender repeats lost `Changed` notifications with `ExtraRequest::ConfirmChanges`.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         missed: bool,
     },
-    /// To every peer, on clean shutdown: the sender has no rooms left and has sent all `Changed` notifications, so no rescan is needed.
+    /// Ignored. Release 0.4.0 sends it on a clean shutdown.
     End {},
     /// From an entry node to a room's owner: forwarded requests, in order.
     Requests {

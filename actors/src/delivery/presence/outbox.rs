@@ -99,5 +99,5 @@ pub(crate) async fn run(ctx: Weak<Delivery>) {
 }
 
 fn send(ctx: &Delivery) -> bool {
-    ctx.presence.send_statuses(|batches| batches.send(&ctx.peers, |node| ctx.ring.understands_extra(node)))
+    ctx.presence.send_statuses(|batches| batches.send(&ctx.peers))
 }

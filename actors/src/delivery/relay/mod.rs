@@ -188,7 +188,7 @@ impl Relay {
             let Some(delivery) = ctx.upgrade() else { return };
             let table = delivery.ring.version();
             let is_local = |room| delivery.reader.owner(room).is_none();
-            let events = self.tick(delivery.router.elapsed_ms(), table, &is_local, delivery.routes_receipts());
+            let events = self.tick(delivery.router.elapsed_ms(), table, &is_local);
             let (mut batches, mut others) = (MessageBatches::default(), Vec::new());
             self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers, &mut batches));
             for (room, event) in events {
@@ -198,7 +198,7 @@ impl Relay {
                     event => others.push((room, event)),
                 }
             }
-            batches.send(&delivery.peers, |node| delivery.ring.understands_extra(node));
+            batches.send(&delivery.peers);
             delivery.subscribers.tick();
             drop(delivery);
             pacing::spread(others, |(room, event)| {
@@ -248,8 +248,7 @@ impl Relay {
         }
     }
 
-    /// `routes_receipts`: receipts go only to the authors they concern, so that their cost does not grow with the room.
-    fn tick(&self, now_ms: u64, table: u64, is_local: &impl Fn(RoomId) -> bool, routes_receipts: bool) -> TickEvents {
+    fn tick(&self, now_ms: u64, table: u64, is_local: &impl Fn(RoomId) -> bool) -> TickEvents {
         let mut events = TickEvents::new();
         for mut shard in self.shards.each() {
             let Shard { typing, receipts, online, tick, .. } = &mut *shard;
@@ -260,12 +259,11 @@ impl Relay {
             }
             // No topic can starve another: counts have their own ticks, and typing and receipts alternate in priority.
             online.collect_due(*tick, table, is_local, &mut events);
-            let recipients = |room: &RoomId| if routes_receipts { 1 } else { online.total(room) };
             if (*tick + *tick / online::TICKS_PER_COUNT).is_multiple_of(2) {
                 typing.collect_due(now_ms, &mut events);
-                receipts.collect_due(recipients, &mut events);
+                receipts.collect_due(&mut events);
             } else {
-                receipts.collect_due(recipients, &mut events);
+                receipts.collect_due(&mut events);
                 typing.collect_due(now_ms, &mut events);
             }
         }

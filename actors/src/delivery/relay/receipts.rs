@@ -11,9 +11,6 @@ use super::TickEvents;
 
 /// Maximum read markers per room and tick. The rest wait for the next tick.
 pub const MARKERS_MAX: usize = 2_000;
-/// Limit on markers per frame times recipients, for a cluster in which every member still gets all receipts.
-pub const MARKER_DELIVERIES_MAX: usize = 200_000;
-const MARKERS_MIN: usize = 10;
 
 /// The longest that a session takes to save a marker, in ticks.
 const SAVE_DELAY_TICKS: usize = 60;
@@ -60,14 +57,12 @@ impl Receipts {
         });
     }
 
-    /// `online_count` returns the number of recipients in a room.
-    pub fn collect_due(&mut self, online_count: impl Fn(&RoomId) -> u32, events: &mut TickEvents) {
+    pub fn collect_due(&mut self, events: &mut TickEvents) {
         for (room, markers) in &mut self.due {
             if markers.is_empty() || events.contains_key(room) {
                 continue;
             }
-            let limit = (MARKER_DELIVERIES_MAX / online_count(room).max(1) as usize).clamp(MARKERS_MIN, MARKERS_MAX);
-            let users: Vec<UserId> = markers.keys().copied().take(limit).collect();
+            let users: Vec<UserId> = markers.keys().copied().take(MARKERS_MAX).collect();
             let batch = users.into_iter().filter_map(|user| markers.remove(&user).map(|marker| read_mark(user, marker))).collect();
             events.insert(*room, ServerEvent::Read(Read { room: *room, marks: batch }));
         }

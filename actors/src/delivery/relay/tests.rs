@@ -3,12 +3,12 @@
 use futures_util::FutureExt;
 use schema::server::Online as OnlineEvent;
 
-use super::receipts::MARKER_DELIVERIES_MAX;
+use super::receipts::MARKERS_MAX;
 use super::typing::TYPING_MS;
 use super::*;
 
 fn run_tick(relay: &Relay, now_ms: u64) -> Vec<(RoomId, ServerEvent)> {
-    relay.tick(now_ms, 1, &|_| true, false).into_iter().collect()
+    relay.tick(now_ms, 1, &|_| true).into_iter().collect()
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn large_room_gets_at_most_five_frames_a_second_with_exact_totals() {
                 ServerEvent::Typing(update) => typing = Some((update.users.clone(), update.count)),
                 ServerEvent::Online(update) => online = Some(update.count),
                 ServerEvent::Read(update) => {
-                    assert!(update.marks.len() * MEMBERS as usize <= MARKER_DELIVERIES_MAX);
+                    assert!(update.marks.len() <= MARKERS_MAX);
                     read.extend(update.marks.iter().map(|marker| (marker.user, marker.seq)));
                 }
                 other => panic!("{other:?}"),

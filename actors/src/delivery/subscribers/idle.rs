@@ -63,11 +63,6 @@ impl Subscribers {
 
     /// Evicts the rooms whose retention has expired and that are still idle.
     pub fn evict_idle(&self, now: Instant) {
-        self.evict_idle_batched(now, |_| false);
-    }
-
-    /// Like `evict_idle`, with one message to each owner that understands batches.
-    pub(crate) fn evict_idle_batched(&self, now: Instant, understands_batches: impl Fn(NodeId) -> bool) {
         let (mut batches, mut ended) = (MessageBatches::default(), Vec::new());
         while let Some(room) = self.idle.pop_expired(now) {
             let mut shard = self.shard(room).lock();
@@ -80,7 +75,7 @@ impl Subscribers {
                 ended.push((room, owner));
             }
         }
-        batches.send(&self.peers, understands_batches);
+        batches.send(&self.peers);
         ended.into_iter().for_each(|(room, owner)| self.renew_subscription(room, owner));
     }
 

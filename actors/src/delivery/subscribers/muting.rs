@@ -49,12 +49,12 @@ impl Subscribers {
     }
 
     /// Mutes the rooms whose latest count no connection wanted. Must be called once a second.
-    pub(crate) fn mute_ignored_counts(&self, understands_muting: impl Fn(NodeId) -> bool) {
+    pub(crate) fn mute_ignored_counts(&self) {
         let counted = std::mem::take(&mut *self.counted_rooms.lock());
         let mut muted: BTreeMap<NodeId, Vec<RoomId>> = BTreeMap::new();
         for room in counted {
             let mut shard = self.shard(room).lock();
-            if let Some(owner) = shard.get_mut(&room).and_then(|entry| entry.mute_if_ignored(&understands_muting)) {
+            if let Some(owner) = shard.get_mut(&room).and_then(Entry::mute_if_ignored) {
                 muted.entry(owner).or_default().push(room);
             }
         }
@@ -96,11 +96,11 @@ impl Entry {
     }
 
     /// Returns the owner that must be told.
-    fn mute_if_ignored(&mut self, understands_muting: &impl Fn(NodeId) -> bool) -> Option<NodeId> {
+    fn mute_if_ignored(&mut self) -> Option<NodeId> {
         let remote = self.remote.as_deref_mut()?;
         let (count, workers) = remote.muting.last_count.take()?;
         let owner = remote.subscriptions.owner()?;
-        if count.times_ignored() < workers || self.pending_joins > 0 || !understands_muting(owner) {
+        if count.times_ignored() < workers || self.pending_joins > 0 {
             return None;
         }
         // Reported as unknown, because it is no longer updated.

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster::{NodeId, Ring};
+use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use schema::client::Resume;
@@ -47,17 +47,11 @@ struct AwaitedView {
 
 /// The subscriber's side.
 impl Subscribers {
-    pub(crate) async fn prepare_joins<'a>(
-        &'a self,
-        reader: &'a Reader,
-        ring: &Ring,
-        rooms: &[SessionRoom],
-        resume: &[Resume],
-    ) -> PreparedJoins<'a> {
+    pub(crate) async fn prepare_joins<'a>(&'a self, reader: &'a Reader, rooms: &[SessionRoom], resume: &[Resume]) -> PreparedJoins<'a> {
         let linked = self.peers.linked_nodes();
         let mut entries: BTreeMap<NodeId, Vec<PendingJoin<'a>>> = BTreeMap::new();
         for session_room in rooms {
-            if let Some(owner) = reader.owner(session_room.room).filter(|owner| linked.contains(owner) && ring.understands_extra(*owner)) {
+            if let Some(owner) = reader.owner(session_room.room).filter(|owner| linked.contains(owner)) {
                 entries.entry(owner).or_default().push(self.start_join(session_room.room));
             }
         }

@@ -16,7 +16,7 @@ use super::Subscribers;
 use crate::limits::commit_queue::CommitQueue;
 use crate::limits::overload::{Overload, PRESSURE_MIN, Request, TARGET_DELAY_MS};
 
-/// A notice whose data is the delay of the sender's I/O workers, in milliseconds. Earlier releases ignore it.
+/// A notice whose data is the delay of the sender's I/O workers, in milliseconds.
 pub(crate) const PRESSURE_NOTICE: &str = "node.pressure";
 const REPORT_INTERVAL_MS: u64 = 50;
 /// Short, so that a node that has stopped or recovered holds nobody back.

@@ -269,21 +269,11 @@ impl Subscribers {
     /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped. For a room that
     /// is now local, the slot actor broadcasts the missed events instead (`catch_up_subscribers`).
     pub fn resubscribe(&self, reader: &Reader, is_affected: &impl Fn(RoomId) -> bool) {
-        self.resubscribe_batched(reader, is_affected, |_| false);
-    }
-
-    /// Like `resubscribe`, with one message to each owner that understands batches.
-    pub(crate) fn resubscribe_batched(
-        &self,
-        reader: &Reader,
-        is_affected: &impl Fn(RoomId) -> bool,
-        understands_batches: impl Fn(NodeId) -> bool,
-    ) {
         let mut batches = MessageBatches::default();
         for shard in &self.shards {
             shard.lock().retain(|room, entry| !is_affected(*room) || self.resubscribe_room(reader, *room, entry, &mut batches));
         }
-        self.send_requests(batches, understands_batches);
+        self.send_requests(batches);
     }
 
     /// Returns whether the room's entry is still needed.

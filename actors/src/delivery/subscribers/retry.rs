@@ -56,26 +56,21 @@ impl Subscribers {
     /// A subscription that stays unconfirmed or without a link is reported with `behind`. Closing its connections would cost them their
     /// other rooms, and would turn every slow failover into a reconnect storm.
     pub fn retry_subscriptions(&self) {
-        self.retry_subscriptions_batched(|_| false);
-    }
-
-    /// Like `retry_subscriptions`, with one message to each owner that understands batches.
-    pub(crate) fn retry_subscriptions_batched(&self, understands_batches: impl Fn(NodeId) -> bool) {
         let mut batches = MessageBatches::default();
         let reported = self.check_subscriptions(&self.peers.linked_nodes(), &mut batches);
-        self.send_requests(batches, understands_batches);
+        self.send_requests(batches);
         if reported > 0 {
             tracing::warn!(rooms = reported, "rooms receive no events from their owners; told their clients that they are behind");
         }
     }
 
     /// Sends subscription requests. If an owner has too many, the rooms that have been idle for longest wait for the next check.
-    pub(super) fn send_requests(&self, mut batches: MessageBatches, understands_batches: impl Fn(NodeId) -> bool) {
+    pub(super) fn send_requests(&self, mut batches: MessageBatches) {
         let excess = batches.take_excess(BURST_BYTES_MAX, |message| match message {
             PeerMessage::Follow { view: Some(view), .. } => Reverse(view.at),
             _ => Reverse(u64::MAX),
         });
-        batches.send(&self.peers, understands_batches);
+        batches.send(&self.peers);
         for message in excess {
             if let PeerMessage::Follow { room, .. } = message
                 && let Some(remote) = self.shard(room).lock().get_mut(&room).and_then(|entry| entry.remote.as_deref_mut())

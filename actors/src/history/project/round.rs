@@ -77,9 +77,7 @@ impl Projector {
         if writes.len() == events.len() {
             return writes;
         }
-        if self.reader.is_upgraded() {
-            writes.retain(|write| !MentionRow::is_legacy_key(&write.key));
-        }
+        writes.retain(|write| !MentionRow::is_legacy_key(&write.key));
         newest_only(writes)
     }
 

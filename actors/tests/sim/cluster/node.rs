@@ -11,7 +11,7 @@ use actors::room::Outcome;
 use actors::subscribers::{SubscribeRequest, Subscribers};
 use actors::worker_queue::{WorkerCommand, WorkerQueue};
 use cluster::{NodeId, Ring, Table};
-use schema::peer::{self, ExtraRequest, ExtraResponse, Forwarded, PeerMessage, PeerRequest};
+use schema::peer::{self, ExtraMessage, ExtraRequest, ExtraResponse, Forwarded, PeerMessage, PeerRequest};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{Cmid, ErrorCode, RoomId, SlotId, rest};
 
@@ -154,7 +154,11 @@ impl Node {
     pub fn handle_frame(&mut self, from: NodeId, session: u64, frame: Frame, now_ms: u64, out: &mut StepOutput) {
         let Frame { table, body, rpc_id } = frame;
         let Some(id) = rpc_id else {
-            return self.handle_message((from, table), from_msgpack(&body).expect("a valid peer message"), now_ms, out);
+            let messages = match from_msgpack(&body) {
+                Ok(ExtraMessage::Batch { messages }) => messages,
+                _ => vec![from_msgpack(&body).expect("a valid peer message")],
+            };
+            return messages.into_iter().for_each(|message| self.handle_message((from, table), message, now_ms, out));
         };
         let (reader, overstates_watermark) = (self.reader.clone(), self.env.has(Bug::HandoverWatermarkTooHigh));
         out.tasks.push(Box::pin(async move {

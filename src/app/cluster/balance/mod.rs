@@ -3,8 +3,7 @@
 //! 1. The coordinator's [`Balancer`] tells all nodes how many clients each must move.
 //! 2. Each node asks that many idle clients to reconnect, waits for them to arrive elsewhere, and sends its [`Report`].
 //!
-//! A node that hears no coordinator reports only if it has many connections, so a cluster with few clients exchanges nothing. Nodes of
-//! 0.3.0 ignore both notices and are therefore left out.
+//! A node that hears no coordinator reports only if it has many connections, so a cluster with few clients exchanges nothing.
 
 mod balancer;
 mod pace;
