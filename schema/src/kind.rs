@@ -3,7 +3,7 @@
 
 use crate::client::RoomCommand;
 use crate::event::{Message, Origin};
-use crate::level::FeatureLevel;
+use crate::level::Capability;
 use crate::{Event, EventBody, RoomSettings, UserId, limits};
 
 /// The wire name and protocol level of each event kind above level 1. The golden tests compare it with `protocol_level`.
@@ -144,12 +144,10 @@ impl Event {
 }
 
 impl RoomCommand {
-    /// The level that the cluster needs for this command. The patterns name every field, because an older node would drop a new one.
-    pub fn feature_level(&self) -> FeatureLevel {
+    /// What the cluster needs for this command. The patterns name every field, because an older node would drop a new one.
+    #[doc(hidden)]
+    pub fn capability(&self) -> Capability {
         match self {
-            // An older node that took the room over would refuse every later change of these settings.
-            Self::Create { settings, .. } | Self::Settings { settings } if fits_only_in_characters(settings) => FeatureLevel::APPLICATIONS,
-            Self::EditCustom { target: _, custom: _ } | Self::UpdateSettings(_) => FeatureLevel::APPLICATIONS,
             Self::Post { text: _, reply: _, origin: _ }
             | Self::Edit { target: _, text: _ }
             | Self::Delete { target: _, reason: _ }
@@ -161,17 +159,19 @@ impl RoomCommand {
             | Self::Kick { user: _ }
             | Self::Role { user: _, role: _ }
             | Self::Create { kind: _, settings: _, members: _ }
-            | Self::Settings { settings: _ } => FeatureLevel::BASE,
+            | Self::Settings { settings: _ } => Capability::Chat,
             Self::DeleteRoom
             | Self::PostMessage(_)
             | Self::EnableEncryption
             | Self::AnnounceDevices { user: _ }
-            | Self::EditEncrypted { target: _, encrypted: _ } => FeatureLevel::WORKSPACES,
-            Self::SetAccess(_) => FeatureLevel::OPEN_ROOMS,
-            Self::ImportEdit { target: _, text: _, as_of: _ } | Self::ImportReaction { target: _, emoji: _, on: _ } => {
-                FeatureLevel::APPLICATIONS
-            }
-            Self::ExpireMessage { target: _, as_of: _ } | Self::DropHistory { through: _, ordinal: _ } => FeatureLevel::SCALABLE_FEATURES,
+            | Self::EditEncrypted { target: _, encrypted: _ } => Capability::Workspaces,
+            Self::EditCustom { target: _, custom: _ }
+            | Self::UpdateSettings(_)
+            | Self::SetAccess(_)
+            | Self::ImportEdit { target: _, text: _, as_of: _ }
+            | Self::ImportReaction { target: _, emoji: _, on: _ }
+            | Self::ExpireMessage { target: _, as_of: _ }
+            | Self::DropHistory { through: _, ordinal: _ } => Capability::Applications,
         }
     }
 
@@ -247,13 +247,6 @@ impl RoomCommand {
             Self::DeleteRoom => matches!(body, EventBody::RoomDeleted { .. }),
         }
     }
-}
-
-/// Whether the name and the topic are within their limits, but not within the byte limits of release 0.2.0.
-fn fits_only_in_characters(RoomSettings { name, topic, .. }: &RoomSettings) -> bool {
-    (name.len() > limits::NAME_BYTES_MAX || topic.len() > limits::TOPIC_BYTES_MAX)
-        && name.chars().count() <= limits::NAME_CHARS_MAX
-        && topic.chars().count() <= limits::TOPIC_CHARS_MAX
 }
 
 fn settings_bytes(settings: &RoomSettings) -> usize {

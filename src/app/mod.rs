@@ -6,7 +6,7 @@ pub mod cluster;
 mod configured;
 pub mod data;
 mod dispatch;
-mod feature_level;
+pub(crate) mod feature_level;
 pub mod file_transfer;
 pub mod memory;
 mod operators;
@@ -90,9 +90,13 @@ async fn upgraded_handler_with(config: &Config, opened: Opened) -> anyhow::Resul
 
 pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let Opened { journal, records, installation, slots, backup, .. } = opened;
-    let level = store::level::read(&*records).await?;
+    let stored = store::level::read(&*records).await?;
+    // No code writes the formats of a lower level.
+    let level = stored.max(schema::level::Capability::PREVIOUS.level());
+    if stored < level {
+        store::level::raise(&*records, level).await?;
+    }
     let auth = Auth::open(records.clone(), config.auth.settings()).await?;
-    auth.set_feature_level_source(move || level);
     signup::restrict_for_issuers(config, &auth).await?;
     let (local_id, grant) = (NodeId(1), data::highest_grant(&*journal, slots).await? + 1);
     let ring = Arc::new(Ring::new(local_id, Table::single_node(local_id, grant, slots)));

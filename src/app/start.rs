@@ -161,7 +161,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
         features::task::spawn(exclusions::exchange(member.membership().clone(), store.records.clone()));
     }
     logs::set_node_id(member.ring().node().0);
-    feature_level::start(member.clone(), store.records.clone(), level).await;
+    feature_level::start(member.clone(), store.records.clone(), level).await?;
     cluster::add_health_checks(&member, health);
     fitness::connect(member.membership(), health);
     let handle = ClusterHandle { member, alone: standalone, news: Arc::default() };

@@ -30,6 +30,7 @@ pub async fn run(command: SchemaCommand, config: &Config, json: bool) -> anyhow:
     let keyspace = &settings.keyspace;
     let (value, text) = match command {
         SchemaCommand::Migrate { replication } => {
+            crate::app::feature_level::check_migration(config).await?;
             let done = cql::migrate(&settings, replication).await?;
             let text = match done.as_slice() {
                 [] => format!("keyspace \"{keyspace}\" is up to date\n"),

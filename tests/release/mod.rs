@@ -7,3 +7,4 @@ mod layers;
 mod openapi;
 mod repair;
 mod shared_store;
+mod stored_kinds;

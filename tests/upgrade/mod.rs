@@ -1,5 +1,6 @@
-//! Upgrades a three-node cluster from a release under load. Run it with `cargo xtask compat`, which builds each release
-//! and passes it in `HUBBUB_RELEASED_BIN`, with its feature level in `HUBBUB_RELEASED_LEVEL`.
+//! Upgrades a three-node cluster under load: from the previous release node by node, and from an older one with all nodes stopped. Run it
+//! with `cargo xtask compat`, which builds each release and passes it in `HUBBUB_RELEASED_BIN`, with its feature level in
+//! `HUBBUB_RELEASED_LEVEL`.
 
 mod rollout;
 
@@ -58,7 +59,11 @@ async fn upgrade_under_load(rollout: &Rollout, history: &Path) -> Result<()> {
     };
     let upgrade = async {
         load_started.notified().await;
-        rollout.upgrade().await?;
+        if rollout.is_rolling {
+            rollout.upgrade_node_by_node().await?
+        } else {
+            rollout.upgrade_with_all_nodes_stopped().await?
+        }
         options.stop.request();
         Ok(())
     };

@@ -16,6 +16,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::level::FeatureLevel;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
 
@@ -34,6 +35,8 @@ pub use crate::compat::aliases::member::*;
 pub use crate::link::NODE_CERTIFICATE_LIFETIME;
 pub use join::JoinRequest;
 pub use probe::MembershipQuery;
+#[doc(hidden)]
+pub use probe::is_issuer_running;
 pub use token::{InvalidToken, Token};
 
 const FOUNDER: crate::NodeId = membership::FOUNDER;
@@ -103,6 +106,7 @@ pub struct Member {
     membership: Membership,
     ring: Arc<Ring>,
     spec: Spec,
+    required_level: FeatureLevel,
     files: KeyFiles,
     /// Creates a chat-lane mesh. It is a closure, so that `Member` need not be generic over the transport.
     new_mesh: Box<dyn Fn(Arc<dyn ConnectionObserver>) -> Mesh + Send + Sync>,
@@ -208,15 +212,17 @@ impl Member {
         let (local_node, dialler) = (membership.node(), transport.clone());
         let listener = Listener::listen(transport, local_node, Limits::default(), lanes);
         let (removed_tx, mut removed) = watch::channel(false);
-        let tasks = Mutex::new(vec![tokio::spawn(prober.run(removed_tx))]);
+        let prober = Arc::new(prober);
+        let tasks = Mutex::new(vec![tokio::spawn(prober.clone().run(removed_tx))]);
         let activation = async {
             match readiness {
-                Readiness::Serving => membership.wait_until_active().await,
-                Readiness::Starting => membership.activate_without_slots().await,
+                Readiness::Serving => membership.wait_until_active().await?,
+                Readiness::Starting => membership.activate_without_slots().await?,
             }
+            prober.required_level().await
         };
         let active = tokio::select! {
-            active = activation => active.map_err(Error::from),
+            active = activation => active,
             () = wait_until_set(&mut removed) => Err(Error::Removed(files.dir().to_owned())),
         };
         // The cluster may reject the activation before the prober has detected the removal.
@@ -224,21 +230,34 @@ impl Member {
             Error::Group(membership::Error::Refused(Refusal::NoNode(node))) if node == local_node => Error::Removed(files.dir().to_owned()),
             other => other,
         });
-        if let Err(error) = active {
-            if let (Error::Removed(_), Err(error)) = (&error, files.mark_removed()) {
-                tracing::warn!(%error, "failed to persist this node's removal; it will be checked again");
+        let required_level = match active {
+            Ok(level) => level,
+            Err(error) => {
+                if let (Error::Removed(_), Err(error)) = (&error, files.mark_removed()) {
+                    tracing::warn!(%error, "failed to persist this node's removal; it will be checked again");
+                }
+                tasks.lock().drain(..).for_each(|task| task.abort());
+                membership.stop().await;
+                return Err(error);
             }
-            tasks.lock().drain(..).for_each(|task| task.abort());
-            membership.stop().await;
-            return Err(error);
-        }
+        };
         let renewer = CertificateRenewer { transport: dialler.clone(), membership: membership.clone(), files: files.clone(), lifetime };
         tasks.lock().push(tokio::spawn(renewer.run()));
         let ring = membership.ring();
         let links = membership.quiet_links();
         let new_mesh =
             move |observer| Mesh::with_quiet_links(dialler.clone(), local_node, Lane::Chat, Limits::default(), observer, links.clone());
-        Ok(Self { membership, ring, spec, files, new_mesh: Box::new(new_mesh), tasks, removed, listener: Mutex::new(Some(listener)) })
+        Ok(Self {
+            membership,
+            ring,
+            spec,
+            required_level,
+            files,
+            new_mesh: Box::new(new_mesh),
+            tasks,
+            removed,
+            listener: Mutex::new(Some(listener)),
+        })
     }
 
     /// Waits until the cluster has removed this node, which then receives no more updates.
@@ -248,6 +267,12 @@ impl Member {
     }
     pub fn is_removed(&self) -> bool {
         *self.removed.borrow()
+    }
+
+    /// The feature level that the store must have before this node serves, so that it refuses the members that this node cannot run beside.
+    #[doc(hidden)]
+    pub fn required_level(&self) -> FeatureLevel {
+        self.required_level
     }
 
     pub fn ring(&self) -> Arc<Ring> {
@@ -321,7 +346,7 @@ async fn start_membership<T: Transport>(
 ) -> Result<(Membership, (Spec, MembershipProber<T>)), Error> {
     let mut storage = RaftStorage::open(&config.folder)?;
     let mut spec = Spec { address: config.advertise, zone: config.zone, weight: config.weight, release: config.release, ..Spec::default() };
-    let is_restart = storage.identity().is_some();
+    let is_founding = storage.identity().is_none() && config.join.is_none();
     let identity = match storage.identity() {
         Some(identity) => identity,
         None => match acquire_identity(&*transport, &files, config.join.as_ref(), &config.seeds, &spec, config.certificates_last).await {
@@ -345,10 +370,10 @@ async fn start_membership<T: Transport>(
         membership: membership.clone(),
         files,
         authority: fingerprint(&credentials.authority),
-        seeds: config.seeds,
+        seeds: config.seeds.into_iter().chain(config.join.map(|token| token.address)).collect(),
         address: spec.address.clone(),
     };
-    if is_restart && let Err(error) = membership.before_connecting(prober.refuse_copy()).await {
+    if !is_founding && let Err(error) = membership.before_connecting(prober.check_peers()).await {
         membership.stop().await;
         return Err(error);
     }

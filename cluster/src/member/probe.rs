@@ -1,4 +1,4 @@
-//! Detects removal and changed addresses after a node has lost its quorum, and a copied data directory before a node starts.
+//! Detects removal and changed addresses after a node has lost its quorum, and a copied data directory or an outdated peer when it starts.
 //!
 //! The node asks every known address for its membership status. It uses bootstrap requests, because a removed node's links are rejected and
 //! it would wait for ever. Each response carries the responder's ID, so nodes whose addresses changed find each other again.
@@ -6,15 +6,16 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use schema::level::{Capability, FeatureLevel, OUTDATED_NODE};
 use serde::{Deserialize, Serialize};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::Error;
 use super::files::KeyFiles;
 use super::join::{BootstrapResponse, SEEDS_MAX, resolve};
-use crate::link::{Transport, send_bootstrap_request};
+use super::{Error, Token};
+use crate::link::{TcpTransport, Transport, send_bootstrap_request};
 use crate::membership::Membership;
 use crate::raft::{decode, encode};
 use crate::ring::NodeId;
@@ -43,7 +44,17 @@ pub struct MembershipResponse {
     standing: MembershipStatus,
     /// Whether the responder is connected to a process with the querying node's ID.
     #[serde(default)]
-    is_running: bool,
+    is_running: Option<bool>,
+    /// The responder's release name.
+    #[serde(default)]
+    release: Option<String>,
+}
+
+impl MembershipResponse {
+    /// Release 0.4.0 does not name itself, but it is the first to send `is_running`.
+    fn release(&self) -> &str {
+        self.release.as_deref().unwrap_or(if self.is_running.is_some() { "0.4.0+level.2" } else { "" })
+    }
 }
 
 impl MembershipQuery {
@@ -62,9 +73,23 @@ impl MembershipQuery {
         (self.cluster == identity.cluster).then(|| MembershipResponse {
             us: identity.node,
             standing: status(),
-            is_running: membership.is_connected_to(self.node),
+            is_running: Some(membership.is_connected_to(self.node)),
+            release: Some(membership.release()),
         })
     }
+}
+
+fn outdated_error(node: NodeId) -> Error {
+    std::io::Error::other(format!("{OUTDATED_NODE} (node {})", node.0)).into()
+}
+
+/// Whether the node that issued the token, or another node of its cluster, runs at the token's address.
+#[doc(hidden)]
+pub async fn is_issuer_running(token: &Token) -> std::io::Result<bool> {
+    let transport = TcpTransport::listen(None).await?;
+    // Any response will do, also the refusal that this query gets.
+    let query = MembershipQuery { cluster: 0, node: NodeId(0) }.to_bytes();
+    Ok(send_bootstrap_request(&transport, &token.address, token.authority, query.into()).await.is_ok())
 }
 
 pub struct MembershipProber<T> {
@@ -80,7 +105,7 @@ pub struct MembershipProber<T> {
 
 impl<T: Transport> MembershipProber<T> {
     /// Runs until this node is found to be removed, then persists that and sets `removed`.
-    pub async fn run(self, removed: watch::Sender<bool>) {
+    pub async fn run(self: Arc<Self>, removed: watch::Sender<bool>) {
         let local_node = self.membership.node();
         let (mut state, mut quorum) = (self.membership.watch(), self.membership.watch_quorum());
         loop {
@@ -104,14 +129,22 @@ impl<T: Transport> MembershipProber<T> {
         }
     }
 
-    /// Fails if another process runs with this node's identity. Must be called before this process accepts connections or votes.
-    pub async fn refuse_copy(&self) -> Result<(), Error> {
+    /// Fails if another process runs with this node's identity, or a peer runs an outdated release. Must be called before this process
+    /// accepts connections or votes.
+    pub async fn check_peers(&self) -> Result<(), Error> {
         let deadline = Instant::now() + COPY_TIMEOUT;
         let mut is_running = false;
         loop {
             let mut last_response = None;
-            let round = self.any_response(|response| *last_response.insert(response.is_running));
+            let mut outdated = None;
+            let round = self.any_response(|response| {
+                outdated = self.membership.is_outdated(response.release()).then_some(response.us);
+                outdated.is_some() || *last_response.insert(response.is_running == Some(true))
+            });
             _ = timeout(START_ROUND_TIMEOUT, round).await;
+            if let Some(node) = outdated {
+                return Err(outdated_error(node));
+            }
             // A round without any response changes nothing.
             is_running = last_response.unwrap_or(is_running);
             if !is_running {
@@ -123,6 +156,19 @@ impl<T: Transport> MembershipProber<T> {
                 return Err(std::io::Error::other(why).into());
             }
             sleep(START_RETRY_DELAY).await;
+        }
+    }
+
+    /// Returns the feature level that the store must have before this node serves. Must be called once the node has activated.
+    ///
+    /// A member of an outdated release could return at any time, and only this release's own level makes the store refuse it. That level
+    /// refuses the previous release too, so the call fails unless every running peer has this release.
+    pub async fn required_level(&self) -> Result<FeatureLevel, Error> {
+        let Some(outdated) = self.membership.outdated_member() else { return Ok(Capability::PREVIOUS.level()) };
+        let round = self.any_response(|response| !Capability::CURRENT.is_in(response.release()));
+        match timeout(START_ROUND_TIMEOUT, round).await {
+            Ok(true) => Err(outdated_error(outdated)),
+            Ok(false) | Err(_) => Ok(Capability::CURRENT.level()),
         }
     }
 

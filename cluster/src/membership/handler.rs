@@ -104,14 +104,14 @@ impl Membership {
         if self.is_leader() && self.no_quorum_since().is_some() {
             return Response::Elsewhere(None);
         }
-        // The store normally rejects an outdated node with a clear error. This check catches a node that opened the store just before the
-        // feature level rose. The check cannot be in the state machine, because older releases must compute the same state. It responds
-        // `Stale`, because they cannot decode a new `Refusal` variant.
+        // The store normally rejects an outdated node with a clear error, but not before the feature level has risen.
+        // The check cannot be in the state machine, because older releases must compute the same state. It responds `Stale`, because
+        // they cannot decode a new `Refusal` variant.
         if let Command::Join { spec } | Command::Admit { spec, .. } | Command::Activate { spec, .. } = &command
             && self.is_leader()
-            && spec.feature_level() < self.state().feature_level()
+            && (spec.feature_level() < self.state().feature_level() || self.is_outdated(&spec.release))
         {
-            tracing::warn!(address = spec.address, "refused a node whose release is below the cluster's feature level; upgrade it");
+            tracing::warn!(address = spec.address, release = spec.release, "refused a node whose release is too old; upgrade it");
             return Response::Proposed(Outcome::Refused(Refusal::Stale));
         }
         match self.inner.raft.client_write(command).await {

@@ -49,6 +49,7 @@ use std::time::{Duration, SystemTime};
 use openraft::Raft;
 use parking_lot::Mutex;
 use schema::SlotId;
+use schema::level::Capability;
 use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::task::JoinHandle;
@@ -178,14 +179,11 @@ impl Membership {
     pub fn ring(&self) -> Arc<Ring> {
         let mut state = self.watch();
         let ring = Arc::new(Ring::new(self.node(), state.borrow_and_update().table()));
-        ring.set_older_nodes(state.borrow().older_nodes());
         let weak_ring = Arc::downgrade(&ring);
         tokio::spawn(async move {
             while state.changed().await.is_ok() {
                 let Some(ring) = weak_ring.upgrade() else { return };
-                let state = state.borrow_and_update();
-                ring.set_older_nodes(state.older_nodes());
-                ring.update(state.table());
+                ring.update(state.borrow_and_update().table());
             }
         });
         ring
@@ -294,6 +292,22 @@ impl Membership {
         self.inner.is_abstaining.store(false, Ordering::Relaxed);
         self.addresses().into_keys().for_each(|node| self.inner.mesh.redial_now(node));
         result
+    }
+
+    /// The release name that this node advertises.
+    pub(crate) fn release(&self) -> String {
+        self.inner.spec.lock().release.clone()
+    }
+
+    /// Whether `release` is too old to run beside this node. A node that does not advertise the current release accepts any.
+    pub(crate) fn is_outdated(&self, release: &str) -> bool {
+        Capability::CURRENT.is_in(&self.release()) && !Capability::PREVIOUS.is_in(release)
+    }
+
+    /// A member whose last registered release is too old to run beside this node. It may be stopped.
+    #[doc(hidden)]
+    pub fn outdated_member(&self) -> Option<NodeId> {
+        self.state().nodes.iter().find(|(_, node)| self.is_outdated(&node.spec.release)).map(|(id, _)| *id)
     }
 
     /// Whether a process with that node's ID answers on this node's connection to it.

@@ -60,9 +60,8 @@ fn up_nodes(state: &State) -> impl Iterator<Item = NodeId> {
     state.nodes.iter().filter(|(_, node)| matches!(node.status, Status::Active | Status::Draining)).map(|(id, _)| *id)
 }
 
-/// Nodes of 0.3.0 expect the full pace, so one of them keeps the whole cluster at it.
 fn quiet_learners(state: &State, voters: &BTreeSet<NodeId>) -> BTreeSet<NodeId> {
-    if state.nodes.len() < NODES_MIN || !state.older_nodes().is_empty() {
+    if state.nodes.len() < NODES_MIN {
         return BTreeSet::new();
     }
     up_nodes(state).filter(|node| !voters.contains(node)).collect()

@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU16, Ordering};
 
 use arc_swap::ArcSwap;
 use schema::SlotId;
-use schema::level::FeatureLevel;
+use schema::level::{Capability, FeatureLevel};
 use serde::{Deserialize, Serialize};
 
 use super::{Kind, StaleGrants, slot_of};
@@ -57,21 +57,13 @@ pub struct Ring {
     node: NodeId,
     table: ArcSwap<Table>,
     feature_level: AtomicU16,
-    /// The members that run 0.3.0 or an earlier release, in ascending order.
-    older_nodes: ArcSwap<Vec<NodeId>>,
     /// This node's slots that need a higher grant.
     pub outgrown: StaleGrants,
 }
 
 impl Ring {
     pub fn new(node: NodeId, table: Table) -> Self {
-        Self {
-            node,
-            table: ArcSwap::from_pointee(table),
-            feature_level: FeatureLevel::CURRENT.0.into(),
-            older_nodes: ArcSwap::default(),
-            outgrown: StaleGrants::default(),
-        }
+        Self { node, table: ArcSwap::from_pointee(table), feature_level: FeatureLevel::CURRENT.0.into(), outgrown: StaleGrants::default() }
     }
     /// The level whose formats this node may write.
     pub fn feature_level(&self) -> FeatureLevel {
@@ -81,20 +73,10 @@ impl Ring {
     pub fn set_feature_level(&self, level: FeatureLevel) {
         self.feature_level.store(level.0, Ordering::Release);
     }
-    /// Whether `node` decodes `ExtraMessage` and `ExtraRequest`. This can turn false, because an upgraded node can be rolled back.
+    /// Whether every member has the capability, and the store refuses releases that lack it. Once true, it stays true.
     #[doc(hidden)]
-    pub fn understands_extra(&self, node: NodeId) -> bool {
-        self.older_nodes.load().binary_search(&node).is_err()
-    }
-    /// Whether any member runs 0.3.0 or an earlier release. Members that are down count until they are removed.
-    #[doc(hidden)]
-    pub fn has_older_nodes(&self) -> bool {
-        !self.older_nodes.load().is_empty()
-    }
-    #[doc(hidden)]
-    pub fn set_older_nodes(&self, mut nodes: Vec<NodeId>) {
-        nodes.sort_unstable();
-        self.older_nodes.store(Arc::new(nodes));
+    pub fn supports(&self, capability: Capability) -> bool {
+        self.feature_level() >= capability.level()
     }
     pub fn node(&self) -> NodeId {
         self.node

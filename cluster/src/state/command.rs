@@ -28,11 +28,6 @@ impl Spec {
     pub fn feature_level(&self) -> FeatureLevel {
         FeatureLevel::of_release(&self.release).1
     }
-
-    /// Whether the node runs 0.3.0 or an earlier release. 0.2.0 advertises the version 0.1.0.
-    pub(crate) fn is_older_release(&self) -> bool {
-        matches!(FeatureLevel::of_release(&self.release).0, "0.1.0" | "0.2.0" | "0.3.0")
-    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -131,11 +131,6 @@ impl State {
         self.nodes.values().map(|node| node.spec.feature_level()).min().unwrap_or_default()
     }
 
-    /// The members that run 0.3.0 or an earlier release.
-    pub(crate) fn older_nodes(&self) -> Vec<NodeId> {
-        self.nodes.iter().filter(|(_, node)| node.spec.is_older_release()).map(|(id, _)| *id).collect()
-    }
-
     pub fn slot_count_of(&self, node: NodeId) -> usize {
         self.slots.iter().filter(|slot| slot.owner == node).count()
     }

@@ -9,4 +9,5 @@ mod growth;
 mod lost_contact;
 mod member;
 mod quiet;
+mod releases;
 mod single_node;

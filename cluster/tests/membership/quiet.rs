@@ -52,15 +52,6 @@ async fn idle_learner_sends_little_at_any_size() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn member_of_an_older_release_restores_the_full_pace() {
-    let cluster = quiet_cluster().await;
-    let before = cluster.status("n1").state;
-    cluster.nodes["n1"].propose(Command::Join { spec: Spec { release: "0.3.0".into(), ..spec("old") } }).await.unwrap();
-    assert!(writes_per_second(&cluster, "n7").await >= 30);
-    assert_only_loss(&cluster, &before, NodeId(0));
-}
-
-#[tokio::test(start_paused = true)]
 async fn crashed_learner_loses_its_slots_as_quickly_as_a_voter() {
     for offset_ms in [0, 120, 240] {
         let mut cluster = quiet_cluster().await;

@@ -267,6 +267,12 @@ impl LocalCluster {
         Ok(sum)
     }
 
+    /// Kills the store process and starts it again, without waiting for the nodes.
+    #[doc(hidden)]
+    pub async fn restart_store(&self) -> Result<()> {
+        self.store.lock().await.kill(Duration::ZERO).await
+    }
+
     /// Returns a metric of the store process, by labels.
     pub async fn store_metric(&self, name: &str) -> Result<Vec<(String, f64)>> {
         self.store.lock().await.metric(name).await

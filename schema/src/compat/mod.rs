@@ -2,3 +2,4 @@
 
 #[rustfmt::skip]
 pub mod aliases;
+mod levels;

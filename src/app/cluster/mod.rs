@@ -118,6 +118,11 @@ pub fn add_health_checks(member: &Arc<Member>, health: &Health) {
         true => Err("this node was removed from the cluster; shutting down".into()),
         false => Ok(()),
     });
+    let membership = member.membership().clone();
+    health.note_while("release", move || match membership.outdated_member() {
+        Some(node) => Err(format!("node {} has a release that this one cannot run beside; upgrade or remove it", node.0)),
+        None => Ok(()),
+    });
     health.note_while("group", move || match quorum.membership().no_quorum_since() {
         Some(since) => Err(format!(
             "no quorum since {}: this node keeps serving its slots, but none can move until a majority of voters is reachable",

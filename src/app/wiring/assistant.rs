@@ -10,7 +10,6 @@ use features::commands::Commands;
 use features::moderation::Moderation;
 use features::search::Search;
 use futures_util::FutureExt;
-use schema::level::FeatureLevel;
 use schema::{RoomId, UserId};
 
 use super::context::Wiring;
@@ -42,7 +41,6 @@ pub fn start(cx: &mut Wiring<'_>, search: &Search, moderation: &Moderation, comm
 }
 
 async fn ensure_account(host: Host, auth: Auth, bots: Bots) {
-    host.until_level(FeatureLevel::WORKSPACES).await;
     loop {
         match create_account(&host, &auth, &bots).await {
             Ok(true) => return,

@@ -32,9 +32,7 @@ pub struct Integration {
 
 pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Integration> {
     let registry = Registry::with_issuer(cx.host.clone(), cx.config.jwt.issuer.clone());
-    if cx.host.is_upgraded() {
-        load(&registry).await?;
-    }
+    load(&registry).await?;
     cx.tasks.spawn(registry.clone().run().boxed());
 
     let data = AppData::new(cx.host.clone());

@@ -43,7 +43,7 @@ pub async fn start(cx: &mut Wiring<'_>, files: &Files) -> anyhow::Result<Privacy
     cx.tasks.spawn(Purger { host: host.clone(), room_data: cx.room_data.clone() }.work().boxed());
     cx.tasks.spawn(exports.clone().work().boxed());
     cx.tasks.spawn(Eraser { erasures: erasures.clone(), accounts, personal_data, ledger: ledger.clone() }.work().boxed());
-    if host.is_upgraded() && !ledger.read().await?.is_empty() {
+    if !ledger.read().await?.is_empty() {
         reapply(&ledger, &erasures).await;
     }
     cx.tasks.spawn(ledger.follow(erasures.clone()).boxed());

@@ -128,7 +128,7 @@ pub async fn refuse_base_level(session: &Session, config: &CqlConfig) -> Result<
     session.query_unpaged(conditional_statement(config, &text), (ADDITIVE_FROM as i32,)).await.map_err(to_store_error).map(drop)
 }
 
-async fn read(session: &Session, config: &CqlConfig) -> Result<SchemaState, Error> {
+pub async fn read(session: &Session, config: &CqlConfig) -> Result<SchemaState, Error> {
     Ok(SchemaState::new([read_log(session, config, TABLE).await?, read_log(session, config, ADDITIONS).await?].concat()))
 }
 

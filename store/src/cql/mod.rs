@@ -41,6 +41,7 @@ use std::sync::atomic::AtomicBool;
 use schema::SlotId;
 use schema::future::boxed;
 use schema::record::Table;
+use scylla::client::session::Session;
 
 pub use self::connect::CqlConfig;
 pub use self::deep::{CheckResult, verify_deep};
@@ -97,21 +98,36 @@ impl Cql {
     pub async fn open(config: &CqlConfig) -> Result<Self, Error> {
         boxed(async move {
             let session = connect::connect(config).await?;
-            let upgraded = AtomicBool::new(migrate::ensure_current(&session, config).await?);
-            let core: Vec<Table> = Table::ALL.iter().copied().filter(|table| *table <= Table::Removals).collect();
-            let statements = Statements::prepare(&session, config, &core).await?;
-            let findings = inspect::findings(&session, &config.keyspace).await;
-            let metrics = Metrics::new();
-            let gate = Gate::new(metrics.clone());
-            let (positions, oldest, backup_lock, last_survey) = Default::default();
-            let config = config.clone();
-            let link = Link::start(session, config.clone());
-            let mut cql =
-                Self { link, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings };
+            let is_upgraded = migrate::ensure_current(&session, config).await?;
+            let mut cql = Self::with_session(session, config, is_upgraded).await?;
             cql.grant = take_grant(&cql, 0).await?;
             Ok(cql)
         })
         .await
+    }
+
+    /// Opens a keyspace of an earlier release for reading its first tables. Returns `None` if the keyspace is new or needs no migration.
+    #[doc(hidden)]
+    pub async fn open_unmigrated(config: &CqlConfig) -> Result<Option<Self>, Error> {
+        let session = connect::connect(config).await?;
+        let missing = migrate::read(&session, config).await?.missing;
+        if missing.is_empty() || schema::cql::MIGRATIONS.iter().any(|migration| missing.contains(&migration.name)) {
+            return Ok(None);
+        }
+        Self::with_session(session, config, false).await.map(Some)
+    }
+
+    async fn with_session(session: Session, config: &CqlConfig, is_upgraded: bool) -> Result<Self, Error> {
+        let core: Vec<Table> = Table::ALL.iter().copied().filter(|table| *table <= Table::Removals).collect();
+        let statements = Statements::prepare(&session, config, &core).await?;
+        let findings = inspect::findings(&session, &config.keyspace).await;
+        let metrics = Metrics::new();
+        let gate = Gate::new(metrics.clone());
+        let (positions, oldest, backup_lock, last_survey) = Default::default();
+        let config = config.clone();
+        let link = Link::start(session, config.clone());
+        let upgraded = AtomicBool::new(is_upgraded);
+        Ok(Self { link, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings })
     }
 
     /// Returns an error message if no database node is connected or answers. It sends no query, so a health probe may call it often.

@@ -18,12 +18,12 @@ use super::disk::Space;
 use super::journals::{Journals, Moment};
 use super::layout;
 use super::lock::Lock;
-use super::open::{FORMAT_COUNTER, Tables, create_folder, storage_error, unusable};
+use super::open::{FORMAT_COUNTER, LOG_FORMAT, Tables, create_folder, storage_error, unusable};
 use crate::Error;
 use crate::clock::now_ms;
 
-/// All formats have the same layout. Format 2 adds the tables and events of feature level 1, and format 3 those of level 2.
-const FORMAT: u64 = 3;
+/// All formats have the same layout. Each feature level has its own, so that a release refuses a backup whose rows it would misread.
+const FORMAT: u64 = 1 + schema::level::FeatureLevel::CURRENT.0 as u64;
 const MANIFEST: &str = "manifest";
 pub const PARTS: [&str; 2] = ["journal", "records"];
 /// A marker file that exists during a restore and is removed last. The store refuses to open while it exists.
@@ -46,9 +46,9 @@ pub fn backup(tables: &Tables, journals: &Journals, to: &Path, space: &Space) ->
         let moment = journals.moment()?;
         let reading = |error| storage_error("reading for the backup", error);
         let rows_of = |keyspace: &Keyspace| moment.snapshot.iter(keyspace).map(move |row| row.into_inner().map_err(reading));
-        // Restored data has no journal log, so it has the backup's format and not the store's.
+        // Restored data has no journal log, so it has the last format without one.
         let format_key = layout::counter_key(FORMAT_COUNTER);
-        let format_row = (format_key.clone(), layout::encode_number(&format_key, FORMAT));
+        let format_row = (format_key.clone(), layout::encode_number(&format_key, LOG_FORMAT - 1));
         let is_replaced = |key: &[u8]| key == format_key.as_slice() || Moment::supersedes(key);
         let stored = rows_of(&tables.journal).filter(|row| !row.as_ref().is_ok_and(|(key, _)| is_replaced(key)));
         let added = moment.journal_rows().chain([Ok(format_row)]).map(|row| row.map(|(key, value)| (key.into(), value.into())));

@@ -45,6 +45,7 @@ pub use backup_rows::{backup_partitions, verify_backup, visit_backup_rows};
 pub use config::{EmbeddedConfig, OnFatal};
 pub use disk::{FreeBytes, free_bytes};
 pub use lock::Lock;
+pub(crate) use open::needs_conversion;
 #[doc(hidden)]
 pub use repair::{Repair, repair};
 pub use scan::{FileMatches, Matches, scan_words};

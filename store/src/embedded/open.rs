@@ -6,19 +6,22 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, OwnedWriteBatch, PersistMode};
-use schema::record::LastGrant;
-use schema::wire::from_msgpack;
+use schema::level::FeatureLevel;
+use schema::record::{Key, LastGrant, Record, StoredLevel};
 
 use super::commit::Committer;
 use super::journals::{self, Journals};
-use super::log::Log;
+use super::log::{self, Log};
 use super::mark::{Mark, Marked};
 use super::{EmbeddedConfig, layout, scrub, wal};
 use crate::Error;
 use crate::encryption::keyring::MasterKey;
 
-/// Rises when bytes written by this code cannot be read by older code. Format 4 adds the journal log, which older code would ignore.
-const FORMAT: u64 = 4;
+/// The newest format. From 5 on, a format belongs to a feature level and is stored with it, so the previous release opens the data until
+/// the level rises.
+const FORMAT: u64 = format_of(FeatureLevel::CURRENT);
+/// The format that added the journal log. Opening converts older data to it.
+pub const LOG_FORMAT: u64 = 4;
 /// The counter that holds the format.
 pub const FORMAT_COUNTER: &str = "format";
 
@@ -33,6 +36,16 @@ pub struct Opened {
     pub tables: Tables,
     pub journals: Arc<Journals>,
     pub grant: u64,
+}
+
+/// The format of an opened store at this feature level.
+pub const fn format_of(level: FeatureLevel) -> u64 {
+    LOG_FORMAT + (level.0 as u64).saturating_sub(2)
+}
+
+/// Whether the store in `folder` has no journal log, which opening would add. That also holds for restored data.
+pub fn needs_conversion(folder: &Path) -> bool {
+    database_folder(folder).exists() && !folder.join(log::FOLDER).exists()
 }
 
 pub fn unusable(text: String) -> Error {
@@ -151,8 +164,8 @@ pub fn open_tables(folder: &Path, config: &EmbeddedConfig, marked: Marked) -> Re
             folder.display()
         )));
     }
-    // New and restored data has neither a mark nor this format before its first start.
-    Ok((tables, Marked { is_absent: marked.is_absent && format == FORMAT, ..marked }))
+    // New and restored data has neither a mark nor a log before its first start.
+    Ok((tables, Marked { is_absent: marked.is_absent && format >= LOG_FORMAT, ..marked }))
 }
 
 pub fn open(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>) -> Result<Opened, Error> {
@@ -160,10 +173,13 @@ pub fn open(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>) 
     wal::check(&database_folder(folder), marked.tables)?;
     let (tables, marked) = open_tables(folder, config, marked)?;
     let loaded = journals::load(folder, &tables, marked, master)?;
-    let grant = tables.counter("starts")?.max(loaded.highest_epoch() >> 16).max(last_remote_grant(&tables)?) + 1;
+    // Nodes allocate grants too, while a store process serves this data.
+    let remote_grant = read_row::<LastGrant>(&tables, &LastGrant::key_of())?.map_or(0, |last| last.grant);
+    let grant = tables.counter("starts")?.max(loaded.highest_epoch() >> 16).max(remote_grant) + 1;
+    let level = read_row::<StoredLevel>(&tables, &StoredLevel::key_of())?.map_or(FeatureLevel::BASE, |stored| stored.level);
     let group = tables.counter("group")? + 1;
     let mut batch = tables.db.batch().durability(Some(PersistMode::SyncAll));
-    for (name, number) in [(FORMAT_COUNTER, FORMAT), ("starts", grant), ("group", group)] {
+    for (name, number) in [(FORMAT_COUNTER, format_of(level)), ("starts", grant), ("group", group)] {
         tables.set_counter(&mut batch, name, number);
     }
     batch.commit().map_err(|error| storage_error("updating the start counter", error))?;
@@ -173,13 +189,13 @@ pub fn open(folder: &Path, config: &EmbeddedConfig, master: Option<&MasterKey>) 
     Ok(Opened { journals: Arc::new(Journals::new(tables.clone(), loaded, log, committer)), tables, grant })
 }
 
-/// Returns the last grant that a node allocated while a store process served this data.
-fn last_remote_grant(tables: &Tables) -> Result<u64, Error> {
-    let key = layout::record_key(&LastGrant::key_of());
-    let row = tables.records.get(&key).map_err(|error| storage_error("reading the last grant", error))?;
+/// Reads a row that is never encrypted.
+fn read_row<R: Record>(tables: &Tables, key: &Key) -> Result<Option<R>, Error> {
+    let key = layout::record_key(key);
+    let row = tables.records.get(&key).map_err(|error| storage_error(&layout::record_name(&key), error))?;
     let value = row.map(|row| layout::decode_cell(&key, &row)).transpose()?.and_then(|cell| cell.value);
     let damaged = |error| Error::Corrupt(format!("cannot read {}: {error}", layout::record_name(&key)));
-    value.map_or(Ok(0), |value| from_msgpack::<LastGrant>(&value).map(|last| last.grant).map_err(damaged))
+    value.map(|value| R::decode_row(&value).map_err(damaged)).transpose()
 }
 
 /// Half of the files that a node withholds from its clients.

@@ -10,12 +10,12 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use fjall::PersistMode;
-use schema::record::Table;
+use schema::record::{Record, StoredLevel, Table};
 
 use super::commit::{Batch, Committed};
 use super::disk::{Disk, SpaceStatus};
 use super::journals::{Journals, State};
-use super::open::{Tables, storage_error};
+use super::open::{FORMAT_COUNTER, Tables, format_of, storage_error};
 use super::queue::{Job, Queue};
 use super::replies::{self, Completion};
 use super::rows::RowWriter;
@@ -24,7 +24,7 @@ use super::{OnFatal, log};
 use crate::clock::now_ms;
 use crate::metrics::Metrics;
 use crate::op::{Done, Op};
-use crate::{Appended, Error};
+use crate::{Appended, Error, Put};
 
 pub struct Writer {
     tables: Tables,
@@ -207,7 +207,17 @@ impl Writer {
                 journals.trim(batch, slot, upto, *now_ms);
                 Ok(Done::Written)
             }
-            Op::Put { key, value, expect } => rows.put(batch, &key, &value, expect).map(Done::Put),
+            Op::Put { key, value, expect } => {
+                let put = rows.put(batch, &key, &value, expect)?;
+                if matches!(put, Put::Done { .. })
+                    && key.table == StoredLevel::TABLE
+                    && key == StoredLevel::key_of()
+                    && let Ok(StoredLevel { level }) = StoredLevel::decode_row(&value)
+                {
+                    self.tables.set_counter(&mut batch.rows, FORMAT_COUNTER, format_of(level));
+                }
+                Ok(Done::Put(put))
+            }
             Op::PutMany(writes) => writes.iter().try_for_each(|write| rows.put_stamped(batch, write)).map(|()| Done::Written),
             Op::PutMax { key, value, stamp } => rows.put_max(batch, &key, &value, stamp).map(|()| Done::Written),
             Op::Delete(key) => rows.delete(batch, &key).map(|()| Done::Written),

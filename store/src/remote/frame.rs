@@ -3,6 +3,7 @@
 
 use bytes::Bytes;
 use schema::SlotId;
+use schema::level::Capability;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -15,7 +16,7 @@ pub struct VersionRange {
 
 impl VersionRange {
     /// The version is one more than the feature level, because each level can add tables.
-    pub const SUPPORTED: Self = Self { oldest: 1, newest: 1 + schema::level::FeatureLevel::CURRENT.0 };
+    pub const SUPPORTED: Self = Self { oldest: 1 + Capability::PREVIOUS.level().0, newest: 1 + Capability::CURRENT.level().0 };
 
     /// Returns the newest common version, or `None` if the ranges do not overlap.
     pub fn negotiate(self, other: Self) -> Option<u16> {

@@ -78,11 +78,12 @@ pub async fn server_handshake(
     };
     let mut supported = VersionRange::SUPPORTED;
     if speaks.newest < supported.newest {
-        supported.oldest += level::read(records).await.map_err(io::Error::other)?.0;
+        let level = level::read(records).await.map_err(io::Error::other)?;
+        supported.oldest = supported.oldest.max(1 + level.0);
     }
     let Some(version) = supported.negotiate(speaks) else {
         write_frame(stream, &Frame::Refused { why: Refusal::Version }).await?;
-        return Err(HandshakeError::Refused("unsupported protocol version"));
+        return Err(HandshakeError::Refused("the node's release is too old or too new for this store"));
     };
     let nonces = Nonces { node: node_nonce, store: nonce()? };
     if nonces.node.len() != NONCE_BYTES {
@@ -112,7 +113,7 @@ pub async fn write_frame(stream: &mut impl Stream, frame: &Frame) -> io::Result<
     stream.flush().await
 }
 
-async fn read_frame(stream: &mut impl Stream, decoder: &mut Decoder) -> io::Result<Frame> {
+pub async fn read_frame(stream: &mut impl Stream, decoder: &mut Decoder) -> io::Result<Frame> {
     let mut bytes = [0; 1024];
     loop {
         if let Some(frame) = decoder.frame().map_err(io::Error::other)? {

@@ -46,3 +46,5 @@ pub use self::server::check;
 pub use self::server::{Server, ServerConfig};
 pub use self::tls::{Acceptor, is_loopback};
 pub use crate::compat::aliases::remote::*;
+#[doc(hidden)]
+pub use crate::compat::outdated_nodes::refuse_outdated_nodes;

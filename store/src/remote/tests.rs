@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use schema::SlotId;
+use schema::level::{Capability, OUTDATED_NODE};
 use schema::limits::BLOCK_BYTES_MAX;
 use schema::record::Table;
 use tokio::io::AsyncReadExt;
@@ -83,7 +84,7 @@ async fn a_client_without_the_secret_is_rejected() {
 }
 
 #[tokio::test]
-async fn an_older_node_connects_until_the_feature_level_rises() {
+async fn only_the_previous_release_connects_and_only_until_the_feature_level_rises() {
     let store = Arc::<crate::SimStore>::default();
     let server = serve(store.clone(), |_| {}).await;
     let hello = async |newest| {
@@ -91,12 +92,29 @@ async fn an_older_node_connects_until_the_feature_level_rises() {
         raw.send(Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await;
         raw.receive().await
     };
-    assert!(matches!(hello(1).await, Some(Frame::Challenge { version: 1, .. })));
-    crate::level::raise(&*store, schema::level::FeatureLevel::WORKSPACES).await.unwrap();
-    assert_eq!(hello(1).await, Some(Frame::Refused { why: Refusal::Version }));
-    assert!(matches!(hello(2).await, Some(Frame::Challenge { version: 2, .. })));
-    crate::level::raise(&*store, schema::level::FeatureLevel::OPEN_ROOMS).await.unwrap();
-    assert_eq!(hello(2).await, Some(Frame::Refused { why: Refusal::Version }));
+    let refused = Some(Frame::Refused { why: Refusal::Version });
+    assert_eq!([hello(1).await, hello(2).await], [refused.clone(), refused.clone()]);
+    crate::level::raise(&*store, Capability::PREVIOUS.level()).await.unwrap();
+    assert!(matches!(hello(3).await, Some(Frame::Challenge { version: 3, .. })));
+    crate::level::raise(&*store, Capability::CURRENT.level()).await.unwrap();
+    assert_eq!(hello(3).await, refused);
+}
+
+#[tokio::test]
+async fn old_data_is_not_converted_while_an_outdated_node_connects() {
+    let folder = tempfile::tempdir().unwrap();
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let check = async |newest| {
+        let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        write_frame(&mut stream, &Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await.unwrap();
+        super::refuse_outdated_nodes(folder.path(), &listener, &super::Acceptor::default()).await
+    };
+    // A database without a journal log, as release 0.2.0 left it.
+    std::fs::create_dir(folder.path().join("db")).unwrap();
+    assert_eq!(check(2).await, Err(crate::Error::Unusable(OUTDATED_NODE.into())));
+    assert_eq!(check(4).await, Ok(()));
+    std::fs::create_dir(folder.path().join("journal")).unwrap();
+    assert_eq!(check(2).await, Ok(()));
 }
 
 #[tokio::test]

@@ -8,6 +8,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures_util::FutureExt;
 use schema::SlotId;
+use schema::level::Capability;
 use schema::record::{Key, Record, Table, Watermark};
 use store::{Append, Appended, Embedded, EmbeddedConfig, Error, Expect, Fenced, Journal, Put, Range, Records, RecordsExt, Write};
 use uuid::Uuid;
@@ -233,9 +234,10 @@ async fn an_unacknowledged_torn_tail_is_truncated() {
 
 const FORMAT_KEY: &[u8] = b"\0format";
 /// Each feature level raises both formats, so that the previous release refuses the data.
-const BACKUP_FORMAT: u64 = 1 + schema::level::FeatureLevel::CURRENT.0 as u64;
+const BACKUP_FORMAT: u64 = 1 + Capability::CURRENT.level().0 as u64;
 /// The journal log took a number of its own.
 const STORE_FORMAT: u64 = BACKUP_FORMAT + 1;
+const LOG_FORMAT: u64 = 4;
 
 fn format_value(format: u64) -> Vec<u8> {
     let crc = crc32c::crc32c_append(crc32c::crc32c(FORMAT_KEY), &format.to_be_bytes());
@@ -249,11 +251,25 @@ fn assert_format(folder: &Path, format: u64) {
 #[tokio::test]
 async fn data_of_an_older_format_opens_and_is_marked_as_current() {
     let folder = tempfile::tempdir().unwrap();
-    fill(&open(folder.path()).unwrap(), 2).await;
+    let store = open(folder.path()).unwrap();
+    fill(&store, 2).await;
+    store::level::raise(&store, Capability::CURRENT.level()).await.unwrap();
+    drop(store);
     for older in 1..STORE_FORMAT {
         tamper(folder.path(), "journal", |journal| journal.insert(FORMAT_KEY, format_value(older)).unwrap());
         assert_eq!(open(folder.path()).unwrap().read(SLOT, 1, 10).await.unwrap().len(), 2);
         assert_format(folder.path(), STORE_FORMAT);
+    }
+}
+
+#[tokio::test]
+async fn the_previous_release_keeps_its_format_until_the_feature_level_rises() {
+    let folder = tempfile::tempdir().unwrap();
+    for (capability, format) in [(Capability::PREVIOUS, STORE_FORMAT - 1), (Capability::CURRENT, STORE_FORMAT)] {
+        store::level::raise(&open(folder.path()).unwrap(), capability.level()).await.unwrap();
+        assert_format(folder.path(), format);
+        drop(open(folder.path()).unwrap());
+        assert_format(folder.path(), format);
     }
 }
 
@@ -271,7 +287,7 @@ async fn a_backup_restores_unless_its_format_is_newer() {
         assert_eq!(restored.is_ok(), format <= BACKUP_FORMAT, "format {format}: {restored:?}");
     }
     // Every version that accepts the backup must also open the restored data.
-    assert_format(&folder.path().join(BACKUP_FORMAT.to_string()), BACKUP_FORMAT);
+    assert_format(&folder.path().join(BACKUP_FORMAT.to_string()), LOG_FORMAT - 1);
 }
 
 #[tokio::test]

@@ -1,0 +1,87 @@
+//! A node runs beside the previous release only, and an older cluster upgrades with all nodes stopped.
+
+use cluster::Status;
+use cluster::link::SimNet;
+use cluster::member::{Config, Error, Token};
+use schema::level::{Capability, OUTDATED_NODE};
+use tempfile::TempDir;
+
+use super::fixture::temp_dir;
+use super::member::{TestNode, config, start_at_with, wait_for_state};
+
+const OUTDATED: &str = "0.3.0+level.2";
+const PREVIOUS: &str = "0.4.0+level.2";
+const CURRENT: &str = "0.5.0+level.3";
+
+struct Machines {
+    net: SimNet,
+    dirs: [TempDir; 4],
+}
+
+impl Machines {
+    /// Starts a cluster of three.
+    async fn with_cluster(releases: [&str; 3]) -> (Self, Vec<TestNode>) {
+        let machines = Self { net: SimNet::default(), dirs: std::array::from_fn(|_| temp_dir()) };
+        let mut nodes = vec![machines.start(0, releases[0], None).await.unwrap()];
+        for index in [1, 2] {
+            let token = nodes[0].member.create_token().await.unwrap();
+            nodes.push(machines.start(index, releases[index], Some(token)).await.unwrap());
+        }
+        for node in &nodes {
+            wait_for_state(node, |state| state.nodes.values().filter(|node| node.status == Status::Active).count() == 3).await;
+            while node.member.membership().status().voters.len() < 3 {
+                tokio::time::sleep(std::time::Duration::from_millis(10)).await; // poll
+            }
+        }
+        (machines, nodes)
+    }
+
+    async fn start(&self, index: usize, release: &str, join: Option<Token>) -> Result<TestNode, Error> {
+        let config = Config { release: release.into(), ..config(self.dirs[index].path(), join) };
+        start_at_with(&self.net, ["n1", "n2", "n3", "n4"][index], config).await
+    }
+}
+
+async fn stop(node: Option<TestNode>) {
+    node.unwrap().member.stop().await;
+}
+
+fn assert_refused(started: Result<TestNode, Error>) {
+    let error = started.err().expect("the node must not start").to_string();
+    assert!(error.starts_with(OUTDATED_NODE), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_starts_beside_the_previous_release_and_keeps_its_level() {
+    let (machines, mut nodes) = Machines::with_cluster([PREVIOUS; 3]).await;
+    stop(nodes.pop()).await;
+    let upgraded = machines.start(2, CURRENT, None).await.unwrap();
+    assert_eq!(upgraded.member.required_level(), Capability::PREVIOUS.level());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_node_neither_restarts_nor_joins_beside_an_outdated_release() {
+    let (machines, mut nodes) = Machines::with_cluster([OUTDATED; 3]).await;
+    stop(nodes.pop()).await;
+    assert_refused(machines.start(2, CURRENT, None).await);
+    let token = nodes[0].member.create_token().await.unwrap();
+    assert_refused(machines.start(3, CURRENT, Some(token)).await);
+    assert!(
+        nodes[0].member.membership().state().nodes.values().all(|node| node.spec.release == OUTDATED || node.status == Status::Joining)
+    );
+    machines.start(2, PREVIOUS, None).await.expect("the refusal left the directory usable");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stopped_outdated_member_blocks_a_rolling_upgrade_but_not_one_with_all_nodes_stopped() {
+    let (machines, mut nodes) = Machines::with_cluster([PREVIOUS, PREVIOUS, OUTDATED]).await;
+    stop(nodes.pop()).await;
+    stop(nodes.pop()).await;
+    assert_refused(machines.start(1, CURRENT, None).await);
+    stop(nodes.pop()).await;
+    let upgraded = tokio::try_join!(machines.start(0, CURRENT, None), machines.start(1, CURRENT, None)).unwrap();
+    for node in [&upgraded.0, &upgraded.1] {
+        assert_eq!(node.member.required_level(), Capability::CURRENT.level(), "the store must refuse the third member");
+    }
+    assert!(machines.start(2, OUTDATED, None).await.is_err(), "the leader refuses it too");
+}
