@@ -240,7 +240,7 @@ plain! {
     }
     /// Confirm that this device has received every event up to `seq`. No response.
     Delivered { room: RoomId, seq: u64 }
-    /// Sync a draft to your other devices. Empty text clears it.
+    /// Sync a draft to your other devices. Empty text clears it. The `rpc` service `draft` is its conditional form.
     Draft { id: u32, room: RoomId, text: String }
     /// Report typing, at most every 3 s. No response.
     Typing { room: RoomId, on: bool }

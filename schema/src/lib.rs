@@ -9,6 +9,8 @@ pub mod code;
 mod compat;
 pub mod content;
 pub mod cql;
+#[doc(hidden)]
+pub mod draft;
 pub mod emoji;
 pub mod event;
 pub mod fate;

@@ -150,6 +150,7 @@ impl Dispatcher {
             WorkerEvent::Event { connection, user, format, event } => match event {
                 ClientEvent::History(e) => self.handle_history(connection, user, format, e),
                 ClientEvent::StateHash(e) => self.handle_state_hash(connection, user, e),
+                ClientEvent::Rpc(e) if e.service == schema::draft::SERVICE => self.node.replace_draft(user, connection, e),
                 ClientEvent::Rpc(e) => self.handle_rpc(connection, user, e),
                 ClientEvent::Messages(e) => self.handle_messages(connection, user, e),
                 // The worker has applied it. Only the counts that answer it are dropped.

@@ -1,8 +1,10 @@
 //! Client events that are not room requests: read markers, drafts, presence, typing and signals.
 
 use schema::client::{self, Signal};
+use schema::draft::{Precondition, ReplaceDraft};
 use schema::peer::{PeerMessage, ReadMarker};
 use schema::server::{Done, Refusal};
+use schema::wire::{Format, to_msgpack};
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId, limits};
 
 use super::Node;
@@ -31,6 +33,25 @@ impl Node {
 
     /// Handles a client event other than a room request or a page request. An event with an ID gets its response through its I/O worker.
     pub fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent) {
+        self.route_client_event(user, connection, event, None);
+    }
+
+    /// Handles a request to the `rpc` service `draft`: a `draft` event with a precondition.
+    #[doc(hidden)]
+    pub fn replace_draft(&self, user: UserId, connection: ConnectionId, request: client::Rpc) {
+        let client::Rpc { id, room, data, .. } = request;
+        match Format::Json.decode(data.as_bytes()) {
+            Ok(ReplaceDraft { text, replaces }) => {
+                self.route_client_event(user, connection, ClientEvent::Draft(client::Draft { id, room, text }), Some(replaces));
+            }
+            Err(error) => {
+                let refusal = Refusal { message: error.0, ..Refusal::new(id, ErrorCode::BadRequest) };
+                self.services.subscribers.send(connection, ServerEvent::Error(refusal));
+            }
+        }
+    }
+
+    fn route_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent, precondition: Option<Precondition>) {
         let mut is_beyond_head = false;
         let event = match event {
             ClientEvent::Read(e) => match self.check_marker(e.room, e.seq, e.ordinal) {
@@ -66,7 +87,7 @@ impl Node {
             event => event,
         };
         match self.services.router.session_owner(user) {
-            None => self.services.sessions.handle_client_event(user, connection, event, is_beyond_head),
+            None => self.services.sessions.handle_client_event(user, connection, event, is_beyond_head, precondition),
             Some(owner) => {
                 let marker = match &event {
                     ClientEvent::Read(e) if !is_beyond_head => {
@@ -79,8 +100,12 @@ impl Node {
                 if let Some((room, marker)) = marker.filter(|(room, _)| self.services.subscribers.audience(*room) > 0) {
                     self.services.peers.record_marker(user, room, marker);
                 }
-                let (id, message) = (session_request_id(&event), PeerMessage::Said { user, connection, event, beyond: is_beyond_head });
-                self.services.delivery.forward_to_session_owner(owner, id.map(|id| (connection, id)), &message);
+                let id = session_request_id(&event);
+                let message = match precondition {
+                    Some(precondition) => precondition.encode_for_peer(user, connection, &event),
+                    None => to_msgpack(&PeerMessage::Said { user, connection, event, beyond: is_beyond_head }),
+                };
+                self.services.delivery.forward_to_session_owner(owner, id.map(|id| (connection, id)), message);
             }
         }
     }

@@ -3,6 +3,8 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
+use schema::ClientEvent;
+use schema::draft::Precondition;
 use schema::peer::{PeerMessage, PeerRequest, PeerResponse, UserChange};
 use schema::refusal::RequestError;
 use schema::wire::{DecodeError, from_msgpack, to_msgpack};
@@ -33,6 +35,10 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
                 ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
             }
             Ok(message @ PeerMessage::Marked { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
+            Ok(PeerMessage::Said { user, connection, event: event @ ClientEvent::Draft(_), beyond }) => {
+                let connection = ctx.peers.local_connection_id(frame.from.node, connection);
+                ctx.sessions.handle_client_event(user, connection, event, beyond, Precondition::from_peer(&frame.body));
+            }
             Ok(message) => match RequestError::from_peer(&message, &frame.body) {
                 Some((token, error)) => {
                     if let Some(responder) = ctx.rooms.forwards.complete(token) {

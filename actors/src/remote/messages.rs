@@ -69,7 +69,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             ctx.sessions.handle_notification(user, room, seq, change);
         }
         PeerMessage::Said { user, connection, event, beyond } => {
-            ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, beyond);
+            ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, beyond, None);
         }
         // Dropped, because nodes with different tables would bounce it between them.
         PeerMessage::Marked { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}

@@ -163,7 +163,11 @@ impl Actor for SessionActor {
             // The new owner would never learn of this change. Dropping the message responds `unavailable`, and the client retries there.
             SessionMessage::Said { owed: Some(_), .. } if state.moved_during_load || state.is_new_owner_unreachable() => {}
             SessionMessage::Said { input, owed } => {
-                state.step(input).await;
+                let precondition = owed.as_ref().and_then(PendingResponse::precondition);
+                match precondition.and_then(|precondition| state.core().draft_conflict(&input, precondition)) {
+                    Some((connection, events)) => events.into_iter().for_each(|event| state.ctx.subscribers.send(connection, event)),
+                    None => state.step(input).await,
+                }
                 owed.into_iter().for_each(PendingResponse::complete);
             }
             SessionMessage::Save { answer } => {

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
 use schema::client::Status;
+use schema::draft::Precondition;
 use schema::peer::SessionSnapshot;
 use schema::server::{Done, Draft, Notify, Read, ReadMark, Refusal};
 use schema::{ConnectionId, ErrorCode, Role, RoomId, ServerEvent, UserId, limits};
@@ -19,6 +20,8 @@ use crate::error::Refused;
 pub use crate::compat::aliases::session_core::*;
 
 pub const BEYOND_HEAD: Refused = Refused { code: ErrorCode::BadRequest, why: "fields `seq`, `ordinal`: must not exceed the room's head" };
+
+const DRAFT_CHANGED: Refused = Refused { code: ErrorCode::IdConflict, why: "field `replaces`: the draft has changed; merge it and retry" };
 
 /// The state that a session starts with, from the store and the node.
 #[derive(Debug, Default)]
@@ -205,6 +208,18 @@ impl Core {
     pub fn is_idle(&self, elapsed_ms: u64) -> bool {
         let settled = self.presence.connections > 0 || self.presence.status(elapsed_ms, self.offline_after_ms) == Status::Offline;
         settled && !self.rooms.is_dirty()
+    }
+
+    /// The response to a draft that must not be handled because its precondition fails. It begins with the current draft, whose broadcast
+    /// the connection may have missed.
+    pub(super) fn draft_conflict(&self, input: &Input, precondition: &Precondition) -> Option<(ConnectionId, Vec<ServerEvent>)> {
+        let Input::Draft { connection, id, room, text } = input else { return None };
+        let current = self.room(*room)?.draft;
+        if precondition.allows(&current, text) {
+            return None;
+        }
+        let draft = ServerEvent::Draft(Draft { room: *room, text: current });
+        Some((*connection, vec![draft, ServerEvent::Error(DRAFT_CHANGED.refusal(*id))]))
     }
 
     pub fn handle(&mut self, input: Input, elapsed_ms: u64, effects: &mut Vec<Effect>) {

@@ -3,27 +3,39 @@
 use std::sync::Arc;
 
 use schema::ConnectionId;
+use schema::draft::Precondition;
 
 pub use crate::compat::aliases::session_pending_response::*;
 use crate::delivery::subscribers::Subscribers;
 pub use crate::delivery::unavailable;
 
 /// Responds `unavailable` if dropped before completion, as when the session moves. The request is safe to retry.
-pub struct PendingResponse(Option<(ConnectionId, u32, Arc<Subscribers>)>);
+pub struct PendingResponse {
+    requester: Option<(ConnectionId, u32, Arc<Subscribers>)>,
+    /// That of a conditional draft write. `Input` and `SessionMessage` are released, so they cannot carry it.
+    precondition: Option<Precondition>,
+}
 
 impl PendingResponse {
     pub fn new(connection: ConnectionId, id: u32, subscribers: Arc<Subscribers>) -> Self {
-        Self(Some((connection, id, subscribers)))
+        Self { requester: Some((connection, id, subscribers)), precondition: None }
+    }
+    pub(super) fn with_precondition(mut self, precondition: Option<Precondition>) -> Self {
+        self.precondition = precondition;
+        self
+    }
+    pub(super) fn precondition(&self) -> Option<&Precondition> {
+        self.precondition.as_ref()
     }
     /// Records that the session has responded.
     pub fn complete(mut self) {
-        self.0 = None;
+        self.requester = None;
     }
 }
 
 impl Drop for PendingResponse {
     fn drop(&mut self) {
-        if let Some((connection, id, subscribers)) = self.0.take() {
+        if let Some((connection, id, subscribers)) = self.requester.take() {
             subscribers.send(connection, unavailable(id));
         }
     }

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use cluster::Ring;
+use schema::draft::Precondition;
 use schema::peer::{PeerMessage, ReadMarker, SessionRoom, UserChange};
 use schema::{ClientEvent, ConnectionId, ErrorCode, Event, RoomId, UserId};
 use tokio::sync::oneshot;
@@ -78,10 +79,18 @@ impl Sessions {
         }
     }
     /// Passes an event from a local or remote connection to a local session.
-    pub(crate) fn handle_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent, is_beyond_head: bool) {
+    pub(crate) fn handle_client_event(
+        &self,
+        user: UserId,
+        connection: ConnectionId,
+        event: ClientEvent,
+        is_beyond_head: bool,
+        precondition: Option<Precondition>,
+    ) {
         match to_input(connection, event, is_beyond_head) {
             Some(input) => {
                 let owed = input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
+                let owed = owed.map(|owed| owed.with_precondition(precondition));
                 self.send_to_session(user, SessionMessage::Said { input, owed });
             }
             None => metrics().unknown_peer_messages.increment(1),

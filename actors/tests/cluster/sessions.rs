@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
-use schema::client::{Draft, Presence, Read, Status, Typing, Watch};
-use schema::{ClientEvent, ServerEvent};
+use schema::client::{Draft, Presence, Read, Rpc, Status, Typing, Watch};
+use schema::{ClientEvent, ErrorCode, ServerEvent, draft};
 
 use crate::support::{TestCluster, connection_id, header, user};
 
@@ -31,6 +31,27 @@ async fn marker_and_draft_reach_a_device_on_another_node() {
         .wait_for_event(2, |event| if let ServerEvent::Draft(draft) = event { Some(draft.text.clone()) } else { None })
         .await;
     assert_eq!(draft, "half a");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn conditional_draft_write_is_refused_if_stale_on_every_node() {
+    let cluster = TestCluster::new(2).await;
+    let user = cluster.user_owned_by(2);
+    let room = cluster.create_group(1, 1, user, &[]).await;
+    cluster.node(1).attach(user, 1, Vec::new()).await;
+    cluster.node(2).attach(user, 1, Vec::new()).await;
+    let conflict = Some(ErrorCode::IdConflict);
+    let writes = [(1, "", "a", None), (2, "", "b", conflict), (2, "a", "ab", None), (1, "a", "ac", conflict), (1, "ab", "", None)];
+    for (id, (node, base, text, expected)) in (10..).zip(writes) {
+        let data = format!(r#"{{"text":"{text}","replaces":[{}]}}"#, draft::hash(base));
+        cluster.node(node).node.replace_draft(user, connection_id(1), Rpc { id, room, service: draft::SERVICE.into(), data });
+        let response = |event: &ServerEvent| match event {
+            ServerEvent::Ok(done) if done.id == id => Some(None),
+            ServerEvent::Error(refusal) if refusal.id == id => Some(Some(refusal.code)),
+            _ => None,
+        };
+        assert_eq!(cluster.node(node).wait_for_event(1, response).await, expected, "writing {text:?}");
+    }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

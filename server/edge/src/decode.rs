@@ -101,8 +101,8 @@ pub fn event_policy(event: &ClientEvent) -> EventPolicy {
         ClientEvent::History(e) => (Some(e.id), false),
         ClientEvent::StateHash(e) => (Some(e.id), false),
         ClientEvent::Signal(_) => (None, true),
-        // The dispatcher applies a separate rate limit.
-        ClientEvent::Rpc(e) => (Some(e.id), false),
+        // The dispatcher applies a separate rate limit to the other services.
+        ClientEvent::Rpc(e) => (Some(e.id), e.service == schema::draft::SERVICE),
         ClientEvent::Ping(e) => (Some(e.id), false),
         ClientEvent::Subscribe(e) => (Some(e.id), true),
         ClientEvent::Unsubscribe(e) => (Some(e.id), false),

@@ -574,7 +574,7 @@ export interface ClickButton {
   button: string;
 }
 
-/** Sync a draft to your other devices. Empty text clears it. */
+/** Sync a draft to your other devices. Empty text clears it. The `rpc` service `draft` is its conditional form. */
 export interface ClientDraft {
   id: number;
   room: RoomId;
