@@ -277,13 +277,18 @@ export class Client extends Emitter<ClientEvents> {
     this.markers.unread(room, from);
   }
 
-  /** Says whether the node has it; if not, it is the caller's to say again. */
-  async draft(room: RoomId, text: string): Promise<boolean> {
+  /** Returns whether the server has it; if not, the caller retries. With `replaces`, the current draft's FNV-1a hash must be in that list. */
+  async draft(room: RoomId, text: string, replaces?: number[]): Promise<boolean> {
     try {
       // In an encrypted room a draft stays on this device. Clearing still removes one from before encryption.
-      if (!text || !this.rooms.encrypted.has(room)) await this.connection.request('draft', { room, text });
-    } catch {
-      return false;
+      if (!text || !this.rooms.encrypted.has(room)) {
+        await (replaces
+          ? this.connection.request('rpc', { room, service: 'draft', data: JSON.stringify({ text, replaces }) })
+          : this.connection.request('draft', { room, text }));
+      }
+    } catch (error) {
+      // A 0.4.0 server lacks the service.
+      return !!replaces && (error as RequestError).code === 'not_found' && this.draft(room, text);
     }
     this.rooms.setDraft(room, text);
     return true;

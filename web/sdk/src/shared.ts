@@ -301,7 +301,8 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
 function echoOf(name: keyof Requests, body: object, user: UserId | undefined): ServerEvent | null {
   if (!user) return null;
   if (name === 'draft') return { draft: body as Requests['draft'] };
-  const { room, seq = 0, ordinal = 0, from } = body as Partial<Requests['read'] & Requests['unread']> & { room: RoomId };
+  const { room, seq = 0, ordinal = 0, from, service, data } = body as Partial<Requests['read'] & Requests['unread'] & Requests['rpc']> & { room: RoomId };
+  if (service === 'draft') return { draft: { room, text: (JSON.parse(data!) as { text: string }).text } };
   if (name !== 'read' && (name !== 'unread' || from == null)) return null;
   return { read: { room, marks: [{ user, seq, ordinal, delivered: 0, ...(from != null && { unread_from: from }) }] } };
 }

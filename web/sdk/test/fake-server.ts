@@ -13,11 +13,17 @@ interface Request {
   cmid: string;
   text: string;
   token: string;
+  service?: string;
+  data?: string;
   after?: number;
   before?: number;
   limit?: number;
   resume?: Resume[];
 }
+
+/** For ASCII text. */
+const fnv1a = (text: string): number =>
+  text.split('').reduce((hash, unit) => Math.imul(hash ^ unit.charCodeAt(0), 16_777_619) >>> 0, 2_166_136_261);
 
 export class FakeSocket {
   onopen?: () => void;
@@ -155,6 +161,7 @@ export class FakeServer {
     if (code) socket.push({ error: { id, code, message: code } });
     else if (name === 'post') this.onPost(socket, request);
     else if (name === 'draft') this.onDraft(socket, request);
+    else if (request.service === 'draft') this.onConditionalDraft(socket, request);
     else if (name === 'subscribe') this.onSubscribe(socket, request);
     else if (name === 'rpc')
       socket.push({ rpc: { id, data: JSON.stringify({ token: `resume-${this.all('rpc').length}`, expires_in_s: 540 }) } });
@@ -171,6 +178,15 @@ export class FakeServer {
     this.drafts.set(room, text);
     socket.push({ ok: { id } });
     for (const other of this.sockets) if (other !== socket && other.subscribed) other.push({ draft: { room, text } });
+  }
+
+  private onConditionalDraft(socket: FakeSocket, request: Request): void {
+    const { id, room, data } = request;
+    const { text, replaces } = JSON.parse(data!) as { text: string; replaces: number[] };
+    const current = this.drafts.get(room) ?? '';
+    if (current === text || replaces.includes(fnv1a(current))) return this.onDraft(socket, { ...request, text });
+    socket.push({ draft: { room, text: current } });
+    socket.push({ error: { id, code: 'id_conflict', message: 'the draft has changed' } });
   }
 
   private onPost(socket: FakeSocket, { id, room, cmid, text, after = 0 }: Request): void {

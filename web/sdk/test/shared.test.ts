@@ -122,6 +122,11 @@ test('read, unread and draft of one page are told to the others, since the node 
   a.direct.asked[1]!.answer({ ok: { id: 2 } });
   await own;
   expect([said(a).length, said(b), said(c).at(-1)]).toEqual([1, [{ draft: { room: ROOM, text: 'half' } }], { draft: { room: ROOM, text: 'half' } }]);
+  const conditional = b.link.request('rpc', { room: ROOM, service: 'draft', data: JSON.stringify({ text: 'whole', replaces: [7] }) });
+  a.direct.asked[2]!.answer({ ok: { id: 3 } });
+  await conditional;
+  const whole = { draft: { room: ROOM, text: 'whole' } };
+  expect([said(a).at(-1), said(b).length, said(c).at(-1)]).toEqual([whole, 1, whole]);
 });
 
 test('presence is watched for all pages together, and no more for one that left', () => {

@@ -6,7 +6,7 @@ import { messageOf } from '../src';
 import { editKey } from '../src/browser';
 import { FakeBrowser, FakePage } from './fake-browser';
 import { advance } from './fake-client';
-import { FakeServer, LATENCY_MS, ME, OTHER, type FakeSocket } from './fake-server';
+import { FakeServer, LATENCY_MS, ME, OTHER } from './fake-server';
 
 const CLOSE_REVOKED = 4102;
 const ROOM = 'room';
@@ -48,27 +48,16 @@ async function withUnsentText(): Promise<FakePage> {
   return page;
 }
 
-/**
- * The protocol has no conditional write. If two uploads cross, either device merges both drafts, but neither can if both sockets end
- * within that round trip. Collects the drafts that were overwritten in this way.
- */
-function watchCrossedUploads(): string[] {
-  const overwritten: string[] = [];
-  const handle = server.handle.bind(server);
-  let last: { socket: FakeSocket; at: number; text: string } | undefined;
-  server.handle = (socket, frame) => {
-    handle(socket, frame);
-    if (!frame.draft) return;
-    const crossed = last && last.socket !== socket && Date.now() - last.at <= 2 * LATENCY_MS && last;
-    if (crossed) setTimeout(() => socket.readyState !== 1 && crossed.socket.readyState !== 1 && overwritten.push(crossed.text), LATENCY_MS);
-    last = { socket, at: Date.now(), text: frame.draft.text };
-  };
-  return overwritten;
+interface Step {
+  devices: readonly number[];
+  action: string;
+  waitMs: number;
 }
 
-const steps = fc.array(
+const steps = fc.array<Step>(
   fc.record({
-    device: fc.nat(1),
+    // Both devices act at the same moment in a third of the steps, so that their uploads cross.
+    devices: fc.constantFrom([0], [1], [0, 1]),
     action: fc.constantFrom('type', 'type', 'type', 'edit', 'send', 'post', 'reload', 'offline', 'online', 'drop', 'end login'),
     // A request is in flight after 3 ms, and its response after 7 ms. A draft's upload begins after a second.
     waitMs: fc.constantFrom(3, 7, 50, 1_003, 1_007, 3_000),
@@ -76,16 +65,26 @@ const steps = fc.array(
   { minLength: 10, maxLength: 40, size: 'max' },
 );
 
+/** The second upload reaches the server, and each socket ends before it delivers the other device's draft. Random steps rarely do this. */
+const CROSSED_UPLOADS: Step[] = [
+  { devices: [0], action: 'type', waitMs: 3 },
+  { devices: [1], action: 'type', waitMs: 1_006 },
+  { devices: [1], action: 'drop', waitMs: 3 },
+  { devices: [0], action: 'drop', waitMs: 3_000 },
+];
+
 test('two devices lose no text and send none twice, through reloads, outages and ended logins', { timeout: 120_000 }, async () => {
   vi.spyOn(Math, 'random').mockReturnValue(0.5);
   const property = fc.asyncProperty(steps, async (script) => {
     startServer();
     const pages = [await open(), await open()];
-    const overwritten = watchCrossedUploads();
     const typed: string[] = [];
     const sent: string[] = [];
     const edits = ['', ''];
-    for (const [index, { device, action, waitMs }] of script.entries()) {
+    const moves = script.flatMap(({ devices, action, waitMs }) =>
+      devices.map((device) => ({ device, action, waitMs: device === devices.at(-1) ? waitMs : 0 })),
+    );
+    for (const [index, { device, action, waitMs }] of moves.entries()) {
       const page = pages[device]!;
       const word = `<${index}>`;
       if (action === 'reload') {
@@ -111,7 +110,7 @@ test('two devices lose no text and send none twice, through reloads, outages and
     const reloaded = [await reload(pages[0]!), await reload(pages[1]!)];
     const draft = server.drafts.get(ROOM) ?? '';
     expect(posted().toSorted()).toEqual(sent.toSorted());
-    expect(typed.filter((word) => ![...sent, ...overwritten, draft].join().includes(word))).toEqual([]);
+    expect(typed.filter((word) => ![...sent, draft].join().includes(word))).toEqual([]);
     for (const [device, page] of reloaded.entries()) {
       expect([draftOf(page), draftOf(page, EDIT), page.client.outbox.entries.filter(({ state }) => state !== 'acked')]).toEqual([
         draft,
@@ -122,7 +121,7 @@ test('two devices lose no text and send none twice, through reloads, outages and
       page.close();
     }
   });
-  await fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50, examples: [[CROSSED_UPLOADS]] });
 });
 
 test.each([
@@ -149,6 +148,22 @@ test.each([true, false])('two drafts whose uploads cross are merged once (the la
   if (socketEnds) phone.browser.disconnect();
   await settle();
   expect([draftOf(laptop), draftOf(phone), storedKeys(laptop)]).toEqual(['laptop\nphone', 'laptop\nphone', []]);
+});
+
+test('a draft whose broadcast was lost is merged instead of overwritten', async () => {
+  const page = await open();
+  server.drafts.set(ROOM, 'phone');
+  write(page, 'laptop');
+  await settle();
+  expect([draftOf(page), server.drafts.get(ROOM), storedKeys(page)]).toEqual(['phone\nlaptop', 'phone\nlaptop', []]);
+});
+
+test('a server without conditional writes gets the draft unconditionally', async () => {
+  server.refuse = (_, { service }) => (service === 'draft' ? 'not_found' : undefined);
+  const page = await open();
+  write(page, 'hello');
+  await settle();
+  expect([server.drafts.get(ROOM), storedKeys(page)]).toEqual(['hello', []]);
 });
 
 test('a draft that another device clears as soon as it arrives stays cleared', async () => {

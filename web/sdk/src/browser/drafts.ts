@@ -12,12 +12,12 @@ interface Unconfirmed {
 }
 
 const UPLOAD_DELAY_MS = 1_000;
-/** After longer than this, a user may have seen a draft on another device and replaced it on purpose. */
-const CROSSING_MAX_MS = 500;
 const RETRIES_MAX = 8;
 const HASHES_MAX = 50;
 
-const hashOf = (text: string): number => text.split('').reduce((hash, unit) => (Math.imul(hash, 65_599) + unit.charCodeAt(0)) | 0, 1);
+/** 32-bit FNV-1a, which the server computes too. */
+const hashOf = (text: string): number =>
+  new TextEncoder().encode(text).reduce((hash, byte) => Math.imul(hash ^ byte, 0x100_0193) >>> 0, 0x811c_9dc5);
 const merge = (first: string, second: string): string =>
   first.includes(second) ? first : second.includes(first) ? second : `${first}\n${second}`;
 
@@ -32,8 +32,6 @@ export class Drafts extends Emitter<{ change: string }> {
   /** The rooms whose drafts this tab uploads, with the timer of the next upload. Only this tab merges them. */
   private readonly owned = new Map<string, ReturnType<typeof setTimeout> | undefined>();
   private readonly lastUploads = new Map<string, Promise<boolean>>();
-  /** Another device's draft that arrives within a round trip of this confirmation was written without knowing it. */
-  private lastConfirmed?: { room: string; text: string; until: number };
 
   /** Without a client, every draft stays in this browser. */
   constructor(
@@ -43,7 +41,6 @@ export class Drafts extends Emitter<{ change: string }> {
     super();
     storage.on('changedElsewhere', (key) => this.release(key));
     storage.on('erased', () => this.owned.forEach((_, key) => this.release(key)));
-    client?.on('said', (frame) => 'draft' in frame && this.mergeCrossed(frame.draft.room));
     client?.on('ready', () => this.resume());
     client?.rooms.on('change', (room) => this.reconcile(room));
     client?.rooms.on('live', ({ room, seq }) => {
@@ -119,12 +116,6 @@ export class Drafts extends Emitter<{ change: string }> {
     this.schedule(room);
   }
 
-  /** The other device merges too, unless its socket has ended. Both put the earlier text first, so that they get the same result. */
-  private mergeCrossed(room: string): void {
-    const ours = this.lastConfirmed;
-    if (ours?.room === room && Date.now() <= ours.until && !this.stored(room)) this.set(room, merge(ours.text, this.get(room)));
-  }
-
   private async upload(room: string, failures: number): Promise<void> {
     clearTimeout(this.owned.get(room));
     this.owned.set(room, undefined);
@@ -132,13 +123,12 @@ export class Drafts extends Emitter<{ change: string }> {
     if (!draft || !this.isShared(room) || this.client?.connection.state !== 'open' || !this.client.rooms.all.has(room)) return;
     if (draft.text === this.confirmed(room) && !this.lastUploads.has(room)) return this.store(room, undefined);
     this.store(room, { ...draft, replaces: [...draft.replaces, hashOf(draft.text)] });
-    const sentAt = Date.now();
-    const upload = this.client.draft(room, draft.text);
+    // If the server has another device's draft, it refuses this one and sends that, which `reconcile` merges.
+    const upload = this.client.draft(room, draft.text, draft.replaces);
     this.lastUploads.set(room, upload);
     const isConfirmed = await upload;
     if (this.lastUploads.get(room) !== upload) return;
     this.lastUploads.delete(room);
-    if (isConfirmed) this.lastConfirmed = { room, text: draft.text, until: Date.now() + Math.min(Date.now() - sentAt, CROSSING_MAX_MS) };
     if (isConfirmed && this.stored(room)?.text === draft.text) this.store(room, undefined);
     if (!isConfirmed && failures < RETRIES_MAX) this.schedule(room, failures + 1);
   }
