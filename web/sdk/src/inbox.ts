@@ -1,9 +1,9 @@
 // Typed REST methods for the inbox, unread counts and history as finished messages.
 
 import type { Client } from './client';
-import { SYSTEM_USER } from './events';
 import type { Ask } from './rest';
 import type { InboxPage, RoomId, RoomKind, Transcript, UnreadCounts } from './types';
+import { watchSignal } from './watch-signal';
 
 /** Selects the rooms of an inbox. Omitted filters match every room that is not hidden. */
 export interface InboxFilter {
@@ -75,12 +75,8 @@ export class InboxApi {
 export function watchInbox(client: Client, onChange: (room: RoomId | undefined) => void): () => void {
   const stops = [
     client.on('ready', () => onChange(undefined)),
-    client.on('said', (frame) => {
-      if (!('signal' in frame) || frame.signal.user !== SYSTEM_USER) return;
-      const { kind, room, data } = frame.signal;
-      if (kind === 'room_data') onChange(room);
-      if (kind === 'hidden') onChange(data);
-    }),
+    watchSignal(client, 'room_data', ({ room }) => onChange(room)),
+    watchSignal(client, 'hidden', ({ data }) => onChange(data)),
   ];
   return () => stops.forEach((stop) => stop());
 }

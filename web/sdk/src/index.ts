@@ -18,6 +18,7 @@ export { FileCache } from './file-cache';
 export { canManage, canModerate, hasPeer, withEffectiveRole } from './roles';
 export { watchRights } from './room-rights';
 export { watchResource } from './watch-resource';
+export { watchSignal } from './watch-signal';
 export { FolderApi, type PutFileOptions } from './folder';
 export type { UploadOptions } from './upload';
 export { ManagementApi } from './management';

@@ -1,7 +1,7 @@
 // Follows a REST resource whose changes the server announces with a signal.
 
 import type { Client } from './client';
-import { SYSTEM_USER } from './events';
+import { watchSignal } from './watch-signal';
 
 /**
  * Fetches `path` now and at each server signal of this `kind`, until you call the result. A failed request is not repeated, and a
@@ -17,9 +17,7 @@ export function watchResource<T>(client: Client, path: string, kind: string, onV
     );
   };
   load();
-  const stop = client.on('said', (said) => {
-    if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === kind) load();
-  });
+  const stop = watchSignal(client, kind, load);
   return () => {
     latest++;
     stop();

@@ -1,6 +1,6 @@
 // Loads a room's assistant settings and keeps them current.
 
-import { AssistantApi, SYSTEM_USER, type AssistantInfo, type RoomAssistant, type RoomId } from '@hubbub/sdk';
+import { AssistantApi, watchSignal, type AssistantInfo, type RoomAssistant, type RoomId } from '@hubbub/sdk';
 import { useEffect, useEffectEvent, useState } from 'react';
 import { useApi } from '../model/api';
 import { useApp } from '../model/state';
@@ -37,13 +37,6 @@ export function useAssistant(room: RoomId): [settings: Settings | null, reload: 
     if (online) load().catch(() => setTimeout(() => current && onOutdated(), RETRY_MS));
     return (): void => void (current = false);
   }, [api, room, online, role, encryptedSince, revision]);
-  useEffect(
-    () =>
-      client.on('said', (event) => {
-        const signal = 'signal' in event ? event.signal : null;
-        if (signal?.user === SYSTEM_USER && signal.kind === 'assistant.settings' && signal.room === room) onOutdated();
-      }),
-    [client, room],
-  );
+  useEffect(() => watchSignal(client, 'assistant.settings', (signal) => signal.room === room && onOutdated()), [client, room]);
   return [loaded?.room === room ? loaded.settings : null, reload];
 }

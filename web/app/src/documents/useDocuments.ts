@@ -1,6 +1,6 @@
 // A room's documents, refetched when the list changes or the connection returns.
 
-import { DocumentsApi, SYSTEM_USER, type DocumentList } from '@hubbub/sdk';
+import { DocumentsApi, watchSignal, type DocumentList } from '@hubbub/sdk';
 import { useEffect, useEffectEvent } from 'react';
 import { useApi } from '../model/api';
 import { useEngine } from '../model/use';
@@ -22,13 +22,6 @@ export function useDocuments(room: string): Loaded<DocumentList> {
   const list = useLoad(room, () => load(api, room));
   const reload = useEffectEvent(list.reload);
   useEffect(() => client.on('ready', () => reload()), [client]);
-  useEffect(
-    () =>
-      client.on('said', (event) => {
-        if ('signal' in event && event.signal.user === SYSTEM_USER && event.signal.kind === 'documents' && event.signal.room === room)
-          reload();
-      }),
-    [client, room],
-  );
+  useEffect(() => watchSignal(client, 'documents', (signal) => signal.room === room && reload()), [client, room]);
   return list;
 }

@@ -1,6 +1,6 @@
 // Creates the file services once per page, passes them the server's signals, and resets them at sign-out.
 
-import { FileCache, FilesApi, SYSTEM_USER } from '@hubbub/sdk';
+import { FileCache, FilesApi, watchSignal } from '@hubbub/sdk';
 import { pictureCache, type Drafts, type LookupCache } from '@hubbub/sdk/browser';
 import { useCallback, useSyncExternalStore } from 'react';
 import type { Engine } from '../model/engine';
@@ -38,12 +38,8 @@ function serviceOf({ client, drafts }: Engine): FileService {
     pictures: pictureCache(client, api),
     emoji: new EmojiCache(api),
   };
-  client.on('said', (frame) => {
-    if (!('signal' in frame) || frame.signal.user !== SYSTEM_USER) return;
-    const { kind, data, room } = frame.signal;
-    if (kind === 'file') parts.files.changed(data);
-    if (kind === 'emoji') parts.emoji.changed(room);
-  });
+  watchSignal(client, 'file', ({ data }) => parts.files.changed(data));
+  watchSignal(client, 'emoji', ({ room }) => parts.emoji.changed(room));
   window.addEventListener('pagehide', ({ persisted }) => persisted || saveCaptions(drafts));
   useApp.subscribe((now, before) => {
     if (now.why === 'revoked') saveCaptions(drafts);

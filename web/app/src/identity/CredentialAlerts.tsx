@@ -1,6 +1,6 @@
 // Reports changes to the user's credentials, and asks for a review of suspended ones after a sign-in. An idle page loads neither part.
 
-import { SYSTEM_USER } from '@hubbub/sdk';
+import { watchSignal } from '@hubbub/sdk';
 import { useEffect, type ReactNode } from 'react';
 import { getApp, toast } from '../model/state';
 import { useEngine } from '../model/use';
@@ -25,14 +25,7 @@ async function showAlert(): Promise<void> {
 
 export function CredentialAlerts({ isNewSession }: Props): ReactNode {
   const { client } = useEngine();
-  useEffect(
-    () =>
-      client.on('said', (said) => {
-        if (!('signal' in said) || said.signal.user !== SYSTEM_USER || said.signal.kind !== 'credentials') return;
-        // If the text cannot be loaded, the notice still arrives by e-mail and in the security settings.
-        showAlert().catch(() => undefined);
-      }),
-    [client],
-  );
+  // If the text cannot be loaded, the notice still arrives by e-mail and in the security settings.
+  useEffect(() => watchSignal(client, 'credentials', () => void showAlert().catch(() => undefined)), [client]);
   return isNewSession && <CredentialReview />;
 }

@@ -1,6 +1,6 @@
 // Keeps message requests out of the store, so that no ordinary screen lists, counts or opens them.
 
-import { SYSTEM_USER, type Client, type RoomId, type RoomRequest, type RoomRequests } from '@hubbub/sdk';
+import { watchSignal, type Client, type RoomId, type RoomRequest, type RoomRequests } from '@hubbub/sdk';
 import { create } from 'zustand';
 import { getApp } from './state';
 
@@ -39,9 +39,7 @@ export class HiddenRooms {
       if (typeof body !== 'string' && 'room_deleted' in body) this.dismiss(room);
     });
     client.on('ready', () => void this.refresh());
-    client.on('said', (said) => {
-      if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'requests') void this.refresh();
-    });
+    watchSignal(client, 'requests', () => void this.refresh());
   }
 
   /** A room can arrive before the list that names it, so new rooms wait while the list loads. */

@@ -1,6 +1,6 @@
 // The number of open reports in each queue that the user moderates.
 
-import { ModerationApi, SYSTEM_USER, type Client, type ModerationScope } from '@hubbub/sdk';
+import { ModerationApi, watchSignal, type Client, type ModerationScope } from '@hubbub/sdk';
 import { useEffect } from 'react';
 import { create } from 'zustand';
 import { useApi } from '../model/api';
@@ -17,9 +17,7 @@ export const setOpenReports = (scope: ModerationScope, open: number): void => us
 
 /** Returns a function that stops listening. */
 export const onNewReport = (client: Client, listener: (scope: ModerationScope) => void): (() => void) =>
-  client.on('said', (said) => {
-    if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'reports') listener(said.signal.data);
-  });
+  watchSignal(client, 'reports', ({ data }) => listener(data));
 
 function moderatedScopes({ admin, rooms }: State): ModerationScope[] {
   const workspaces = Object.values(rooms).filter(({ state }) => state.kind === 'workspace' && canManage(state));

@@ -1,6 +1,6 @@
 // Loads the keyword matches that the server has recorded, so that their rooms are marked as for a mention.
 
-import { SYSTEM_USER, type NotificationsApi, type RoomId } from '@hubbub/sdk';
+import { watchSignal, type NotificationsApi, type RoomId } from '@hubbub/sdk';
 import { coalesced } from '../model/coalesced';
 import type { Engine } from '../model/engine';
 import { getApp } from '../model/state';
@@ -23,9 +23,7 @@ export function syncKeywordMatches(engine: Engine, api: NotificationsApi): () =>
   const stops = [
     onKeywordsChange(load),
     client.on('ready', load),
-    client.on('said', (said) => {
-      if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'notify.activity') load();
-    }),
+    watchSignal(client, 'notify.activity', load),
     client.rooms.on('live', ({ room, body }) => {
       const change = typeof body === 'string' ? undefined : 'edit' in body ? body.edit : 'delete' in body ? body.delete : undefined;
       if (change && engine.activityMentions.get(room)?.includes(change.target)) load();

@@ -1,6 +1,6 @@
 // Loads a room's retention policy, and formats its durations.
 
-import { PrivacyApi, SYSTEM_USER, type RetentionPolicy, type RoomId } from '@hubbub/sdk';
+import { PrivacyApi, watchSignal, type RetentionPolicy, type RoomId } from '@hubbub/sdk';
 import { useEffect, useEffectEvent } from 'react';
 import { useApi } from '../model/api';
 import { getApp } from '../model/state';
@@ -28,9 +28,8 @@ export function useRetention(room: RoomId): Loaded<RetentionPolicy | null> {
   useEffect(() => client.on('ready', () => reload()), [client]);
   useEffect(
     () =>
-      client.on('said', (said) => {
-        if (!('signal' in said) || said.signal.user !== SYSTEM_USER || said.signal.kind !== 'retention') return;
-        if ([room, getApp().rooms[room]?.state.settings.workspace].includes(said.signal.room)) reload();
+      watchSignal(client, 'retention', (signal) => {
+        if ([room, getApp().rooms[room]?.state.settings.workspace].includes(signal.room)) reload();
       }),
     [client, room],
   );

@@ -1,9 +1,9 @@
 // Buttons in a message's custom data, and their clicks.
 
 import type { Client } from '../client';
-import { SYSTEM_USER } from '../events';
 import { uuidv7 } from '../ids';
 import type { ButtonClick, Custom, RoomId } from '../types';
+import { watchSignal } from '../watch-signal';
 
 const KEY = 'hubbub:buttons';
 
@@ -38,8 +38,5 @@ export function clickButton(client: Client, room: RoomId, seq: number, button: s
 
 /** Reports clicks on this bot's messages while it is connected, until you call the result. A webhook also gets those in between. */
 export function onButtonClick(client: Client, listener: (click: ButtonClick) => void): () => void {
-  return client.on('said', (event) => {
-    if ('signal' in event && event.signal.user === SYSTEM_USER && event.signal.kind === 'button.clicked')
-      listener(JSON.parse(event.signal.data) as ButtonClick);
-  });
+  return watchSignal(client, 'button.clicked', ({ data }) => listener(JSON.parse(data) as ButtonClick));
 }

@@ -17,6 +17,7 @@ import type {
   RunningCalls,
   UserId,
 } from '../types';
+import { watchSignal } from '../watch-signal';
 import { problemOf } from './problems';
 
 const RETRY_DELAYS_MS = [300, 1_000, 3_000];
@@ -95,10 +96,7 @@ export class CallsApi {
   }
 
   private listen<Data>(kind: string, listener: (data: Data) => void): () => void {
-    return this.client.on('said', (event) => {
-      if ('signal' in event && event.signal.user === SYSTEM_USER && event.signal.kind === kind)
-        listener(JSON.parse(event.signal.data) as Data);
-    });
+    return watchSignal(this.client, kind, ({ data }) => listener(JSON.parse(data) as Data));
   }
 }
 

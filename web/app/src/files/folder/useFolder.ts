@@ -1,6 +1,6 @@
 // Loads a room's folder and keeps it current.
 
-import { FolderApi, SYSTEM_USER, type FileVersion, type RoomId } from '@hubbub/sdk';
+import { FolderApi, watchSignal, type FileVersion, type RoomId } from '@hubbub/sdk';
 import { useEffect, useEffectEvent, useMemo } from 'react';
 import { useEngine } from '../../model/use';
 import { useLoad, type Loaded } from '../../model/useLoad';
@@ -22,8 +22,8 @@ export function useFolder(room: RoomId): { api: FolderApi; listing: Loaded<FileV
   useEffect(() => {
     let batch: ReturnType<typeof setTimeout> | undefined;
     const poll = hasStatus ? setInterval(() => void refresh(), POLL_MS) : undefined;
-    const unsubscribe = client.on('said', (frame) => {
-      if (!('signal' in frame) || frame.signal.user !== SYSTEM_USER || frame.signal.kind !== 'folder' || frame.signal.room !== room) return;
+    const unsubscribe = watchSignal(client, 'folder', (signal) => {
+      if (signal.room !== room) return;
       batch ??= setTimeout(() => {
         batch = undefined;
         void refresh();
