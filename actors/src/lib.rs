@@ -4,7 +4,6 @@
 //! Imports point down this list: `node`, `remote`, `connect`, `slot`, `room`, `session`, `delivery`, `history`, `routing`, `journal`,
 //! `limits`, `restrictions`, `config`, `telemetry`, `error`, `tick`, `clock`.
 
-mod backoff;
 #[doc(hidden)]
 pub mod clock;
 mod compat;

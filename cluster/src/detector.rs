@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::timing::{Backoff, PauseDetector};
+
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
@@ -24,6 +26,7 @@ pub const CHECK_INTERVAL_MS: u64 = 50;
 pub const TIMEOUT_MS: u64 = 250;
 /// The upper limit of the adaptive timeout.
 pub const TIMEOUT_MAX_MS: u64 = 2_000;
+const TIMEOUTS_MS: Backoff<u64> = Backoff::new(TIMEOUT_MS, TIMEOUT_MAX_MS);
 /// The timeout is halved after this long without a false positive.
 const DECAY_INTERVAL_MS: u64 = 30_000;
 /// A longer gap between two checks means that this node was paused.
@@ -46,7 +49,7 @@ pub struct Detector {
     suspected: BTreeMap<NodeId, u64>,
     timeout_ms: u64,
     stable_since_ms: u64,
-    last_check_ms: u64,
+    pauses: PauseDetector<CHECK_GAP_MAX_MS>,
 }
 
 #[derive(Debug)]
@@ -67,7 +70,7 @@ impl Detector {
             suspected: BTreeMap::new(),
             timeout_ms: TIMEOUT_MS,
             stable_since_ms: now_ms,
-            last_check_ms: now_ms,
+            pauses: PauseDetector::new(now_ms),
         }
     }
 
@@ -78,7 +81,7 @@ impl Detector {
         }
         if self.suspected.get(&node) == Some(&incarnation) {
             self.suspected.remove(&node);
-            self.timeout_ms = (self.timeout_ms * 2).min(TIMEOUT_MAX_MS);
+            self.timeout_ms = TIMEOUTS_MS.after(self.timeout_ms);
             self.stable_since_ms = now_ms;
         }
     }
@@ -114,8 +117,7 @@ impl Detector {
 
     /// Returns the nodes that are up in `state` but silent. Only the leader has suspects, and a new incarnation gets a full timeout.
     pub fn check(&mut self, state: &State, leader: Option<NodeId>, now_ms: u64) -> Vec<Suspect> {
-        let was_running = now_ms.checked_sub(self.last_check_ms).is_some_and(|gap_ms| gap_ms <= CHECK_GAP_MAX_MS);
-        self.last_check_ms = now_ms;
+        let was_running = self.pauses.check(now_ms).is_none();
         let is_up = |status| matches!(status, Status::Active | Status::Draining);
         self.last_heartbeats
             .retain(|id, last| state.nodes.get(id).is_some_and(|node| is_up(node.status) && node.incarnation == last.incarnation));

@@ -34,6 +34,8 @@ pub mod rest;
 pub mod resume;
 pub mod routes;
 pub mod server;
+#[doc(hidden)]
+pub mod timing;
 pub mod viewer;
 pub mod wire;
 

@@ -4,18 +4,19 @@
 use std::future::Future;
 use std::time::Duration;
 
+use schema::timing::Backoff;
+
 use crate::Error;
 
-/// The delay doubles with each retry. The delays total about two minutes, in addition to the time of the calls.
+/// The delays total about two minutes, in addition to the time of the calls.
 const RETRIES_MAX: u32 = 12;
-const RETRY_DELAY_MIN: Duration = Duration::from_millis(100);
-const RETRY_DELAY_MAX: Duration = Duration::from_secs(20);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(20));
 
 /// Repeats `call` while it returns `Unknown`. Returns the last result when the retries are exhausted.
 pub async fn retry_unknown<T, F: Future<Output = Result<T, Error>>>(call: impl Fn() -> F) -> Result<T, Error> {
-    for attempt in 0..RETRIES_MAX {
+    for delay in BACKOFF.delays(RETRIES_MAX) {
         match call().await {
-            Err(Error::Unknown(_)) => tokio::time::sleep((RETRY_DELAY_MIN * 2u32.pow(attempt)).min(RETRY_DELAY_MAX)).await,
+            Err(Error::Unknown(_)) => tokio::time::sleep(delay).await,
             result => return result,
         }
     }

@@ -17,11 +17,11 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::client::Resume;
 use schema::peer::{PeerMessage, PeerRequest};
 use schema::server::{Behind, ClientLimits, Gap, Ready, Refusal, RoomState};
+use schema::timing::Backoff;
 use schema::{ConnectionId, ErrorCode, Event, RoomId, ServerEvent, UserId, limits};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
-use crate::backoff::Backoff;
 use crate::clock::now_ms;
 use crate::connect::unavailable::{self, UnavailableSlots};
 use crate::connect::{ConnectRequest, Connector, deferred, disconnect};
@@ -41,10 +41,9 @@ const JOINS_MAX: usize = 64;
 const UNLISTED_MAX: usize = 64;
 /// How long an attachment is retried while the session changes owner.
 const ATTACH_TIMEOUT: Duration = Duration::from_secs(4);
-const ATTACH_RETRY_DELAY: Duration = Duration::from_millis(20);
-/// Limits of the backoff. No client waits for a reattachment.
-const ATTACH_RETRY_DELAY_MAX: Duration = Duration::from_millis(160);
-const REATTACH_RETRY_DELAY_MAX: Duration = Duration::from_millis(640);
+const ATTACH_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(160));
+/// No client waits for a reattachment.
+const REATTACH_BACKOFF: Backoff = Backoff::new(ATTACH_BACKOFF.first, Duration::from_millis(640));
 /// A session owner that has been unreachable for this long is not failing over. Waiting for it would only hold up other users' syncs.
 const OWNER_LOST_SECONDS: u32 = 10;
 /// Longer than a session owner takes to respond, or to finish a request that the caller has abandoned.
@@ -254,7 +253,7 @@ pub(super) async fn attach_unless_lost(ctx: &Arc<Connector>, user: UserId, attac
 /// Fails with `unavailable` if no session owner responds in time or the connection closes meanwhile.
 pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
     let deadline = Instant::now() + ATTACH_TIMEOUT;
-    let mut backoff = Backoff::new(ATTACH_RETRY_DELAY, if again { REATTACH_RETRY_DELAY_MAX } else { ATTACH_RETRY_DELAY_MAX });
+    let mut backoff = if again { REATTACH_BACKOFF } else { ATTACH_BACKOFF };
     loop {
         let request = PeerRequest::Attach { user, connection: attachment.connection, login: attachment.login, again };
         match ctx.router.session_owner(user) {
@@ -278,7 +277,7 @@ pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
                 }
             }
         }
-        backoff.wait().await;
+        tokio::time::sleep(backoff.next_jittered(rand::random())).await;
         if Instant::now() >= deadline || !ctx.presence.has(user, attachment.connection) {
             schedule_late_detach(ctx, user, attachment.connection);
             return Err(ErrorCode::Unavailable);

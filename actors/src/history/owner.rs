@@ -7,6 +7,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use schema::future::boxed;
 use schema::peer::{PeerRequest, PeerResponse};
+use schema::timing::Backoff;
 use schema::{Cmid, Event, RoomId, SlotId, UserId};
 use store::Fenced;
 use tokio::time::Instant;
@@ -17,8 +18,7 @@ use super::view::last_membership;
 /// How long a tail fetch is retried while the room changes owner.
 const TAIL_TIMEOUT: Duration = Duration::from_secs(4);
 const RETRY_DELAY: Duration = Duration::from_millis(20);
-/// Limit of the exponential backoff.
-const RETRY_DELAY_MAX: Duration = Duration::from_millis(160);
+const TAIL_BACKOFF: Backoff = Backoff::new(RETRY_DELAY, Duration::from_millis(160));
 /// How long a node trusts an ownership confirmation. It must be shorter than the staleness that reads are allowed.
 const CONFIRMATION_TTL: Duration = Duration::from_secs(3);
 /// Lower than any grant's epoch, so a fence with it only queries the current epoch.
@@ -110,7 +110,9 @@ impl Reader {
 
     async fn fetch_excerpt(&self, room: RoomId, confirmation: Confirmation, messages: Range<u64>) -> Result<FetchedTail, store::Error> {
         boxed(async move {
-            let (slot, deadline, mut delay) = (self.slot(room), Instant::now() + TAIL_TIMEOUT, RETRY_DELAY);
+            let slot = self.slot(room);
+            let deadline = Instant::now() + TAIL_TIMEOUT;
+            let mut backoff = TAIL_BACKOFF;
             loop {
                 match self.owner(room) {
                     // A slot that is not open yet is still being taken over.
@@ -121,13 +123,13 @@ impl Reader {
                                 None => continue,
                             },
                             // This node was replaced. Wait for the new table.
-                            false => back_off(&mut delay).await,
+                            false => tokio::time::sleep(backoff.next_delay()).await,
                         }
                     }
                     None => {}
                     Some(owner) => match self.fetch_remote_tail(owner, room, confirmation, &messages).await {
                         Some(fetched) => return Ok(fetched),
-                        None => back_off(&mut delay).await,
+                        None => tokio::time::sleep(backoff.next_delay()).await,
                     },
                 }
                 if Instant::now() >= deadline {
@@ -281,9 +283,4 @@ impl Reader {
         let placement = self.ring.placement(slot);
         (placement.owner == self.ring.node()).then_some(placement.grant)
     }
-}
-
-async fn back_off(delay: &mut Duration) {
-    tokio::time::sleep(*delay).await;
-    *delay = (*delay * 2).min(RETRY_DELAY_MAX);
 }

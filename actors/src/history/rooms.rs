@@ -11,6 +11,7 @@ use futures_util::{StreamExt, stream};
 use schema::future::boxed;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomListEntry;
+use schema::timing::Backoff;
 use schema::{Role, RoomId, UserId};
 use store::records::decode;
 use store::{Range, Records, Row};
@@ -26,7 +27,7 @@ pub const ROOMS_PAGE: usize = 10_000;
 const CONCURRENT_ROLE_CHECKS: usize = 64;
 /// How long to wait for slots that are between owners. It must be shorter than the RPC timeout of a node that waits for this lookup.
 pub(super) const MEMBERSHIPS_TIMEOUT: Duration = Duration::from_secs(1);
-const RETRY_DELAY_MIN: Duration = Duration::from_millis(20);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), MEMBERSHIPS_TIMEOUT);
 
 impl Reader {
     /// Returns the user's membership changes in the tails of all slots.
@@ -50,7 +51,9 @@ impl Reader {
             {
                 return (changes.pop().unwrap_or_default(), true);
             }
-            let (mut recent, deadline, mut delay) = (Vec::new(), Instant::now() + MEMBERSHIPS_TIMEOUT, RETRY_DELAY_MIN);
+            let deadline = Instant::now() + MEMBERSHIPS_TIMEOUT;
+            let mut recent = Vec::new();
+            let mut backoff = BACKOFF;
             let mut missing = self.peers.owners.get(&self.ring).all_slots.clone();
             loop {
                 let owners = self.peers.owners.get(&self.ring);
@@ -81,6 +84,7 @@ impl Reader {
                 if missing.is_empty() {
                     return (recent, true);
                 }
+                let delay = backoff.next_delay();
                 if Instant::now() + delay > deadline {
                     if is_session_owner {
                         self.peers.notifications.lock().record_incomplete(user, silent);
@@ -88,7 +92,6 @@ impl Reader {
                     return (recent, false);
                 }
                 tokio::time::sleep(delay).await;
-                delay *= 2;
             }
         })
         .await

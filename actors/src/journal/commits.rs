@@ -7,6 +7,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use parking_lot::RwLock;
+use schema::timing::RateLimiter;
 use schema::{Event, RoomId, SlotId, UserId};
 use store::locks::NodeMutex;
 use tokio::sync::Notify;
@@ -97,7 +98,7 @@ impl Commits {
 
     /// Drains the queue until the future is dropped.
     pub(crate) async fn run(&self) {
-        let mut pacer = Pacer(Instant::now());
+        let mut pacer = Pacer::new(Instant::now());
         loop {
             self.queued.notified().await;
             if let Some(due) = pacer.delay(Instant::now()) {
@@ -146,15 +147,24 @@ impl CommitListener for Enqueue<'_> {
     }
 }
 
-/// A token bucket for drains. It holds the time at which it is full again.
-struct Pacer(Instant);
+/// Limits the rate of drains.
+struct Pacer {
+    started: Instant,
+    limiter: RateLimiter,
+}
 
 impl Pacer {
-    /// Takes a token. Returns when it is available, unless that is now.
+    fn new(started: Instant) -> Self {
+        Self { started, limiter: RateLimiter::default() }
+    }
+
+    /// Counts a drain. Returns when it may start, unless that is now.
     fn delay(&mut self, now: Instant) -> Option<Instant> {
-        let burst = DRAIN_INTERVAL * DRAIN_BURST;
-        self.0 = self.0.max(now) + DRAIN_INTERVAL;
-        (self.0 > now + burst).then(|| self.0 - burst)
+        let now_us = (now - self.started).as_micros() as u64;
+        let interval_us = DRAIN_INTERVAL.as_micros() as u64;
+        self.limiter.charge(interval_us, now_us);
+        let wait_us = self.limiter.wait(interval_us * u64::from(DRAIN_BURST), now_us);
+        (wait_us > 0).then(|| now + Duration::from_micros(wait_us))
     }
 }
 

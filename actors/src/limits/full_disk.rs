@@ -8,10 +8,10 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::client::RoomCommand;
+use schema::timing::Backoff;
 use tokio::time::Instant;
 
-const PAUSE_FIRST: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(15);
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(15));
 
 #[derive(Default)]
 pub struct FullDisk {
@@ -27,8 +27,8 @@ impl FullDisk {
         let (now, mut pause) = (Instant::now(), self.pause.lock());
         let length = match *pause {
             Some((end, _)) if now < end => return,
-            Some((end, length)) if now < end + length => (length * 2).min(PAUSE_MAX),
-            _ => PAUSE_FIRST,
+            Some((end, length)) if now < end + length => PAUSES.after(length),
+            _ => PAUSES.first,
         };
         *pause = Some((now + length, length));
         self.may_be_paused.store(true, Ordering::Relaxed);
@@ -36,7 +36,7 @@ impl FullDisk {
 
     /// Unlike a pause, this lasts from one refusal to the next while users keep posting.
     pub fn has_refused_recently(&self) -> bool {
-        self.pause.lock().is_some_and(|(end, _)| Instant::now() < end + PAUSE_MAX)
+        self.pause.lock().is_some_and(|(end, _)| Instant::now() < end + PAUSES.max)
     }
 
     pub fn is_paused(&self) -> bool {

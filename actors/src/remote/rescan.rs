@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use futures_util::{StreamExt, stream};
+use schema::timing::Backoff;
 use schema::{RoomId, UserId};
 use store::locks::NodeMutex;
 use tokio::task::JoinHandle;
@@ -17,9 +18,8 @@ use crate::routing::UnconfirmedChanges;
 use crate::session::SessionMessage;
 
 const CONCURRENT_USERS_MAX: usize = 64;
-/// Requests that arrive within this time share one pass. It doubles while the store is unavailable.
-const DELAY: Duration = Duration::from_secs(1);
-const DELAY_MAX: Duration = Duration::from_secs(4);
+/// Requests that arrive within one delay share one pass. The delay grows while the store is unavailable.
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
 /// Long enough for a peer that is still running to send its unconfirmed changes and remove its mark.
 const MARK_DELAY: Duration = Duration::from_secs(3);
 
@@ -92,13 +92,15 @@ fn schedule(ctx: &Arc<Inbound>, add: impl FnOnce(&mut Pending)) {
     }
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(async move {
-        let mut delay = DELAY;
+        let mut backoff = BACKOFF;
         loop {
-            tokio::time::sleep(delay).await;
+            tokio::time::sleep(backoff.next_delay()).await;
             let Some(ctx) = ctx.upgrade() else { return };
             let are_marks_read = read_marks(&ctx).await;
             let are_users_read = rescan_users(&ctx).await;
-            delay = if are_marks_read && are_users_read { DELAY } else { (delay * 2).min(DELAY_MAX) };
+            if are_marks_read && are_users_read {
+                backoff.reset();
+            }
             if ctx.rescans.stop_if_idle() {
                 return;
             }

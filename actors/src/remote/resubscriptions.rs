@@ -10,20 +10,19 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use futures_util::{StreamExt, stream};
+use schema::timing::Backoff;
 use schema::{RoomId, SlotId};
 use store::locks::NodeMutex;
 use tokio::sync::Semaphore;
 
 use super::messages::{SERVING_TIMEOUT, handle_subscribe, subscribe};
-use crate::backoff::Backoff;
 use crate::delivery::subscribers::Resubscription;
 use crate::remote::Inbound;
 use crate::routing::MessageBatches;
 
 const STORE_CALLS_MAX: usize = 8;
 const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(10);
-const RETRY_DELAY_MIN: Duration = Duration::from_millis(100);
-const RETRY_DELAY_MAX: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(2));
 
 pub struct Resubscriptions {
     /// A slot is listed for as long as its task runs.
@@ -97,7 +96,7 @@ fn serve_if_active(ctx: &Arc<Inbound>, table: u64, request: Resubscription) -> O
 }
 
 async fn run(ctx: Weak<Inbound>, slot: SlotId) {
-    let mut backoff = Backoff::new(RETRY_DELAY_MIN, RETRY_DELAY_MAX);
+    let mut backoff = BACKOFF;
     loop {
         let Some(ctx) = ctx.upgrade() else { return };
         let Some(table) = ctx.resubscriptions.next_round(slot) else { return };
@@ -118,7 +117,7 @@ async fn run(ctx: Weak<Inbound>, slot: SlotId) {
             tracing::warn!(slot = slot.0, subscriptions = failed.len(), %error, "failed to renew the subscriptions of peers; retrying");
             ctx.resubscriptions.put_back(slot, failed);
             drop(ctx);
-            backoff.wait().await;
+            tokio::time::sleep(backoff.next_jittered(rand::random())).await;
         }
     }
 }

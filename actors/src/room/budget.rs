@@ -1,12 +1,13 @@
 //! Pure. Meters what a room's viewers send to its audience. Times are in microseconds of a monotonic clock.
 //!
-//! A message costs the time in which the budget earns it: by count or by size, whichever is longer. Each limit is a virtual schedule (GCRA)
-//! that admits a request of any cost while it is less than its burst ahead, so small messages cannot starve a large one.
+//! A message costs the time in which the budget earns it: by count or by size, whichever is longer. Each limit admits a request of any
+//! cost while its debt is less than its burst, so small messages cannot starve a large one.
 
 use schema::access::ViewerBudget;
 use schema::client::RoomCommand;
 use schema::hash::FastMap;
 use schema::refusal::{Reason, RequestError};
+use schema::timing::RateLimiter;
 use schema::wire::to_json;
 use schema::{ErrorCode, Event, EventBody, UserId};
 
@@ -75,8 +76,7 @@ impl Cost {
 
 #[derive(Debug, Default)]
 pub struct Meter {
-    /// When the budget will have earned everything that was admitted.
-    due: u64,
+    room: RateLimiter,
     /// The latest retry time that was handed out in turn.
     last_turn: u64,
     /// Counts the refusals that found every turn taken.
@@ -88,8 +88,8 @@ pub struct Meter {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Viewer {
-    share_due: u64,
-    reactions_due: u64,
+    share: RateLimiter,
+    reactions: RateLimiter,
     /// The retry time that the viewer was given. An earlier attempt succeeds only if the budget is unused.
     turn: u64,
     role_known_until: u64,
@@ -100,10 +100,10 @@ impl Meter {
         let viewer = self.viewers.get(&user).copied().unwrap_or_default();
         match cost {
             Cost::Message(_) => {
-                let has_turn = viewer.turn <= now || self.due <= now;
-                has_turn && wait(viewer.share_due, SHARE_BURST, now) == 0 && wait(self.due, ROOM_BURST, now) == 0
+                let has_turn = viewer.turn <= now || self.room.idle_at() <= now;
+                has_turn && wait(viewer.share, SHARE_BURST, now) == 0 && wait(self.room, ROOM_BURST, now) == 0
             }
-            Cost::Reaction => wait(viewer.reactions_due, REACTION_BURST, now) == 0,
+            Cost::Reaction => wait(viewer.reactions, REACTION_BURST, now) == 0,
             Cost::Excess(_) => false,
         }
     }
@@ -118,14 +118,14 @@ impl Meter {
         match cost {
             Cost::Message(cost) => {
                 // Those who were given the turns have not come back.
-                if self.due + ROOM_BURST < now {
+                if self.room.idle_at() + ROOM_BURST < now {
                     self.last_turn = now;
                 }
-                self.due = self.due.max(now) + cost;
-                viewer.share_due = viewer.share_due.max(now) + cost * SHARES;
+                self.room.charge(cost, now);
+                viewer.share.charge(cost * SHARES, now);
                 viewer.turn = 0;
             }
-            Cost::Reaction => viewer.reactions_due = viewer.reactions_due.max(now) + REACTION_COST,
+            Cost::Reaction => viewer.reactions.charge(REACTION_COST, now),
             Cost::Excess(_) => unreachable!("a message that is too large is never admitted"),
         }
         self.store(user, viewer, now);
@@ -140,13 +140,13 @@ impl Meter {
         }
         let error = match cost {
             Cost::Message(cost) => {
-                let share_wait = wait(viewer.share_due, SHARE_BURST, now);
+                let share_wait = wait(viewer.share, SHARE_BURST, now);
                 if share_wait == 0 && viewer.turn <= now {
                     viewer.turn = self.next_turn(cost, now);
                 }
                 over_budget(share_wait.max(viewer.turn.saturating_sub(now)))
             }
-            Cost::Reaction => over_budget(wait(viewer.reactions_due, REACTION_BURST, now)),
+            Cost::Reaction => over_budget(wait(viewer.reactions, REACTION_BURST, now)),
             Cost::Excess(bytes) => RequestError::new(
                 ErrorCode::TooLong,
                 format!("the message is too large for this room's budget; shorten it by {bytes} bytes"),
@@ -161,7 +161,7 @@ impl Meter {
         const HALF: u64 = RETRY_MAX / 2;
         // The golden ratio spreads any number of consecutive values evenly.
         const STEP: u64 = HALF * 618_034 / 1_000_000;
-        let turn = (now + wait(self.due, ROOM_BURST, now)).max(self.last_turn + cost);
+        let turn = (now + wait(self.room, ROOM_BURST, now)).max(self.last_turn + cost);
         if turn <= now + RETRY_MAX {
             self.last_turn = turn;
             return turn;
@@ -173,16 +173,16 @@ impl Meter {
     fn store(&mut self, user: UserId, viewer: Viewer, now: u64) {
         self.viewers.insert(user, viewer);
         if self.viewers.len() > self.sweep_at {
-            self.viewers.retain(|_, it| it.share_due.max(it.reactions_due).max(it.turn).max(it.role_known_until) > now);
+            self.viewers.retain(|_, it| it.share.idle_at().max(it.reactions.idle_at()).max(it.turn).max(it.role_known_until) > now);
             self.sweep_at = self.viewers.len() * 2 + 64;
             self.viewers.shrink_to(self.sweep_at);
         }
     }
 }
 
-/// The time until a schedule is less than `burst` ahead.
-fn wait(due: u64, burst: u64, now: u64) -> u64 {
-    (due + 1).saturating_sub(now + burst)
+/// The time until the debt is less than `burst`.
+fn wait(limiter: RateLimiter, burst: u64, now: u64) -> u64 {
+    limiter.wait(burst - 1, now)
 }
 
 fn over_budget(delay: u64) -> RequestError {

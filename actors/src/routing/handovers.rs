@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use schema::RoomId;
 use schema::peer::RoomSnapshot;
+use schema::timing::RateLimiter;
 use tokio::time::Instant;
 
 use crate::journal::weight;
@@ -19,23 +20,20 @@ const BYTES_MAX: usize = 16 << 20;
 /// Keeps snapshots from filling the links and delaying requests and events. Rooms over the budget are loaded from the store.
 const SENT_BYTES_PER_SECOND_MAX: usize = 2 << 20;
 
-/// The snapshot bytes sent in the current one-second window.
+/// Limits the rate of snapshot bytes, with a burst of one second.
 pub struct HandoverBudget {
     since: Instant,
-    bytes: usize,
+    /// Its unit of time is the time in which one byte may be sent.
+    limiter: RateLimiter,
 }
 
 impl HandoverBudget {
     pub fn new(now: Instant) -> Self {
-        Self { since: now, bytes: 0 }
+        Self { since: now, limiter: RateLimiter::default() }
     }
     pub fn try_spend(&mut self, bytes: usize, now: Instant) -> bool {
-        if now.duration_since(self.since) >= Duration::from_secs(1) {
-            *self = Self::new(now);
-        }
-        let fits = self.bytes + bytes <= SENT_BYTES_PER_SECOND_MAX;
-        self.bytes += if fits { bytes } else { 0 };
-        fits
+        let earned = now.duration_since(self.since).as_secs_f64() * SENT_BYTES_PER_SECOND_MAX as f64;
+        self.limiter.take(bytes as u64, SENT_BYTES_PER_SECOND_MAX as u64, earned as u64).is_ok()
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use schema::client::Status;
 use schema::record::{ChosenStatus, DraftRow, Key, Marker, Receipt};
+use schema::timing::Backoff;
 use schema::{RoomId, UserId};
 use store::{Records, RecordsExt, Write};
 use tokio::sync::Semaphore;
@@ -18,9 +19,7 @@ use crate::telemetry::metrics::metrics;
 
 /// Maximum stopped sessions with a save in progress. The unsaved state of further ones is lost.
 const BACKGROUND_SAVES_MAX: usize = 10_000;
-/// The delay doubles with each retry, up to the maximum.
-const RETRY_DELAY: Duration = Duration::from_millis(500);
-const RETRY_DELAY_MAX: Duration = Duration::from_secs(5);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(5));
 
 /// One user's pending writes. Timestamps are the times of the changes, in milliseconds since the Unix epoch.
 #[derive(Debug, Default)]
@@ -116,11 +115,11 @@ impl Sessions {
         };
         let (ctx, records, markers) = (Arc::downgrade(self), self.reader.records.clone(), unsaved.markers.clone());
         tokio::spawn(async move {
-            let (_permit, mut delay) = (permit, RETRY_DELAY);
+            let _permit = permit;
+            let mut backoff = BACKOFF;
             metrics().sessions_unsaved.increment(1.0);
             while unsaved.write(&*records, user).await.is_err() {
-                tokio::time::sleep(delay).await;
-                delay = (delay * 2).min(RETRY_DELAY_MAX);
+                tokio::time::sleep(backoff.next_delay()).await;
             }
             metrics().sessions_unsaved.decrement(1.0);
             let Some(ctx) = ctx.upgrade() else { return };

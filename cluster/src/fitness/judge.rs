@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use schema::timing::PauseDetector;
+
 use super::monitor::{Report, StoreAccess};
 use super::{CHECK_GAP_MAX_MS, CLOCK_SKEW_MS_MAX, Fault};
 use crate::ring::NodeId;
@@ -21,8 +23,7 @@ pub struct Findings {
 #[derive(Debug, Default)]
 pub struct Judge {
     heard: BTreeMap<NodeId, Heard>,
-    last_check_ms: u64,
-    running_since_ms: u64,
+    pauses: PauseDetector<CHECK_GAP_MAX_MS>,
 }
 
 #[derive(Debug)]
@@ -55,11 +56,9 @@ impl Judge {
 
     /// Call it regularly on every node. Returns `None` on a follower, and after a pause, when reports may have waited in a buffer.
     pub fn check(&mut self, state: &State, leading: Option<NodeId>, now_ms: u64) -> Option<Findings> {
-        if now_ms - std::mem::replace(&mut self.last_check_ms, now_ms) > CHECK_GAP_MAX_MS {
-            self.running_since_ms = now_ms;
-        }
+        self.pauses.check(now_ms);
         self.heard.retain(|node, _| state.nodes.contains_key(node));
-        let leader = leading.filter(|_| now_ms - self.running_since_ms > REPORT_LIFETIME_MS)?;
+        let leader = leading.filter(|_| self.pauses.running_ms() > REPORT_LIFETIME_MS)?;
         Some(find_faults(state, &self.reporters(state, now_ms), leader))
     }
 

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use schema::timing::PauseDetector;
 use serde::{Deserialize, Serialize};
 
 use super::CHECK_GAP_MAX_MS;
@@ -63,7 +64,7 @@ pub struct Monitor {
     links: BTreeMap<NodeId, Link>,
     /// Since when appends have been arriving without any completing.
     appending_since_ms: Option<u64>,
-    last_check_ms: u64,
+    pauses: PauseDetector<CHECK_GAP_MAX_MS>,
 }
 
 #[derive(Debug)]
@@ -84,9 +85,8 @@ impl Monitor {
     }
 
     pub fn check(&mut self, reaches_store: bool, peers: &[Peer], wall_ms: u64, now_ms: u64) -> Report {
-        let previous_ms = std::mem::replace(&mut self.last_check_ms, now_ms);
-        if now_ms - previous_ms > CHECK_GAP_MAX_MS {
-            self.forgive_pause(previous_ms, now_ms);
+        if let Some(paused_ms) = self.pauses.check(now_ms) {
+            self.forgive_pause(paused_ms, now_ms);
         }
         if self.is_store_failing == reaches_store {
             self.is_store_failing = !reaches_store;
@@ -147,7 +147,7 @@ mod tests {
     use super::*;
 
     fn check_until(monitor: &mut Monitor, peers: &[Peer], until_ms: u64) -> Report {
-        (monitor.last_check_ms..=until_ms).step_by(50).fold(Report::default(), |_, now_ms| monitor.check(true, peers, 0, now_ms))
+        (monitor.pauses.last_check_ms()..=until_ms).step_by(50).fold(Report::default(), |_, now_ms| monitor.check(true, peers, 0, now_ms))
     }
 
     #[test]

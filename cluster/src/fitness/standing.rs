@@ -3,15 +3,16 @@
 //! A node that only missed heartbeats returns at once and keeps its clients. An unfit node waits until its fault has been absent for a
 //! while. That wait grows with each relapse, also for a node that keeps stalling, so a flapping node does not keep moving slots.
 
+use schema::timing::{Backoff, PauseDetector};
+
 use super::Fault;
 
 /// A fault that ends sooner only delays the return.
 const CONFIRMATION_MS: u64 = 500;
 /// After a stall, the links have timed out and must be dialled again.
 const CONFIRMATION_AFTER_STALL_MS: u64 = 3_000;
-/// The first wait. Each relapse multiplies it by four, up to 256 s.
-const WAIT_MS: u64 = 1_000;
-const LAPSES_MAX: u32 = 5;
+/// The wait after each lapse.
+const WAITS_MS: Backoff<u64> = Backoff::new(1_000, 256_000).with_factor(4);
 /// Lapses are forgotten after this long in service.
 const PROBATION_MS: u64 = 600_000;
 /// A pause that even the longest failure detection timeout does not tolerate.
@@ -34,7 +35,7 @@ pub struct Standing {
     absence: Option<Absence>,
     lapses: u32,
     last_down_ms: u64,
-    last_check_ms: u64,
+    stalls: PauseDetector<STALL_MS>,
     stalled_ms: Option<u64>,
 }
 
@@ -55,7 +56,7 @@ impl Standing {
 
     /// Returns whether a node that is marked down may activate now. Call it regularly.
     pub fn check(&mut self, seen: Observation, now_ms: u64) -> bool {
-        if now_ms - std::mem::replace(&mut self.last_check_ms, now_ms) > STALL_MS {
+        if self.stalls.check(now_ms).is_some() {
             self.stalled_ms = Some(now_ms);
         }
         if now_ms - self.last_down_ms > PROBATION_MS {
@@ -77,13 +78,13 @@ impl Standing {
             absence.unfit = fault;
         }
         if (absence.unfit.is_some() || absence.has_stalled) && !std::mem::replace(&mut absence.is_lapse, true) {
-            self.lapses = (self.lapses + 1).min(LAPSES_MAX);
+            self.lapses = self.lapses.saturating_add(1);
         }
         let must_wait = absence.unfit.is_some() || absence.is_lapse && self.lapses > 1;
         if fault.is_some() || must_wait && !seen.has_findings {
             absence.clear_since_ms = now_ms;
         }
-        let wait_ms = if must_wait { WAIT_MS << (2 * self.lapses.saturating_sub(1)) } else { 0 };
+        let wait_ms = if must_wait { WAITS_MS.delay(self.lapses.saturating_sub(1)) } else { 0 };
         seen.is_needed || fault.is_none() && now_ms - absence.clear_since_ms >= wait_ms
     }
 }
@@ -98,7 +99,7 @@ mod tests {
 
     /// Checks every 50 ms for at most `limit_ms`. Returns how long it took until the node may activate.
     fn observe(standing: &mut Standing, seen: Observation, limit_ms: u64) -> Option<u64> {
-        let start_ms = standing.last_check_ms;
+        let start_ms = standing.stalls.last_check_ms();
         (50..=limit_ms).step_by(50).find(|elapsed_ms| standing.check(seen, start_ms + elapsed_ms))
     }
 
@@ -129,7 +130,7 @@ mod tests {
     fn node_that_keeps_stalling_waits_but_keeps_its_clients() {
         let mut standing = Standing::default();
         let waits = [(); 3].map(|()| {
-            standing.check(UP, standing.last_check_ms + 3_000);
+            standing.check(UP, standing.stalls.last_check_ms() + 3_000);
             let wait_ms = observe(&mut standing, DOWN, 60_000).unwrap();
             assert_eq!(standing.unfit(), None);
             observe(&mut standing, UP, 1_000);

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use parking_lot::Mutex;
+use schema::timing::Backoff;
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::task::JoinHandle;
@@ -25,9 +26,8 @@ pub(super) const READ_BYTES: usize = 64 << 10;
 const DIAL_TIMEOUT: Duration = Duration::from_secs(3);
 /// How often pending requests are checked for timeouts.
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
-/// The redial delay doubles up to the maximum. It has jitter, so that all nodes do not dial a returning node at once.
-const REDIAL_DELAY_MIN: Duration = Duration::from_millis(20);
-const REDIAL_DELAY_MAX: Duration = Duration::from_millis(1_000);
+/// Used with jitter, so that all nodes do not dial a returning node at once.
+const REDIAL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(1_000));
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Status {
@@ -195,7 +195,8 @@ fn complete(completed: impl IntoIterator<Item = Completion<Waiter>>) {
 
 async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialTarget) {
     // Random, so that it differs from the sessions of earlier processes. A clock could go backwards.
-    let (mut session, mut delay) = (rand::random::<u64>() >> 1, REDIAL_DELAY_MIN);
+    let mut session = rand::random::<u64>() >> 1;
+    let mut backoff = REDIAL_BACKOFF;
     loop {
         if let Ok(Ok(stream)) = tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.them, &target.address, target.lane)).await {
             session += 1;
@@ -206,13 +207,11 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
             if was_up {
                 metrics().lost.increment(1);
                 shared.quiet_links.on_lost(shared.lane);
-                delay = REDIAL_DELAY_MIN;
+                backoff.reset();
             }
         }
         shared.quiet_links.on_doubt(shared.remote_node, shared.lane);
-        let backoff = tokio::time::timeout(delay.mul_f64(rand::random_range(0.5..=1.0)), shared.redial.notified());
-        _ = backoff.await;
-        delay = (delay * 2).min(REDIAL_DELAY_MAX);
+        _ = tokio::time::timeout(backoff.next_jittered(rand::random()), shared.redial.notified()).await;
     }
 }
 

@@ -7,19 +7,20 @@
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use schema::timing::{Backoff, PauseDetector};
+
 use super::Membership;
+use crate::detector::CHECK_GAP_MAX_MS;
 use crate::ring::NodeId;
 
 /// Shorter than openraft's own timeout, and longer than its leader lease, during which voters reject candidates.
 const WAIT_MIN_MS: u64 = 200;
-const WAIT_MAX_MS: u64 = 4_000;
+const WAITS_MS: Backoff<u64> = Backoff::new(WAIT_MIN_MS, 4_000);
 /// Extra time, before the minimum wait, for the leader to reach a starting node.
 const STARTUP_GRACE_MS: u64 = 600;
 /// This many consecutive elections without a winner are attributed to split votes and do not raise the timeout.
 const SPLIT_VOTES_MAX: u32 = 2;
 const CHECK_INTERVAL_MS: u64 = 50;
-/// A longer gap between two checks means that this node was paused.
-const CHECK_GAP_MAX_MS: u64 = 150;
 /// The timeout is halved after this long without a needless election.
 const DECAY_INTERVAL_MS: u64 = 30_000;
 
@@ -43,7 +44,7 @@ pub struct ElectionBackoff {
     leader_contact_ms: u64,
     /// There is no leader and a candidate had a shorter log, so this node, or another with a complete log, must stand.
     should_stand_early: bool,
-    last_check_ms: u64,
+    pauses: PauseDetector<CHECK_GAP_MAX_MS>,
     stable_since_ms: u64,
 }
 
@@ -60,7 +61,7 @@ impl ElectionBackoff {
             timer_start_ms,
             leader_contact_ms: now_ms,
             should_stand_early: false,
-            last_check_ms: now_ms,
+            pauses: PauseDetector::new(now_ms),
             stable_since_ms: now_ms,
         }
     }
@@ -86,7 +87,7 @@ impl ElectionBackoff {
     }
 
     fn back_off(&mut self, now_ms: u64) {
-        self.wait_ms = (self.wait_ms * 2).min(WAIT_MAX_MS);
+        self.wait_ms = WAITS_MS.after(self.wait_ms);
         self.stable_since_ms = now_ms;
     }
 
@@ -103,7 +104,7 @@ impl ElectionBackoff {
             self.replaced_leader = self.leader.take().or(self.replaced_leader);
         }
         self.leader = leader.or(self.leader);
-        if now_ms - std::mem::replace(&mut self.last_check_ms, now_ms) > CHECK_GAP_MAX_MS {
+        if self.pauses.check(now_ms).is_some() {
             self.timer_start_ms = self.timer_start_ms.max(now_ms);
         }
         if now_ms - self.stable_since_ms > DECAY_INTERVAL_MS {

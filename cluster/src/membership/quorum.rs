@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 
 use openraft::ServerState;
+use schema::timing::PauseDetector;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -54,17 +55,15 @@ impl Membership {
 
     pub(super) async fn monitor_quorum(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
-        let (mut last_check_ms, mut running_since_ms, mut last_warning) = (self.now_ms(), self.now_ms(), Instant::now());
+        let mut pauses = PauseDetector::<CHECK_GAP_MAX_MS>::new(self.now_ms());
+        let mut last_warning = Instant::now();
         loop {
             ticks.tick().await;
-            let now_ms = self.now_ms();
-            if now_ms - std::mem::replace(&mut last_check_ms, now_ms) > CHECK_GAP_MAX_MS {
-                running_since_ms = now_ms;
-            }
+            pauses.check(self.now_ms());
             self.record_own_quorum();
             let ago_ms = self.inner.quorum.age_ms();
             let timeout_ms = QUORUM_TIMEOUT_MS + self.inner.fitness.allowance_ms();
-            let is_lost = ago_ms > timeout_ms && now_ms - running_since_ms > QUORUM_TIMEOUT_MS;
+            let is_lost = ago_ms > timeout_ms && pauses.running_ms() > QUORUM_TIMEOUT_MS;
             match (is_lost, self.no_quorum_since()) {
                 (true, None) => {
                     let since = SystemTime::now() - Duration::from_millis(ago_ms);

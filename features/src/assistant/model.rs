@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use reqwest::{Client, Response, header};
 use schema::rest::AssistantOutcome as Outcome;
+use schema::timing::Backoff;
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};
 use url::Url;
@@ -14,7 +15,6 @@ use super::prompt::{Context, Prompt};
 use super::reasoning::Filter;
 use super::stream::classify_error;
 use crate::outbound::{Refusal, describe, is_code, read_limited, retry_after};
-use crate::platform::retry::back_off;
 use crate::streams::live::TextSource;
 
 const DURATION_MAX: Duration = Duration::from_secs(600);
@@ -79,7 +79,7 @@ impl Model {
         let mut deadline = started + self.timeout;
         let mut retries = 0;
         loop {
-            let usual_delay = back_off(retries, RETRY_FIRST, self.timeout);
+            let usual_delay = Backoff::new(RETRY_FIRST, self.timeout).delay(retries);
             let late = |_| Failure::permanent(Outcome::Timeout, "no response within assistant.timeout_ms");
             let response = timeout_at(deadline, self.request(prompt, &mut body, usual_delay)).await.map_err(late)?;
             let (retry_in, result) = match response {

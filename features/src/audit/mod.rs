@@ -14,12 +14,12 @@ use schema::RoomId;
 use schema::level::FeatureLevel;
 use schema::record::{AuditDay, AuditRow, Record};
 use schema::rest::{AuditActor, AuditEntry};
+use schema::timing::Backoff;
 use store::Write;
 use uuid::Uuid;
 
 pub use self::query::Query;
 use crate::platform::SERVER;
-use crate::platform::retry::back_off;
 use crate::platform::shard::Shard;
 use crate::tenants::Tenants;
 use crate::{Host, now_ms};
@@ -28,6 +28,7 @@ const DAY_MS: u64 = 86_400_000;
 const ATTEMPTS: u32 = 12;
 /// Operators must be able to act while the store is down.
 const CALLER_WAIT: Duration = Duration::from_secs(2);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(50), Duration::from_secs(10));
 
 #[derive(Clone)]
 pub struct Audit {
@@ -62,7 +63,7 @@ impl Audit {
                 tracing::warn!(%error, ?entry, "cannot store an audit entry");
                 return;
             }
-            tokio::time::sleep(back_off(attempt, Duration::from_millis(50), Duration::from_secs(10))).await;
+            tokio::time::sleep(BACKOFF.delay(attempt)).await;
         }
     }
 

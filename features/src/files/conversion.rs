@@ -6,14 +6,13 @@ use std::time::Duration;
 use bytes::Bytes;
 use media::video::{POSTER_TIME, TRANSCODE_TIME};
 use schema::record::{FileRecord, FileState};
+use schema::timing::Backoff;
 use schema::{ErrorCode, FileId};
-use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::Files;
 use super::photo::Photo;
 use crate::jobs::{Handler, Job, Queue};
-use crate::platform::retry::back_off;
 
 const RUN_TIME: Duration = Duration::from_secs(POSTER_TIME.as_secs() + TRANSCODE_TIME.as_secs() + 600);
 /// With the queue's back-off, this outlasts a storage outage of four hours.
@@ -23,8 +22,7 @@ const SLOW_PHOTO_ATTEMPTS_MAX: u32 = 10;
 const SLOW_VIDEO_ATTEMPTS_MAX: u32 = 3;
 /// A tool exits with the same status for a damaged file as for a lack of memory or threads.
 const REJECTED_ATTEMPTS_MAX: u32 = 3;
-const RESCHEDULE_FIRST: Duration = Duration::from_secs(5);
-const RESCHEDULE_MAX: Duration = Duration::from_secs(600);
+const RESCHEDULE_BACKOFF: Backoff = Backoff::new(Duration::from_secs(5), Duration::from_secs(600));
 
 #[derive(Debug, PartialEq, Eq)]
 enum Next {
@@ -63,12 +61,15 @@ fn after_failure(kind: ErrorKind, is_photo: bool, attempts: u32) -> Next {
 pub(super) struct Converter {
     files: Files,
     queue: Queue,
-    running: Semaphore,
 }
 
 impl Handler for Converter {
-    /// A job waits for its turn in here, so that the queue's delay shows the backlog. The work itself has `RUN_TIME`.
-    const TIMEOUT: Duration = Duration::from_secs(7 * 24 * 3600);
+    /// Longer than `RUN_TIME`, so that `run` sees a conversion time out and can give up.
+    const TIMEOUT: Duration = RUN_TIME.saturating_mul(2);
+
+    fn concurrency(&self) -> usize {
+        1
+    }
 
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let (id, photo) = decode(&job.payload)?;
@@ -87,7 +88,7 @@ impl Handler for Converter {
         let kind = error.downcast_ref::<io::Error>().map_or(ErrorKind::Other, io::Error::kind);
         match after_failure(kind, photo.is_some(), job.attempt + 1) {
             Next::Retry => return Err(error),
-            Next::Reschedule => self.queue.reschedule(job, back_off(job.attempt, RESCHEDULE_FIRST, RESCHEDULE_MAX)).await?,
+            Next::Reschedule => self.queue.reschedule(job, RESCHEDULE_BACKOFF.delay(job.attempt)).await?,
             Next::GiveUp if photo.is_some() => tracing::info!(file = %id, %error, "cannot convert an image; it gets no preview"),
             Next::GiveUp => tracing::info!(file = %id, %error, "cannot convert a video; serving the original"),
         }
@@ -97,7 +98,7 @@ impl Handler for Converter {
 
 impl Converter {
     pub fn new(files: Files, queue: Queue) -> Self {
-        Self { files, queue, running: Semaphore::new(1) }
+        Self { files, queue }
     }
 
     async fn wanted(&self, id: FileId) -> anyhow::Result<Option<FileRecord>> {
@@ -115,7 +116,6 @@ impl Converter {
     }
 
     async fn attempt(&self, id: FileId, photo: Option<&Photo>) -> anyhow::Result<()> {
-        let _turn = self.running.acquire().await?;
         timeout(RUN_TIME, Box::pin(self.convert(id, photo))).await.map_err(io::Error::from)?
     }
 

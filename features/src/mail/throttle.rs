@@ -5,13 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
+use schema::timing::{Backoff, RateLimiter};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use tokio::time::Instant;
 
-use crate::platform::retry::back_off;
-
-const PAUSE_FIRST: Duration = Duration::from_secs(1);
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+const PAUSES: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(60));
 /// Outlasts the gaps between an urgent message's retries until a limit per minute has reset.
 const HOLD: Duration = Duration::from_secs(70);
 /// Bulk mail takes this long for one minute's allowance, and so uses four fifths of the rate.
@@ -35,18 +33,20 @@ pub(super) struct Throttle {
     connections: Arc<Semaphore>,
     bulk_connections: Arc<Semaphore>,
     bulk_interval: Duration,
+    started: Instant,
     pace: Mutex<Pace>,
 }
 
-/// Bulk mail waits for the latest of the three times.
+/// Bulk mail waits for the limiter and for both times.
 struct Pace {
-    next_start: Instant,
+    /// In nanoseconds since `started`.
+    limiter: RateLimiter,
     /// After a bulk message was pushed back.
     paused_until: Instant,
     /// While an urgent message waits for its retry.
     held_until: Instant,
-    /// Since the server last accepted a message.
-    pauses: u32,
+    /// Reset when the server accepts a message.
+    pauses: Backoff,
 }
 
 impl Throttle {
@@ -56,7 +56,8 @@ impl Throttle {
             connections: Arc::new(Semaphore::new(connections)),
             bulk_connections: Arc::new(Semaphore::new(connections.saturating_sub(1).max(1))),
             bulk_interval: per_minute.map_or(Duration::ZERO, |rate| BULK_MINUTE / rate),
-            pace: Mutex::new(Pace { next_start: now, paused_until: now, held_until: now, pauses: 0 }),
+            started: now,
+            pace: Mutex::new(Pace { limiter: RateLimiter::default(), paused_until: now, held_until: now, pauses: PAUSES }),
         }
     }
 
@@ -66,7 +67,7 @@ impl Throttle {
             bulk = Some(acquire(&self.bulk_connections).await);
             while let Some(wait) = self.start_bulk() {
                 // A hold can end early.
-                tokio::time::sleep(wait.min(PAUSE_FIRST)).await;
+                tokio::time::sleep(wait.min(PAUSES.first)).await;
             }
         }
         Permit { priority, _connection: acquire(&self.connections).await, _bulk: bulk }
@@ -80,17 +81,18 @@ impl Throttle {
     /// Returns how long to wait instead, if no bulk message may start now.
     fn start_bulk(&self) -> Option<Duration> {
         let (now, mut pace) = (Instant::now(), self.pace.lock());
-        let ready = pace.next_start.max(pace.paused_until).max(pace.held_until);
+        let ready = pace.paused_until.max(pace.held_until);
         if now < ready {
             return Some(ready - now);
         }
-        pace.next_start = now + self.bulk_interval;
-        None
+        let interval = self.bulk_interval.as_nanos() as u64;
+        let elapsed = (now - self.started).as_nanos() as u64;
+        pace.limiter.take(interval, interval, elapsed).err().map(Duration::from_nanos)
     }
 
     pub fn accepted(&self, priority: Priority) {
         let mut pace = self.pace.lock();
-        pace.pauses = 0;
+        pace.pauses.reset();
         if priority == Priority::Urgent {
             pace.held_until = Instant::now();
         }
@@ -101,8 +103,7 @@ impl Throttle {
         if priority == Priority::Urgent {
             pace.held_until = now + HOLD;
         } else if now >= pace.paused_until {
-            pace.paused_until = now + back_off(pace.pauses, PAUSE_FIRST, PAUSE_MAX);
-            pace.pauses = pace.pauses.saturating_add(1);
+            pace.paused_until = now + pace.pauses.next_delay();
         }
     }
 }

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use schema::id::RuleId;
+use schema::timing::Backoff;
 use schema::{Cmid, ErrorCode};
 use tokio::sync::mpsc;
 
 use super::{Reported, Reports, SERVER};
-use crate::platform::retry::back_off;
 use crate::{Error, Host};
 
 const QUEUED_MAX: usize = 10_000;
@@ -39,7 +39,7 @@ pub fn start(host: Host, reports: Reports) -> Flags {
             for attempt in 1..=ATTEMPTS {
                 match file(&host, &reports, &flag).await {
                     Err(error) if error.code == ErrorCode::Unavailable && attempt < ATTEMPTS => {
-                        tokio::time::sleep(back_off(attempt, Duration::from_millis(5), Duration::from_secs(2))).await;
+                        tokio::time::sleep(Backoff::new(Duration::from_millis(5), Duration::from_secs(2)).delay(attempt)).await;
                     }
                     Err(error) if error.code != ErrorCode::NotFound => {
                         tracing::warn!(room = %flag.reported.room, seq = flag.reported.seq, %error, "cannot report a flagged message");

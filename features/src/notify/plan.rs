@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use schema::record::{OutcomeRow, PushDevice};
 use schema::rest::{NotifyReason as Reason, PushDelivery, PushStatus};
+use schema::timing::Backoff;
 
 use super::decide::notifies;
-use crate::platform::retry::back_off;
 use crate::push::{Failure, SEND_TIME_MAX};
 
 /// An active user who leaves within this time without reading the message is notified after all.
@@ -15,8 +15,7 @@ pub const HOLD_MS: u64 = 120_000;
 const LEASE_MS: u64 = SEND_TIME_MAX.as_millis() as u64 + 2_000;
 const CHECK_MIN_MS: u64 = 2_000;
 const CHECK_MAX_MS: u64 = 30_000;
-const RETRY_FIRST: Duration = Duration::from_secs(2);
-const RETRY_MAX: Duration = Duration::from_secs(600);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(600));
 
 /// What is stored about one message and one user.
 #[derive(Default)]
@@ -106,9 +105,7 @@ pub fn finish(delivery: PushDelivery, result: Result<(), Failure>, now: u64) -> 
         Ok(()) => (PushStatus::Sent, String::new(), None),
         Err(Failure::Rejected(detail)) => (PushStatus::Failed, detail, None),
         Err(Failure::Gone(detail)) => (PushStatus::Removed, detail, None),
-        Err(Failure::Temporary { detail, after }) => {
-            (PushStatus::Retrying, detail, Some(back_off(delivery.attempts - 1, RETRY_FIRST, RETRY_MAX)).max(after))
-        }
+        Err(Failure::Temporary { detail, after }) => (PushStatus::Retrying, detail, Some(BACKOFF.delay(delivery.attempts - 1)).max(after)),
     };
     PushDelivery { status, detail, at: now.max(delivery.at + 1), retry_at: delay.map(|delay| now + delay.as_millis() as u64), ..delivery }
 }

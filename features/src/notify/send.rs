@@ -12,6 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use metrics::{Histogram, histogram};
 use schema::record::{OutcomeRow, PushDevice};
 use schema::rest::{PushDelivery, PushStatus};
+use schema::timing::Backoff;
 use schema::{RoomId, UserId};
 use store::Write;
 use tokio::task::JoinHandle;
@@ -23,13 +24,11 @@ use super::tasks::Task;
 use super::unstored::Ticket;
 use super::{Notifier, clear};
 use crate::now_ms;
-use crate::platform::retry::back_off;
 use crate::push::{Payload, PayloadKind};
 
 /// How long a first attempt may hold back the cursors before it gets a job.
 pub const PROMPT: Duration = Duration::from_secs(3);
-const STORE_RETRY_FIRST: Duration = Duration::from_millis(200);
-const STORE_RETRY_MAX: Duration = Duration::from_secs(10);
+const STORE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration::from_secs(10));
 
 #[derive(Clone)]
 pub struct Push {
@@ -102,7 +101,7 @@ impl Notifier {
         let (first, mut failures) = (first.into_values().collect::<Vec<_>>(), 0);
         while let Err(error) = self.store_first_attempts(room, seq, &first).await {
             tracing::warn!(%error, "cannot store the state of a push; retrying");
-            sleep(back_off(failures, STORE_RETRY_FIRST, STORE_RETRY_MAX)).await;
+            sleep(STORE_BACKOFF.delay(failures)).await;
             failures += 1;
         }
         drop(ticket);

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use schema::record::{ThreadFollowersRow, ThreadMarker};
+use schema::timing::Backoff;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::time::{Instant, sleep};
 
@@ -15,10 +16,10 @@ const CATCH_UP_WITHIN: Duration = Duration::from_secs(5);
 
 /// The room's current members who follow the thread. Waits briefly until the reply with the seq `reply` has been counted.
 pub async fn followers(host: &Host, room: RoomId, root: u64, reply: u64) -> Result<Vec<UserId>, store::Error> {
-    let (deadline, mut pause) = (Instant::now() + CATCH_UP_WITHIN, Duration::from_millis(5));
+    let deadline = Instant::now() + CATCH_UP_WITHIN;
+    let mut backoff = Backoff::new(Duration::from_millis(5), CATCH_UP_WITHIN);
     while rows::load(host, rows::thread(room, root)).await?.applied < reply && Instant::now() < deadline {
-        sleep(pause).await;
-        pause *= 2;
+        sleep(backoff.next_delay()).await;
     }
     let row = rows::load(host, rows::followers(room, root)).await?;
     members_among(host, room, &row.following).await

@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::record::StoredWebhook;
+use schema::timing::jitter;
 use schema::{Event, RoomId};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep};
@@ -55,7 +56,7 @@ impl Subscriber {
     /// Waits for half the length of the outage. It occupies a feed worker, which bounds the load on a dead endpoint however many rooms
     /// are waiting.
     async fn back_off(&self, outage: Duration, retry_after: Option<Duration>) {
-        let delay = (outage / 2).min(BACK_OFF_MAX).mul_f64(rand::random_range(0.75..1.0));
+        let delay = jitter((outage / 2).min(BACK_OFF_MAX), 0.75, rand::random());
         tokio::select! {
             () = sleep(delay.max(retry_after.unwrap_or_default().min(RETRY_AFTER_MAX))) => {}
             () = self.recovered.notified(), if retry_after.is_none() => {}

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use schema::client::RoomCommand;
 use schema::server::{History, Refusal};
+use schema::timing::Backoff;
 use schema::{CloseCode, Cmid, RoomId};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep, sleep_until};
@@ -43,6 +44,8 @@ pub(super) enum Command {
 
 /// Commands are not accepted while this many bytes are unsent.
 const SEND_BUFFER_BYTES_MAX: usize = 8 << 20;
+const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(20);
+const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(5_120);
 
 pub(super) struct Driver {
     settings: Settings,
@@ -55,7 +58,7 @@ pub(super) struct Driver {
     outcomes: HashMap<Cmid, oneshot::Sender<Outcome>>,
     pages: HashMap<u32, oneshot::Sender<Result<History, Refusal>>>,
     conditions: Vec<(Condition, oneshot::Sender<()>)>,
-    failures: u32,
+    backoff: Backoff,
 }
 
 /// Why a connection's loop ended.
@@ -75,7 +78,8 @@ impl Driver {
     pub fn new(settings: Settings, core: Core, clock: Clock, recorder: Recorder, commands: mpsc::Receiver<Command>) -> Self {
         let (access, refresh) = (settings.access.clone(), settings.refresh.clone());
         let (outcomes, pages, conditions) = (HashMap::new(), HashMap::new(), Vec::new());
-        Self { settings, access, refresh, core, clock, recorder, commands, outcomes, pages, conditions, failures: 0 }
+        let backoff = Backoff::new(RECONNECT_DELAY_MIN, settings.reconnect_max.min(RECONNECT_DELAY_MAX));
+        Self { settings, access, refresh, core, clock, recorder, commands, outcomes, pages, conditions, backoff }
     }
 
     /// Runs until the client is ended or the node forbids reconnecting. An error explains why the client stopped by itself.
@@ -99,7 +103,7 @@ impl Driver {
                     return Ok(());
                 }
             };
-            let wait = wait.unwrap_or_else(|| self.backoff());
+            let wait = wait.unwrap_or_else(|| self.backoff.next_jittered(rand::random()));
             match self.wait_to_reconnect(wait).await {
                 Some(Disconnect::Ended(done)) => {
                     self.record(vec![self.core.end()]);
@@ -110,13 +114,6 @@ impl Driver {
                 None => {}
             }
         }
-    }
-
-    /// Exponential backoff from 20 ms to the configured maximum, with jitter.
-    fn backoff(&mut self) -> Duration {
-        let base = Duration::from_millis(20 << self.failures.min(8)).min(self.settings.reconnect_max);
-        self.failures += 1;
-        base.mul_f64(rand::random_range(0.5..1.0))
     }
 
     /// Waits between two connections while still handling commands.
@@ -204,7 +201,7 @@ impl Driver {
                     let mut fx = Effects::default();
                     self.core.handle_event(self.clock.now_us(), *event, &mut fx);
                     if self.core.is_ready() {
-                        self.failures = 0;
+                        self.backoff.reset();
                     }
                     let reconnect = fx.reconnect_ms;
                     self.execute_effects(Some(socket), fx);

@@ -33,7 +33,7 @@ pub(crate) use frame::answer_heartbeat;
 pub(crate) use http::JSON;
 pub use http::{Api, Target};
 pub use log::RoomLog;
-pub(crate) use retry::Backoff;
+pub(crate) use retry::Retries;
 pub use socket::{Received, Socket};
 pub use stream::Stream;
 pub use trust::{Tls, Trust};

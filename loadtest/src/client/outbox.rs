@@ -6,13 +6,13 @@
 use std::collections::{HashMap, VecDeque};
 
 use schema::client::{RequestHeader, RoomCommand};
+use schema::timing::Backoff;
 use schema::{ClientEvent, Cmid, RoomId};
 
 use super::request;
 
-/// The first delay after a temporary refusal that specifies none. It doubles up to `BACKOFF_US_MAX`.
-const BACKOFF_US_MIN: u64 = 10_000;
-const BACKOFF_US_MAX: u64 = 1_000_000;
+/// The delays after temporary refusals that specify none.
+const BACKOFF_US: Backoff<u64> = Backoff::new(10_000, 1_000_000);
 
 #[derive(Debug)]
 pub struct Outbox {
@@ -153,9 +153,9 @@ impl Outbox {
     pub fn defer(&mut self, id: u32, now_us: u64, retry_after_ms: Option<u32>) {
         let Some((room, cmid)) = self.in_flight.remove(&id) else { return };
         let Some(queue) = self.rooms.get_mut(&room) else { return };
-        let doubled = BACKOFF_US_MIN << queue.consecutive_refusals.min(10);
+        let backoff_us = BACKOFF_US.delay(queue.consecutive_refusals);
         queue.consecutive_refusals += 1;
-        let wait = retry_after_ms.map_or(doubled.min(BACKOFF_US_MAX), |ms| u64::from(ms) * 1000);
+        let wait = retry_after_ms.map_or(backoff_us, |ms| u64::from(ms) * 1000);
         queue.not_before = queue.not_before.max(now_us + wait);
         if let Some(item) = queue.items.iter_mut().find(|item| item.cmid == cmid) {
             item.in_flight = false;

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use hyper::Method;
+use schema::timing::Backoff;
 use schema::wire::to_json;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -10,16 +11,19 @@ use serde_json::Value;
 use super::{Api, Error, is_temporary};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_secs(1));
 
-/// Exponential back-off from 20 ms to 1 s, for a minute in all.
+/// The retries of one request, which end after `TIMEOUT`.
 #[derive(Default)]
-pub(crate) struct Backoff {
+pub(crate) struct Retries {
+    failures: u32,
     waited: Duration,
 }
 
-impl Backoff {
+impl Retries {
     pub fn next_delay(&mut self) -> Duration {
-        let delay = self.waited.clamp(Duration::from_millis(20), Duration::from_secs(1));
+        let delay = BACKOFF.delay(self.failures);
+        self.failures += 1;
         self.waited += delay;
         delay
     }
@@ -36,12 +40,12 @@ impl Backoff {
 
 impl Api {
     pub(crate) async fn call_with_retries<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Value>) -> Result<T, Error> {
-        let (body, mut backoff) = (body.map(|body| to_json(&body)), Backoff::default());
+        let (body, mut retries) = (body.map(|body| to_json(&body)), Retries::default());
         loop {
             let attempt = tokio::time::timeout(TIMEOUT, self.call(method.clone(), path, body.clone())).await;
             match attempt.map_err(|_| Error::Http("no response within a minute".to_owned()))? {
                 Ok(response) => return Ok(response),
-                Err(error) => backoff.wait(error).await?,
+                Err(error) => retries.wait(error).await?,
             }
         }
     }

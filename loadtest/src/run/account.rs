@@ -7,7 +7,7 @@ use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
 use super::targets::Targets;
-use crate::client::{Api, Backoff, Error, Target};
+use crate::client::{Api, Error, Retries, Target};
 use crate::users::{PASSWORD, TestUser};
 
 /// The remaining lifetime that a token must have for a REST request.
@@ -64,7 +64,7 @@ impl Accounts {
             return Ok(());
         }
         let TestUser { name, device, tokens } = self.get(account);
-        let (started, mut backoff) = (Instant::now(), Backoff::default());
+        let (started, mut retries) = (Instant::now(), Retries::default());
         let renewed = loop {
             // Boxed, because every user's task would otherwise hold room for an HTTP request.
             let attempt = Box::pin(async {
@@ -77,7 +77,7 @@ impl Accounts {
             match response.unwrap_or_else(|_| Err(Error::Http("no response within 10 s".to_owned()))) {
                 Ok(renewed) => break renewed,
                 Err(error) if started.elapsed() > RENEWAL_TIMEOUT => return Err(error),
-                Err(error) => backoff.wait(error).await?,
+                Err(error) => retries.wait(error).await?,
             }
             target = self.targets.next(target);
         };

@@ -19,7 +19,7 @@ use uuid::Uuid;
 use super::job::Job;
 use super::text::Marker;
 use super::user::{Shared, Timing, User};
-use crate::client::{Api, Backoff, Error, JSON, Socket, Target};
+use crate::client::{Api, Error, JSON, Retries, Socket, Target};
 use crate::measure::ActionKind;
 use crate::report::Offending;
 
@@ -137,10 +137,10 @@ impl Action<'_> {
         let token = self.call(Method::POST, &format!("/v1/server/rooms/{}/viewer-tokens", self.id), Some(json!({}))).await?;
         let subscribe =
             Subscribe { id: 1, room: Some(self.id), name: None, token: token["token"].as_str().map(str::to_owned), after: None };
-        let mut backoff = Backoff::default();
+        let mut retries = Retries::default();
         loop {
             let Err(error) = self.view_once(subscribe.clone()).await else { return Ok(()) };
-            self.wait_to_retry(error.downcast()?, &mut backoff).await?;
+            self.wait_to_retry(error.downcast()?, &mut retries).await?;
         }
     }
 
@@ -210,7 +210,7 @@ impl Action<'_> {
 
     /// Reads the pages of a list until it has a matching item. Projections are asynchronous, so it starts again after the last page.
     async fn find(&self, path: &str, list: &str, matches: impl Fn(&Value) -> bool) -> Result<()> {
-        let (started, mut cursor, mut backoff) = (Instant::now(), String::new(), Backoff::default());
+        let (started, mut cursor, mut retries) = (Instant::now(), String::new(), Retries::default());
         loop {
             let page = self.call(Method::GET, &format!("{path}{cursor}"), None).await?;
             if page[list].as_array().with_context(|| format!("the response has no `{list}`"))?.iter().any(&matches) {
@@ -219,7 +219,7 @@ impl Action<'_> {
             cursor = page["cursor"].as_str().map_or_else(String::new, |cursor| format!("&cursor={cursor}"));
             if cursor.is_empty() {
                 ensure!(started.elapsed() < VISIBLE_TIMEOUT, "not found within {} s", VISIBLE_TIMEOUT.as_secs());
-                sleep(backoff.next_delay()).await;
+                sleep(retries.next_delay()).await;
             }
         }
     }
@@ -230,7 +230,7 @@ impl Action<'_> {
 
     /// Sends a request with the API key or the user's token, as the route requires, and retries it under one idempotency key.
     async fn send(&self, method: Method, path: &str, body: Option<(&str, Bytes)>) -> Result<Bytes> {
-        let (key, mut backoff) = (Uuid::now_v7(), Backoff::default());
+        let (key, mut retries) = (Uuid::now_v7(), Retries::default());
         loop {
             let attempt = async {
                 let api = match self.all.api_key.as_ref().filter(|_| path.starts_with("/v1/server/")) {
@@ -244,13 +244,13 @@ impl Action<'_> {
                 Err(error) if error.has_code(ErrorCode::TokenExpired) => {
                     self.shared.accounts.renew(self.account, self.target.get()).await?
                 }
-                Err(error) => self.wait_to_retry(error, &mut backoff).await?,
+                Err(error) => self.wait_to_retry(error, &mut retries).await?,
             }
         }
     }
 
-    async fn wait_to_retry(&self, error: Error, backoff: &mut Backoff) -> Result<()> {
-        backoff.wait(error).await?;
+    async fn wait_to_retry(&self, error: Error, retries: &mut Retries) -> Result<()> {
+        retries.wait(error).await?;
         self.shared.accounting.borrow_mut().tally.of_mut(self.kind).put_off += 1;
         self.target.update(|target| self.shared.targets.next(target));
         Ok(())

@@ -1,25 +1,21 @@
 //! Pure. A per-second rate limiter that allows a burst of one second's quota. Times are in microseconds.
 
+use schema::timing::RateLimiter;
+
 #[derive(Debug)]
 pub struct Rate {
     interval_us: u64,
-    /// When the next event would be due at an even rate.
-    due_us: u64,
+    limiter: RateLimiter,
 }
 
 const SECOND_US: u64 = 1_000_000;
 
 impl Rate {
     pub fn new(per_second: u32) -> Self {
-        Self { interval_us: SECOND_US / u64::from(per_second.max(1)), due_us: 0 }
+        Self { interval_us: SECOND_US / u64::from(per_second.max(1)), limiter: RateLimiter::default() }
     }
     pub fn admit(&mut self, now_us: u64) -> bool {
-        let due = self.due_us.max(now_us);
-        let is_admitted = due - now_us <= SECOND_US - self.interval_us;
-        if is_admitted {
-            self.due_us = due + self.interval_us;
-        }
-        is_admitted
+        self.limiter.take(self.interval_us, SECOND_US, now_us).is_ok()
     }
 }
 

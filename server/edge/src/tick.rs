@@ -1,7 +1,8 @@
 //! Pure. Paces the writes of one busy room, so that their number per connection is bounded at any message rate.
 //!
-//! It is a virtual schedule (GCRA): a room may be written `BURST` times without delay, and then once per tick. A room that stays below one
-//! write per tick is never delayed.
+//! A room may be written `BURST` times without delay, and then once per tick. A room that stays below one write per tick is never delayed.
+
+use schema::timing::RateLimiter;
 
 /// A room with fewer connections on the worker is never delayed.
 pub const CONNECTIONS_MIN: usize = 32;
@@ -17,20 +18,18 @@ pub fn tick_ms(connections: usize, tick_ms_max: u32) -> Option<u64> {
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Pace {
-    /// When the next write would be due at an even rate.
-    due_ms: u64,
-}
+pub struct Pace(RateLimiter);
 
 impl Pace {
     /// The earliest time of the next write.
     pub fn next_write_ms(self, tick_ms: u64) -> u64 {
-        self.due_ms.saturating_sub((BURST - 1) * tick_ms)
+        self.0.idle_at().saturating_sub((BURST - 1) * tick_ms)
     }
 
     /// A write ahead of its time, because too much was waiting, does not delay the next one further.
     pub fn record_write(&mut self, now_ms: u64, tick_ms: u64) {
-        self.due_ms = (self.due_ms.max(now_ms) + tick_ms).min(now_ms + BURST * tick_ms);
+        self.0.charge(tick_ms, now_ms);
+        self.0.cap(BURST * tick_ms, now_ms);
     }
 }
 

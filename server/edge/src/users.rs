@@ -1,11 +1,11 @@
 //! Tracks each user's connections to this node, and limits the request rate across all of them.
 //!
-//! The limiter is a virtual schedule (GCRA, ITU-T I.371) with one number per user. Times are in milliseconds. A user without connections is
-//! removed only once the schedule has caught up, so reconnecting does not reset the limit.
+//! Times are in milliseconds. A user without connections is removed only once the limiter is idle, so reconnecting does not reset the limit.
 
 use hubbub_config::limits::Limits;
 use parking_lot::Mutex;
 use schema::hash::FastMap;
+use schema::timing::RateLimiter;
 use schema::{ConnectionId, UserId};
 
 const SHARDS: usize = 16;
@@ -27,8 +27,7 @@ struct Shard {
 
 #[derive(Debug, Default)]
 struct User {
-    /// When the next event would be due at an even rate.
-    due_ms: u64,
+    limiter: RateLimiter,
     connections: Connections,
 }
 
@@ -57,7 +56,7 @@ impl Users {
             shards: Default::default(),
             connections_max: limits.connections_per_user_max as usize,
             interval_ms,
-            burst_ms: interval_ms * u64::from(limits.user_events_burst.saturating_sub(1)),
+            burst_ms: interval_ms * u64::from(limits.user_events_burst.max(1)),
         }
     }
 
@@ -93,12 +92,10 @@ impl Users {
         if let Some(open) = entry.connections.as_mut_slice().iter_mut().find(|open| Some(open.connection) == connection) {
             open.last_event_s = (now_ms / 1000) as u32;
         }
-        let due = entry.due_ms.max(now_ms);
         // Above 60,000 a minute there is no limit. Callers read the clock separately, so `now_ms` can step back.
-        if self.interval_ms > 0 && due - now_ms > self.burst_ms {
-            return Err((due - now_ms - self.burst_ms) as u32);
+        if self.interval_ms > 0 {
+            entry.limiter.take(self.interval_ms, self.burst_ms, now_ms).map_err(|wait_ms| wait_ms as u32)?;
         }
-        entry.due_ms = due + self.interval_ms;
         shard.sweep(now_ms);
         Ok(())
     }
@@ -157,7 +154,7 @@ impl Connections {
 
 impl User {
     fn is_expired(&self, now_ms: u64) -> bool {
-        self.connections.is_empty() && self.due_ms <= now_ms
+        self.connections.is_empty() && self.limiter.idle_at() <= now_ms
     }
 }
 

@@ -9,6 +9,7 @@ use actors::{ClusterContext, Node};
 use cluster::{Member, NodeId, State, Status, Table};
 use parking_lot::Mutex;
 use schema::SlotId;
+use schema::timing::Backoff;
 use tokio::sync::{Notify, mpsc};
 use tokio::time::Instant;
 
@@ -18,9 +19,8 @@ pub use crate::compat::aliases::app_cluster_placement::*;
 
 /// How long a slot's owner prepares for a handover. The new owner recovers unfinished work from the journal.
 const HANDOVER_TIMEOUT: Duration = Duration::from_secs(2);
-/// The minimum delay between raises of one slot's grant. It doubles each time, up to `RAISE_BACKOFF_MAX`.
-const RAISE_BACKOFF: Duration = Duration::from_secs(15);
-const RAISE_BACKOFF_MAX: Duration = Duration::from_secs(600);
+/// The minimum delay between raises of one slot's grant.
+const RAISE_BACKOFF: Backoff = Backoff::new(Duration::from_secs(15), Duration::from_secs(600));
 /// How long shutdown waits for other nodes to take all slots.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(20);
 
@@ -132,7 +132,7 @@ async fn raise_stale_grants(member: Arc<Member>) {
             match member.membership().raise_grant(slot, epoch).await {
                 Ok(true) => {
                     tracing::warn!(slot = slot.0, epoch, "the store has a higher epoch than the cluster; granting the slot above it");
-                    let backoff = before.map_or(RAISE_BACKOFF, |(_, backoff)| (backoff * 2).min(RAISE_BACKOFF_MAX));
+                    let backoff = before.map_or(RAISE_BACKOFF.first, |(_, backoff)| RAISE_BACKOFF.after(backoff));
                     raised.insert(slot, (Instant::now(), backoff));
                 }
                 Ok(false) => {}

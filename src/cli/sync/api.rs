@@ -5,6 +5,7 @@ use std::time::Duration;
 use anyhow::Context;
 use reqwest::{Certificate, Client, Method, RequestBuilder, Response, StatusCode, redirect};
 use schema::rest::{Problem, Refresh, Tokens};
+use schema::timing::Backoff;
 use schema::{DeviceId, ErrorCode};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -12,7 +13,8 @@ use serde::{Deserialize, Serialize};
 use super::directory::Directory;
 
 pub const LOGIN_FILE: &str = "login.json";
-const RETRY_DELAYS_MS: [u64; 4] = [100, 400, 1500, 3000];
+const RETRIES: u32 = 4;
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Duration::from_secs(3)).with_factor(4);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 const READ_TIMEOUT: Duration = Duration::from_secs(90);
 /// A refresh can only be retried for 30 s.
@@ -123,9 +125,9 @@ fn copy(request: &RequestBuilder) -> anyhow::Result<RequestBuilder> {
 }
 
 async fn with_retries(request: RequestBuilder) -> anyhow::Result<Response> {
-    for delay_ms in RETRY_DELAYS_MS {
+    for delay in BACKOFF.delays(RETRIES) {
         match attempt(copy(&request)?).await {
-            Err(error) if error.is_temporary() => tokio::time::sleep(Duration::from_millis(delay_ms)).await,
+            Err(error) if error.is_temporary() => tokio::time::sleep(delay).await,
             result => return Ok(result?),
         }
     }

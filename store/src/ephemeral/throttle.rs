@@ -1,16 +1,16 @@
-//! Pure. Limits attempts per key, such as an account or an address: a burst, then one per interval (GCRA).
+//! Pure. Limits attempts per key, such as an account or an address: a burst, then one per interval.
 //!
 //! Keys map to a fixed table of slots by a keyed hash, so memory use is constant. Keys in the same slot share its budget, but an attacker
 //! cannot choose which keys collide.
 
+use schema::timing::RateLimiter;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 const SLOTS: usize = 1 << 14;
 
 #[derive(Debug)]
 pub struct Throttle {
-    /// The time in milliseconds at which each slot's debt is paid off.
-    free_at: Box<[u64]>,
+    slots: Box<[RateLimiter]>,
     seed: u64,
     interval_ms: u64,
     burst: u64,
@@ -18,7 +18,7 @@ pub struct Throttle {
 
 impl Throttle {
     pub fn new(seed: u64, burst: u32, interval_ms: u64) -> Self {
-        Self { free_at: vec![0; SLOTS].into(), seed, interval_ms, burst: u64::from(burst.max(1)) }
+        Self { slots: vec![RateLimiter::default(); SLOTS].into(), seed, interval_ms, burst: u64::from(burst.max(1)) }
     }
 
     /// Counts an attempt. `Err(ms)` rejects it without counting it: the next attempt is allowed in `ms` milliseconds.
@@ -26,24 +26,18 @@ impl Throttle {
         let (interval, debt_max) = (self.interval_ms, self.burst * self.interval_ms);
         let slot = self.slot(key);
         // Debt above the maximum means that the clock was set back. Clamping it avoids a lockout until the clock catches up.
-        *slot = (*slot).clamp(now, now + debt_max);
-        let free_at = *slot + interval;
-        if free_at - now > debt_max {
-            return Err(u32::try_from(free_at - now - debt_max).unwrap_or(u32::MAX));
-        }
-        *slot = free_at;
-        Ok(())
+        slot.cap(debt_max, now);
+        slot.take(interval, debt_max, now).map_err(|wait_ms| u32::try_from(wait_ms).unwrap_or(u32::MAX))
     }
 
     /// Refunds one attempt that turned out to be legitimate.
     pub fn refund(&mut self, key: &[u8]) {
         let interval = self.interval_ms;
-        let slot = self.slot(key);
-        *slot = slot.saturating_sub(interval);
+        self.slot(key).refund(interval);
     }
 
-    fn slot(&mut self, key: &[u8]) -> &mut u64 {
-        &mut self.free_at[xxh3_64_with_seed(key, self.seed) as usize % SLOTS]
+    fn slot(&mut self, key: &[u8]) -> &mut RateLimiter {
+        &mut self.slots[xxh3_64_with_seed(key, self.seed) as usize % SLOTS]
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::select_all;
+use schema::timing::{Backoff, PauseDetector};
 use tokio::io::{AsyncReadExt, AsyncWriteExt, ReadHalf, WriteHalf};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
@@ -27,10 +28,9 @@ const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(3);
 /// An attempt whose packets were dropped only ends at its timeout, so further attempts start beside it at these times.
 const ATTEMPT_OFFSETS_MS: [u64; 4] = [0, 750, 1_500, 2_250];
 const EXPIRY_INTERVAL: Duration = Duration::from_millis(50);
-const LIVENESS_INTERVAL: Duration = Duration::from_millis(250);
-/// The delay doubles with each attempt. It is jittered so that the nodes do not all dial a restarted store process at once.
-const RECONNECT_DELAY_MIN: Duration = Duration::from_millis(20);
-const RECONNECT_DELAY_MAX: Duration = Duration::from_millis(500);
+const LIVENESS_INTERVAL_MS: u64 = 250;
+/// Used with jitter, so that the nodes do not all dial a restarted store process at once.
+const RECONNECT_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(500));
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
@@ -64,11 +64,11 @@ impl Connection {
     }
 
     async fn stay_connected(&self, dialer: &Dialer, secret: &Secret) {
-        let mut delay = RECONNECT_DELAY_MIN;
+        let mut backoff = RECONNECT_BACKOFF;
         loop {
             let status = match tokio::time::timeout(HANDSHAKE_TIMEOUT, connect(dialer, secret)).await {
                 Ok(Ok((welcome, decoder, stream))) => {
-                    delay = RECONNECT_DELAY_MIN;
+                    backoff.reset();
                     let why = self.drive(welcome, decoder, stream).await;
                     metrics().lost.increment(1);
                     tracing::warn!(%why, "connection to the store process lost; reconnecting");
@@ -87,8 +87,7 @@ impl Connection {
                 *current = status;
                 is_new
             });
-            tokio::time::sleep(delay.mul_f64(rand::random_range(0.5..=1.0))).await;
-            delay = (delay * 2).min(RECONNECT_DELAY_MAX);
+            tokio::time::sleep(backoff.next_jittered(rand::random())).await;
         }
     }
 
@@ -149,13 +148,16 @@ impl Connection {
     }
 
     async fn liveness_loop(&self) -> io::Error {
+        let mut pauses = PauseDetector::<LIVENESS_INTERVAL_MS>::new(self.now_ms());
         while self.core.lock().check_liveness(self.now_ms()) {
             if self.core.lock().wants_ping() {
                 self.wake_writer.notify_one();
             }
-            let due = Instant::now() + LIVENESS_INTERVAL;
-            tokio::time::sleep_until(due).await;
-            self.core.lock().discount_pause(due.elapsed().as_millis() as u64, self.now_ms());
+            tokio::time::sleep(Duration::from_millis(LIVENESS_INTERVAL_MS)).await;
+            let now_ms = self.now_ms();
+            if let Some(paused_ms) = pauses.check(now_ms) {
+                self.core.lock().discount_pause(now_ms.saturating_sub(paused_ms + LIVENESS_INTERVAL_MS), now_ms);
+            }
         }
         io::Error::new(io::ErrorKind::TimedOut, "connection timed out")
     }

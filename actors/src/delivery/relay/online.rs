@@ -5,6 +5,7 @@
 use cluster::NodeId;
 use schema::hash::FastMap;
 use schema::server::Online as OnlineEvent;
+use schema::timing::Backoff;
 use schema::{RoomId, ServerEvent};
 
 use super::TickEvents;
@@ -13,6 +14,7 @@ use crate::routing::directory::shrink_if_sparse;
 /// Minimum ticks between a room's counts, staggered by room. While the count keeps changing, the wait doubles up to `WAIT_MAX` ticks.
 pub const TICKS_PER_COUNT: usize = 4;
 const WAIT_MAX: usize = 8 * TICKS_PER_COUNT;
+const WAITS: Backoff<u64> = Backoff::new(TICKS_PER_COUNT as u64, WAIT_MAX as u64);
 /// Ticks after the last session move until all nodes have reported their counts, and the longest that members wait for that.
 const SETTLE_TICKS: usize = 12;
 const SETTLE_TICKS_MAX: usize = 60;
@@ -138,7 +140,7 @@ impl Online {
             // A remote room owner receives only this node's share.
             let count = if is_local(*room) { self.total(room) } else { self.local_count(room) };
             events.insert(*room, ServerEvent::Online(OnlineEvent { room: *room, count }));
-            let wait = (2 * usize::from(schedule.wait)).clamp(TICKS_PER_COUNT, WAIT_MAX);
+            let wait = WAITS.after(schedule.wait.into()) as usize;
             *schedule = Schedule { has_changed: false, next: (tick + wait) as u32, wait: wait as u8 };
             true
         });

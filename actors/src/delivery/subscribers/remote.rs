@@ -8,6 +8,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use schema::peer::PeerMessage;
 use schema::server::{Online, Typing};
+use schema::timing::Backoff;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, SlotId, limits};
 use tokio::sync::Notify;
 
@@ -15,7 +16,6 @@ use super::join::PendingJoin;
 use super::muting::Muting;
 use super::remote_state::{EventsAction, RemoteSubscriptions, RetryTimer, StallTimer, ViewAction};
 use super::{Entry, Outgoing, Subscribers};
-use crate::backoff::Backoff;
 use crate::history::{Confirmation, Reader, View};
 use crate::routing::{FRAME_BYTES, MessageBatches, Peers};
 use crate::telemetry::metrics::metrics;
@@ -316,7 +316,7 @@ impl Subscribers {
                 Err(error @ store::Error::Unknown(_)) => tracing::warn!(slot = slot.0, %error, "failed to read room heads; retrying"),
                 Err(_) => break,
             }
-            backoff.wait().await;
+            tokio::time::sleep(backoff.next_jittered(rand::random())).await;
         }
         rooms
     }

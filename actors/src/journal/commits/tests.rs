@@ -67,7 +67,7 @@ fn a_waiter_checks_its_condition_after_a_drain() {
 #[test]
 fn only_sustained_traffic_is_delayed() {
     let now = Instant::now();
-    let mut pacer = Pacer(now);
+    let mut pacer = Pacer::new(now);
     assert!((0..DRAIN_BURST).all(|_| pacer.delay(now).is_none()));
     assert_eq!(pacer.delay(now), Some(now + DRAIN_INTERVAL));
     assert_eq!(pacer.delay(now + DRAIN_INTERVAL), Some(now + DRAIN_INTERVAL * 2));

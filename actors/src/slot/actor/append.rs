@@ -42,7 +42,7 @@ impl State {
 
     /// Adds a committed block to the tail, notifies the commit listeners, and passes each room its events to acknowledge and broadcast.
     pub(super) fn on_applied(&mut self, block: u64, events: Vec<Arc<Event>>) {
-        self.retries = 0;
+        self.backoff_ms.reset();
         metrics().applied.increment(events.len() as u64);
         metrics().messages.increment(events.iter().filter(|event| event.body.is_message()).count() as u64);
         metrics().block_events.record(events.len() as f64);

@@ -13,6 +13,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use ractor::{Actor, ActorCell, ActorId, ActorProcessingErr, ActorRef, SupervisionEvent};
 use schema::hash::FastMap;
+use schema::timing::Backoff;
 use schema::{ErrorCode, RoomId, SlotId, UserId};
 use tokio::sync::{oneshot, watch};
 
@@ -23,8 +24,7 @@ use crate::slot::SlotContext;
 use crate::telemetry::hot::HotRooms;
 use direct::SharedState;
 
-/// Delays before successive retries. The last one repeats.
-const BACKOFF_MS: [u64; 5] = [20, 50, 100, 250, 1_000];
+const BACKOFF_MS: Backoff<u64> = Backoff::new(20, 1_000);
 
 pub struct SlotActor;
 
@@ -41,7 +41,7 @@ pub struct State {
     grant: Option<u64>,
     /// The node that owned the slot before, until its handover state has been requested. It is asked even if it is down.
     previous_owner: Option<NodeId>,
-    retries: usize,
+    backoff_ms: Backoff<u64>,
     /// Held while the result of an append is processed.
     reservation: Option<Reservation>,
     rooms: FastMap<RoomId, ActorCell>,
@@ -76,7 +76,7 @@ impl Actor for SlotActor {
             activation: 0,
             grant: None,
             previous_owner: None,
-            retries: 0,
+            backoff_ms: BACKOFF_MS,
             reservation: None,
             rooms: FastMap::default(),
             rooms_by_actor: HashMap::new(),
@@ -181,11 +181,11 @@ impl State {
         match effect {
             Effect::ReadWatermark | Effect::Fence { .. } | Effect::ReadTail { .. } => self.run_takeover_step(myself, effect, 0),
             Effect::Again(step) => {
-                let delay_ms = self.next_backoff_ms();
+                let delay_ms = self.backoff_ms.next_delay();
                 self.run_takeover_step(myself, *step, delay_ms);
             }
             Effect::Append { append, again } => {
-                let delay_ms = if again { self.next_backoff_ms() } else { 0 };
+                let delay_ms = if again { self.backoff_ms.next_delay() } else { 0 };
                 let reservation = self.reservation.take_if(|_| again);
                 self.append(append, reservation, delay_ms);
             }
@@ -199,12 +199,6 @@ impl State {
             }
             Effect::Stopped(stop) => self.on_stopped(myself, stop),
         }
-    }
-
-    fn next_backoff_ms(&mut self) -> u64 {
-        let delay_ms = BACKOFF_MS[self.retries.min(BACKOFF_MS.len() - 1)];
-        self.retries += 1;
-        delay_ms
     }
 }
 

@@ -135,7 +135,7 @@ impl State {
 
     /// Completes a takeover: opens the tail to readers and broadcasts what subscribers missed. The caller then activates the pending rooms.
     pub(super) async fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
-        self.retries = 0;
+        self.backoff_ms.reset();
         self.refusal = ErrorCode::Unavailable;
         // If the slot had been released, this activation's results would have been ignored.
         let grant = self.grant.expect("a served slot has a grant");
@@ -177,12 +177,12 @@ impl State {
                 tracing::warn!(slot = self.slot.0, epoch, "slot was fenced by a higher epoch");
                 // Either a newer table is about to arrive, or the cluster must be asked for a grant above this epoch.
                 self.ctx.ring.outgrown.report(self.slot, epoch);
-                BACKOFF_MS[BACKOFF_MS.len() - 1]
+                BACKOFF_MS.max
             }
             Stop::Broken(error) => {
                 tracing::error!(slot = self.slot.0, %error, "slot stopped with an error; restarting in 1 s");
                 self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Err(error.to_string()))));
-                BACKOFF_MS[BACKOFF_MS.len() - 1]
+                BACKOFF_MS.max
             }
         };
         // The timer is detached. If the actor stops first, the message is dropped.

@@ -8,13 +8,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::hash::FastMap;
+use schema::timing::Backoff;
 use schema::{Event, RoomId, SlotId};
 
-use crate::platform::retry::back_off;
-
-const RETRY_FIRST: Duration = Duration::from_millis(50);
-const RETRY_MAX: Duration = Duration::from_secs(10);
-const REFUSED_RETRY_MAX: Duration = Duration::from_secs(60);
+const FAILED_BACKOFF_MS: Backoff<u64> = Backoff::new(50, 10_000);
+const REFUSED_BACKOFF_MS: Backoff<u64> = Backoff::new(50, 60_000);
 /// A refused room waits at least this long for each other waiting room, which limits the rate of retries.
 const REFUSED_SPACING_MS: u64 = 15;
 const REFUSED_SPACING_MS_MAX: u64 = 600_000;
@@ -207,13 +205,13 @@ impl Backlog {
     }
 
     pub fn failed(&mut self, work: Work, now: u64) {
-        self.retry(work, 0, RETRY_MAX, now);
+        self.retry(work, 0, FAILED_BACKOFF_MS, now);
     }
 
     /// Like `failed`, for [`super::Refused`].
     pub fn refused(&mut self, work: Work, retry_after: Duration, now: u64) {
         let spacing = (self.retries.len() as u64 * REFUSED_SPACING_MS).min(REFUSED_SPACING_MS_MAX);
-        self.retry(work, spacing.max(retry_after.as_millis() as u64), REFUSED_RETRY_MAX, now);
+        self.retry(work, spacing.max(retry_after.as_millis() as u64), REFUSED_BACKOFF_MS, now);
     }
 
     /// Makes all retries due. Returns whether there are any.
@@ -222,9 +220,9 @@ impl Backlog {
         !self.retries.is_empty()
     }
 
-    fn retry(&mut self, work: Work, delay_ms_min: u64, back_off_max: Duration, now: u64) {
+    fn retry(&mut self, work: Work, delay_ms_min: u64, backoff_ms: Backoff<u64>, now: u64) {
         let Some(room) = self.rooms.get_mut(&work.room) else { return };
-        self.retries.insert((now + delay_ms_min.max(back_off(room.failures, RETRY_FIRST, back_off_max).as_millis() as u64), work.room));
+        self.retries.insert((now + delay_ms_min.max(backoff_ms.delay(room.failures)), work.room));
         room.failures = room.failures.saturating_add(1);
     }
 

@@ -10,13 +10,14 @@ use futures_util::future::{BoxFuture, try_join_all};
 use metrics::{Counter, Gauge, counter, gauge};
 use schema::JobId;
 use schema::record::{JobRow, Record};
+use schema::timing::Backoff;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
 use super::{Handler, Job, Queue};
-use crate::platform::retry::{back_off, catch_panic};
+use crate::platform::retry::catch_panic;
 
-const RETRY_FIRST: Duration = Duration::from_secs(1);
-const RETRY_MAX: Duration = Duration::from_secs(3_600);
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(3_600));
 /// Their delays add up to 17 minutes, which outlasts a limit per minute and the usual greylisting.
 const DEFERRALS_MAX: u32 = 10;
 
@@ -52,6 +53,8 @@ impl<H: Handler> AnyHandler for H {
 pub(super) struct Runner {
     pub queue: Queue,
     handler: Box<dyn AnyHandler>,
+    /// Enforces [`Handler::concurrency`], in order of arrival.
+    turns: Semaphore,
     failures: Counter,
 }
 
@@ -59,7 +62,8 @@ impl Runner {
     pub fn new(queue: Queue, handler: impl Handler) -> Self {
         let failures =
             counter!(description: "Job attempts that failed and will be retried.", "hubbub_jobs_failures_total", "queue" => queue.name);
-        Self { queue, handler: Box::new(handler), failures }
+        let turns = Semaphore::new(handler.concurrency().clamp(1, Semaphore::MAX_PERMITS));
+        Self { queue, handler: Box::new(handler), turns, failures }
     }
 
     pub fn lag(&self) -> Gauge {
@@ -80,13 +84,14 @@ impl Runner {
 
     /// Succeeds once the job has succeeded or its next attempt is stored.
     async fn attempt(&self, row: &JobRow) -> Result<(), store::Error> {
+        let _turn = self.turns.acquire().await.expect("the semaphore is never closed");
         let job = Job { id: row.id, attempt: row.attempt, payload: row.payload.clone() };
         let Err(error) = self.handler.run_timed(&job).await else { return Ok(()) };
         if !self.queue.is_served() {
             // The next owner finds the row, so a retry would run the job twice.
             return Err(store::Error::Unknown("the slot moved".into()));
         }
-        let (queue, delay) = (self.queue.name, back_off(row.attempt, RETRY_FIRST, RETRY_MAX));
+        let (queue, delay) = (self.queue.name, BACKOFF.delay(row.attempt));
         if counts_as_failure(&error, row.attempt) {
             tracing::warn!(queue, job = %row.id, retry_in_s = delay.as_secs(), error = format!("{error:#}"), "job failed");
             self.failures.increment(1);

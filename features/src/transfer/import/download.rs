@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use schema::ErrorCode;
+use schema::timing::Backoff;
 use tokio::io::{AsyncSeekExt, AsyncWriteExt};
 
 use crate::Error;
@@ -10,7 +11,8 @@ use crate::transfer::context::Context;
 use crate::transfer::model::File;
 
 const TIMEOUT: Duration = Duration::from_secs(600);
-const RETRY_DELAYS: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(1)];
+const RETRIES: u32 = 2;
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(250), Duration::from_secs(1)).with_factor(4);
 const RETRY_AFTER_MAX_S: u64 = 60;
 const SNIFF_BYTES: usize = 1024;
 
@@ -33,7 +35,7 @@ pub async fn download(cx: &Context, url: &str, declared: &File) -> Result<tokio:
 }
 
 async fn request(cx: &Context, url: &str) -> Result<reqwest::Response, Error> {
-    let mut delays = RETRY_DELAYS.into_iter();
+    let mut delays = BACKOFF.delays(RETRIES);
     loop {
         let response = cx.outbound.get_within(url, TIMEOUT).await.map_err(|error| unusable(&error.detail))?;
         let Some(delay) = delays.next().filter(|_| response.status().is_server_error() || response.status() == 429) else {

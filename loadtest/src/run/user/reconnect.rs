@@ -2,11 +2,13 @@
 
 use std::time::Duration;
 
+use schema::timing::{Backoff, jitter};
+
 const BACKOFF_MIN: Duration = Duration::from_millis(250);
 
 /// The SDK's back-off: steps double up to `max`, and `random`, from 0 to 1, selects between a quarter of the step and all of it.
 pub fn backoff(attempt: u32, max: Duration, random: f64) -> Duration {
-    max.min(BACKOFF_MIN * (1 << attempt.min(10))).mul_f64(0.25 + 0.75 * random)
+    jitter(Backoff::new(BACKOFF_MIN, max).delay(attempt), 0.25, random)
 }
 
 #[derive(Debug)]

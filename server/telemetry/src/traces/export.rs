@@ -9,13 +9,15 @@ use axum::http::{HeaderName, HeaderValue, Uri, header};
 use bytes::Bytes;
 use features::outbound::{Refusal, describe, retry_after, unpooled_client};
 use metrics::{Counter, counter};
+use schema::timing::Backoff;
 
 use super::otlp;
 use crate::VERSION;
 
 const EXPORT_INTERVAL: Duration = Duration::from_secs(5);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(10);
-const RETRY_DELAYS: [Duration; 2] = [Duration::from_secs(1), Duration::from_secs(2)];
+const RETRIES: u32 = 2;
+const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(2));
 const RETRY_AFTER_MAX: Duration = Duration::from_secs(60);
 /// A trace is exported at this age, when all nodes have recorded their steps, except for slow readers.
 const AGE_US: u64 = 5_000_000;
@@ -58,7 +60,7 @@ impl Collector {
     /// Retries a lost connection, and the four statuses that OTLP calls retryable.
     async fn send(&self, body: Bytes) -> Result<(), String> {
         let secrets: Vec<&str> = self.headers.iter().filter_map(|(_, value)| value.to_str().ok()).collect();
-        let mut delays = RETRY_DELAYS.into_iter();
+        let mut delays = BACKOFF.delays(RETRIES);
         loop {
             let request =
                 self.client.post(self.traces.to_string()).timeout(REQUEST_TIMEOUT).header(header::CONTENT_TYPE, "application/json");

@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use cluster::NodeId;
+use schema::timing::Backoff;
 use serde::{Deserialize, Serialize};
 
 use super::pace::Pace;
@@ -30,9 +31,8 @@ const MOVES_MAX: f64 = 3_000.0;
 /// next one, so an excess advances by one node per round.
 const STALLED_ROUNDS_MIN: usize = 4;
 const STALLED_ROUNDS_MAX: usize = 12;
-/// The first pause. Each further one is four times as long, `PAUSE_GROWTHS_MAX` times.
-const PAUSE_ROUNDS: u64 = 12;
-const PAUSE_GROWTHS_MAX: u32 = 5;
+/// The length of a node's successive pauses.
+const PAUSE_ROUNDS: Backoff<u64> = Backoff::new(12, 12 * 1_024).with_factor(4);
 /// A pause ends early once the node's connections have doubled and reached this number.
 const RESUMES_AT_MIN: u32 = 10;
 /// A node is forgotten after this many rounds without a report.
@@ -228,7 +228,7 @@ impl Balancer {
         let emptiest = positions.iter().filter(|position| position.relative_excess() <= lowest / 2.0);
         let paused: Vec<NodeId> = emptiest.map(|position| position.report.node).collect();
         for tracked in self.nodes.values_mut().filter(|tracked| paused.contains(&tracked.report.node)) {
-            tracked.paused_until = self.round + PAUSE_ROUNDS * 4_u64.pow(tracked.failures.min(PAUSE_GROWTHS_MAX));
+            tracked.paused_until = self.round + PAUSE_ROUNDS.delay(tracked.failures);
             tracked.resumes_at = tracked.report.connections.saturating_mul(2).max(RESUMES_AT_MIN);
             tracked.failures += 1;
         }

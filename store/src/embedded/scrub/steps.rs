@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use fjall::{AbstractTree, Keyspace, PersistMode};
 use schema::record::{Key, Table};
+use schema::timing::Backoff;
 
 use super::{Scrubber, cancel};
 use crate::Error;
@@ -20,7 +21,7 @@ const LOG_ROTATION_BYTES: usize = 64_000_000;
 const PADDING_KEYS: u8 = 4;
 const PADDING_KEY_BYTES: usize = 60_000;
 const POLL: Duration = Duration::from_millis(10);
-const SNAPSHOT_POLL_MAX: Duration = Duration::from_secs(30);
+const SNAPSHOT_BACKOFF: Backoff = Backoff::new(POLL, Duration::from_secs(30));
 
 fn failed(error: fjall::Error) -> Error {
     storage_error("scrubbing", error)
@@ -112,11 +113,10 @@ impl Scrubber {
     /// Waits until no snapshot, such as a running backup, needs rows or tables that were replaced before this call.
     fn release_old_versions(&self) -> Result<(), Error> {
         let seqno = self.tables.db.seqno();
-        let mut delay = POLL;
+        let mut backoff = SNAPSHOT_BACKOFF;
         self.flush()?;
         while self.tables.db.supervisor.snapshot_tracker.get_seqno_safe_to_gc() < seqno {
-            self.pause(delay)?;
-            delay = (delay * 2).min(SNAPSHOT_POLL_MAX);
+            self.pause(backoff.next_delay())?;
             self.flush()?;
         }
         // The threshold may have risen after the last flush deleted files.

@@ -7,6 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use schema::SlotId;
 use schema::record::{JobCursor, JobMigration, JobRow, Key, Record, Table};
+use schema::timing::Backoff;
 use store::{Error, Expect, Range, RecordsExt};
 
 use crate::platform::batches::in_batches;
@@ -14,12 +15,11 @@ use crate::platform::host::tick;
 use crate::platform::jobs::bucket::Bucket;
 use crate::platform::jobs::runner::next_page;
 use crate::platform::jobs::{POLL, Queue};
-use crate::platform::retry::back_off;
 
 const PARTITIONS_PER_PAGE: usize = 500;
 const CONCURRENT_BUCKETS: usize = 16;
 const ROWS_PER_PAGE: usize = 32;
-const RETRY_MAX: Duration = Duration::from_secs(60);
+const BACKOFF: Backoff = Backoff::new(POLL, Duration::from_secs(60));
 
 /// Migrates the jobs of all queues while this node serves the first slot. `queue` only provides the host and the clock.
 pub async fn migrate(queue: &Queue) {
@@ -29,7 +29,7 @@ pub async fn migrate(queue: &Queue) {
         }
         let Err(error) = move_all(queue).await else { return };
         tracing::warn!(%error, "cannot migrate the jobs of an earlier release; retrying");
-        tokio::time::sleep(back_off(failures, POLL, RETRY_MAX)).await;
+        tokio::time::sleep(BACKOFF.delay(failures)).await;
     }
 }
 
