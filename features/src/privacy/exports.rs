@@ -12,7 +12,7 @@ use schema::rest::{DataExport, ExportState};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, FileId, UserId};
 use serde::{Deserialize, Serialize};
-use tokio::sync::{Semaphore, mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
 use super::export_content::{Content, Progress, add_json};
@@ -43,13 +43,12 @@ pub struct Exports {
     files: Files,
     personal_data: Arc<[Arc<dyn PersonalData>]>,
     temporary_directory: PathBuf,
-    permits: Arc<Semaphore>,
 }
 
 impl Exports {
     pub fn new(host: Host, files: Files, personal_data: Vec<Arc<dyn PersonalData>>, temporary_directory: PathBuf) -> Self {
-        let (queue, permits) = (Queue::new(host.clone(), "exports"), Arc::new(Semaphore::new(CONCURRENCY)));
-        Self { host, queue, files, personal_data: personal_data.into(), temporary_directory, permits }
+        let queue = Queue::new(host.clone(), "exports");
+        Self { host, queue, files, personal_data: personal_data.into(), temporary_directory }
     }
 
     /// Builds archives until the future is dropped.
@@ -111,7 +110,6 @@ impl Exports {
 
     /// Returns the stored archive and its size.
     async fn build(&self, user: UserId, progress: &Progress, expires_at: u64) -> anyhow::Result<(FileId, u64)> {
-        let _permit = self.permits.acquire().await?;
         let (sender, chunks) = mpsc::channel(4);
         let write = async {
             let mut zip = ZipStream::new(sender);
@@ -156,6 +154,10 @@ fn no_export(user: UserId) -> ExportRow {
 
 impl Handler for Exports {
     const TIMEOUT: Duration = Duration::from_secs(12 * 3_600);
+
+    fn concurrency(&self) -> usize {
+        CONCURRENCY
+    }
 
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let request: Request = from_msgpack(&job.payload)?;

@@ -56,6 +56,43 @@ fn jobs_run_when_due_and_finished_buckets_are_removed() {
     assert_eq!(sorted(&recorder), (0..=201).collect::<Vec<_>>());
 }
 
+/// Records the most jobs that ran at the same time.
+#[derive(Clone, Default)]
+struct Limited {
+    running: Arc<AtomicU64>,
+    peak: Arc<AtomicU64>,
+    finished: Arc<AtomicU64>,
+}
+
+impl Handler for Limited {
+    fn concurrency(&self) -> usize {
+        2
+    }
+
+    async fn run(&self, _job: &Job) -> anyhow::Result<()> {
+        self.peak.fetch_max(self.running.fetch_add(1, Ordering::SeqCst) + 1, Ordering::SeqCst);
+        // Lets the worker start the other jobs of the page.
+        tokio::task::yield_now().await;
+        self.running.fetch_sub(1, Ordering::SeqCst);
+        self.finished.fetch_add(1, Ordering::SeqCst);
+        Ok(())
+    }
+}
+
+#[test]
+fn a_node_runs_as_many_jobs_at_a_time_as_the_handler_allows() {
+    let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
+    let node = &cluster.nodes[0];
+    let timers = queue(&node.host, "timers", &Arc::default());
+    for job in 0..40 {
+        node.runtime.block_on(timers.schedule(0, vec![job].into())).unwrap();
+    }
+    let handler = Limited::default();
+    node.runtime.spawn(jobs::run(timers, handler.clone()));
+    until("all jobs have run", || handler.finished.load(Ordering::SeqCst) == 40);
+    assert_eq!(handler.peak.load(Ordering::SeqCst), 2);
+}
+
 #[test]
 fn every_node_runs_the_jobs_of_its_slots_after_a_power_cut() {
     let shared = Arc::<SimStore>::default();

@@ -48,6 +48,13 @@ pub trait Handler: Send + Sync + 'static {
     /// and schedule the next.
     const TIMEOUT: Duration = Duration::from_secs(60);
 
+    /// How many of the queue's jobs a node runs at a time. The others wait for their turn, which counts as lag of the queue but not
+    /// towards `TIMEOUT`. By default only the worker's reading limits them, to 256.
+    #[doc(hidden)]
+    fn concurrency(&self) -> usize {
+        usize::MAX
+    }
+
     /// Must be idempotent. An error is logged and the job is retried with back-off; return `Ok` to give up.
     fn run(&self, job: &Job) -> impl Future<Output = anyhow::Result<()>> + Send;
 }
