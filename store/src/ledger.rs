@@ -68,6 +68,7 @@ impl Ledger {
         if opened_at.is_some() || self.segments.is_empty() {
             self.segments.push_back(Segment { first: self.head, opened_at: opened_at.unwrap_or(0) });
         }
+        debug_assert!(self.has_valid_segments(), "replaying block {} leaves the segments out of order", self.head);
     }
 
     /// Panics on epoch 0, which means "never fenced".
@@ -95,6 +96,7 @@ impl Ledger {
         self.segments.extend(opens);
         self.head = number;
         self.last_batch = Some(append.batch);
+        debug_assert!(self.has_valid_segments(), "block {number} leaves the segments out of order");
         Ok(Entry { number, opens })
     }
 
@@ -112,7 +114,13 @@ impl Ledger {
             }
             segments.extend(self.segments.pop_front().map(|segment| segment.first));
         }
+        debug_assert!(segments.is_empty() || self.first_retained() - 1 <= upto, "a trim drops a block above {upto}");
         (!segments.is_empty()).then(|| Trimmed { blocks: first..=self.first_retained() - 1, segments })
+    }
+
+    /// The segments start in ascending order, and the last one holds the head.
+    fn has_valid_segments(&self) -> bool {
+        self.segments.iter().is_sorted_by(|a, b| a.first < b.first) && self.segments.back().is_some_and(|last| last.first <= self.head)
     }
 
     /// Returns whether the last segment is full or too old. A clock that was set back keeps it open.

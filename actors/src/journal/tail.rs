@@ -194,6 +194,17 @@ impl Tail {
         Some((*inner.blocks.first_key_value()?.0, *inner.blocks.last_key_value()?.0))
     }
 
+    /// Whether this is the next block, and each of its events directly follows the room's previous one in the block or the tail.
+    pub(crate) fn is_continued_by(&self, block: u64, events: &[Arc<Event>]) -> bool {
+        let inner = self.inner.read();
+        let mut last_seqs: FastMap<RoomId, u64> = FastMap::default();
+        let follows = |event: &Arc<Event>| {
+            let last_in_tail = inner.rooms.get(&event.room).and_then(|tail| tail.events().last()).map(|last| last.seq);
+            last_seqs.insert(event.room, event.seq).or(last_in_tail).is_none_or(|last| event.seq == last + 1)
+        };
+        block == inner.upto + 1 && events.iter().all(follows)
+    }
+
     pub fn push(&self, block: u64, events: Vec<Arc<Event>>) {
         self.add(&mut self.inner.write(), block, events);
     }
@@ -305,5 +316,17 @@ mod tests {
         assert_eq!((tail.room_events(room, 7), tail.room_events(room, 8)), (Some(Vec::new()), None));
         tail.close();
         assert_eq!(tail.room_events(room, 7), None);
+    }
+
+    #[test]
+    fn only_the_next_block_with_the_next_seqs_continues_the_tail() {
+        let event = |seq| {
+            let body = schema::EventBody::Erased;
+            Arc::new(Event { room: RoomId::default(), seq, ordinal: 0, at: 0, user: Default::default(), cmid: Cmid::default(), body })
+        };
+        let tail = Tail::new(SlotId(0), Arc::default(), Arc::default());
+        tail.open(7, 3, vec![(4, vec![event(10)])]);
+        let blocks = [(5, [11, 12]), (6, [11, 12]), (5, [10, 11]), (5, [11, 13])];
+        assert_eq!(blocks.map(|(block, seqs)| tail.is_continued_by(block, &seqs.map(event))), [true, false, false, false]);
     }
 }

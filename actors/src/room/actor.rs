@@ -213,6 +213,7 @@ impl State {
 
     /// Runs the inputs through the core and batches the effects: admitted events to the slot, responses and events to the I/O workers.
     fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
+        debug_assert!(!self.has_moved, "a room that was handed over makes no decisions");
         let (mut effects, mut admitted, mut responses, mut direct_responses) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");
         let wall_ms = self.ctx.reader.clock.wall_ms();
@@ -237,6 +238,7 @@ impl State {
                     if matches!(outcome, super::Outcome::Refused(_)) {
                         metrics().refused.increment(1);
                     }
+                    debug_assert!(self.pending.contains_key(&token), "a request gets a second response");
                     match self.pending.remove(&token).map(|request| request.responder) {
                         Some(responder) if responder.is_ordered_with_events() => {
                             // A denial is sent at once, and must not overtake earlier responses.
@@ -252,6 +254,7 @@ impl State {
                 Effect::Show(events) => self.ctx.publish_with_responses(self.room, &events, std::mem::take(&mut responses)),
             }
         }
+        debug_assert!(self.pending.is_empty() || !self.core.as_ref().is_some_and(Core::is_idle), "a request gets no response");
         self.ctx.subscribers.respond(responses);
         // These callers may read the room immediately, so they get their responses only after the broadcast.
         direct_responses.into_iter().for_each(|(responder, outcome)| drop(responder.into_response(outcome)));

@@ -3,6 +3,8 @@
 //! Checks take *admitted* events into account, but a response that depends on an admitted event waits until it is *applied*. When the slot
 //! stops the core is discarded, which is safe because no unapplied event was ever visible.
 
+mod invariants;
+
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
 
@@ -205,17 +207,16 @@ impl Core {
 
     /// Like `handle`, but admits only the events that `context` allows.
     pub(super) fn handle_gated(&mut self, input: Input, now_ms: u64, context: &mut ReviewContext<'_>, effects: &mut Vec<Effect>) {
+        let earlier = effects.len();
         match input {
-            Input::Ask(request) => {
-                let Some(queue) = self.undecided.get_mut(&request.user) else {
-                    return self.try_admit(UndecidedRequest::new(request), now_ms, context, effects);
-                };
+            Input::Ask(request) => match self.undecided.get_mut(&request.user) {
+                None => self.try_admit(UndecidedRequest::new(request), now_ms, context, effects),
                 // A retry queued behind the original would wait again and cause further retries, without end.
-                match queue.iter_mut().find(|undecided| undecided.is_same_request(&request)) {
+                Some(queue) => match queue.iter_mut().find(|undecided| undecided.is_same_request(&request)) {
                     Some(undecided) => undecided.retries.push(request.token),
                     None => queue.push_back(UndecidedRequest::new(request)),
-                }
-            }
+                },
+            },
             Input::Learned { token, fact } => {
                 if let Some(mut undecided) = self.take_undecided(token) {
                     undecided.facts.push(fact);
@@ -232,6 +233,7 @@ impl Core {
             }
             Input::Applied(events) => self.apply(events, effects),
         }
+        self.assert_invariants(&effects[earlier..]);
     }
 
     fn take_undecided(&mut self, token: u64) -> Option<UndecidedRequest> {
@@ -306,6 +308,7 @@ impl Core {
                 if let (Some(cost), Some(meter)) = (cost, &mut self.meter) {
                     meter.charge(event.user, cost, context.uptime_us);
                 }
+                self.assert_is_next(&event);
                 self.state.push_event(event.clone(), self.applied);
                 effects.push(Effect::Submit(event));
                 self.respond_at(seq, &undecided, outcome, effects);
@@ -452,6 +455,7 @@ impl Core {
     fn apply(&mut self, events: Vec<Arc<Event>>, effects: &mut Vec<Effect>) {
         for event in &events {
             assert_eq!(event.seq, self.applied + 1, "events are applied in the order in which they were admitted");
+            self.assert_was_admitted(event);
             self.applied = event.seq;
             if matches!(event.body, EventBody::AccessChanged(_)) {
                 self.access_seq = event.seq;

@@ -75,6 +75,7 @@ impl Recent {
     }
 
     fn unindex(&mut self, cmid: Cmid, seq: u64) {
+        debug_assert!(self.seq_of(cmid) >= Some(seq), "the evicted events end directly before the retained ones");
         if self.by_cmid.get(&cmid) == Some(&seq) {
             self.by_cmid.remove(&cmid);
         }

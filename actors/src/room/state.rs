@@ -133,6 +133,7 @@ impl State {
         while let Some((_, target)) = self.deletions.pop_front_if(|(seq, _)| *seq < first) {
             self.deleted.remove(&target);
         }
+        debug_assert_eq!(self.deletions.len(), self.deleted.len(), "each recent deletion is recorded once");
     }
     /// The state at `applied`. `None` if a later event changed more than messages, or the room is deleted, encrypted, open or large, or
     /// has a floor.

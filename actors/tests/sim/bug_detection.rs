@@ -1,5 +1,6 @@
 //! Each injected bug must be detected within a few seeds, by one of the invariants listed here. A check that never fails proves nothing.
 
+use crate::sim::ASSERTION;
 use crate::sim::bugs::Bug;
 use crate::sim::invariants::{
     Violation, acked, agreement, cmid_once, erased, fences, healed, lists, order, owners, pages, phantoms, seqs, subscribers, trimmed,
@@ -43,7 +44,8 @@ caught! {
     detects_an_erasure_that_drops_the_cmid: ErasureDropsCmid by cmid_once::NAME, subscribers::NAME, healed::NAME;
     detects_loading_history_before_the_tail: LoadHistoryFirst by seqs::NAME, cmid_once::NAME;
     detects_an_erasure_with_a_low_stamp: LowStamp by erased::NAME;
-    detects_journaled_events_of_a_failed_room: SubmitAfterFailure by acked::NAME, seqs::NAME, cmid_once::NAME;
+    // The room's next activation asserts that it admitted each event that it applies.
+    detects_journaled_events_of_a_failed_room: SubmitAfterFailure by ASSERTION, acked::NAME, seqs::NAME, cmid_once::NAME;
     detects_a_restart_that_skips_its_broadcast: SilentRestart by subscribers::NAME, healed::NAME;
 }
 

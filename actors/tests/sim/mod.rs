@@ -33,6 +33,8 @@ use invariants::Violation;
 use simulation::Summary;
 
 const SEEDS: u64 = 50;
+/// The name under which a failed assertion in production code is reported.
+const ASSERTION: &str = "assert";
 const REPLAY_COMMAND: &str = "cargo test --workspace --test actors invariants_hold_for_every_seed";
 
 fn env_number(name: &str) -> Option<u64> {
@@ -41,7 +43,7 @@ fn env_number(name: &str) -> Option<u64> {
 
 fn panic_to_violation(panic: &(dyn Any + Send)) -> Violation {
     let message = panic.downcast_ref::<String>().cloned().or(panic.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-    Violation { invariant: "assert", details: message.unwrap_or_default() }
+    Violation { invariant: ASSERTION, details: message.unwrap_or_default() }
 }
 /// Reports a failed assertion in production code as a violation.
 pub fn catch_panics<S>(run: impl FnOnce() -> Result<S, Violation>) -> Result<S, Violation> {

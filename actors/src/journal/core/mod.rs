@@ -2,6 +2,7 @@
 //! reports the outcomes. It does not interpret events. The `journal` and `slot` modules describe the protocol.
 
 mod append;
+mod invariants;
 mod takeover;
 
 use std::collections::VecDeque;
@@ -193,6 +194,7 @@ impl Core {
         if self.mode == Mode::Stopped {
             return;
         }
+        let earlier = effects.len();
         match input {
             Input::Start { epoch } => {
                 assert!(self.mode == Mode::Idle && epoch > self.epoch, "an activation starts once, with a fresh epoch");
@@ -215,6 +217,7 @@ impl Core {
             }
             Input::RoomLost(room) => self.open.remove_room(room),
         }
+        self.assert_invariants(&effects[earlier..]);
     }
 
     fn stop(&mut self, stop: Stop, effects: &mut Vec<Effect>) {

@@ -21,6 +21,7 @@ const PROJECTOR_WAKEUP_EVENTS: usize = 64;
 impl State {
     /// A retry passes its existing reservation in the tail budget. A new append waits for one.
     pub(super) fn append(&self, append: Append, reserved: Option<Reservation>, delay_ms: u64) {
+        debug_assert_eq!(Some(append.epoch), self.epoch(), "only the current activation appends");
         let (ctx, shared, activation) = (&self.ctx, self.shared.clone(), self.activation);
         let (bytes, events) = (self.core.in_flight_bytes(), self.core.in_flight());
         events.iter().for_each(|event| ctx.subscribers.tracer.record_event(event, || Step::Appending { events: events.len() as u32 }));
@@ -47,7 +48,9 @@ impl State {
         metrics().messages.increment(events.iter().filter(|event| event.body.is_message()).count() as u64);
         metrics().block_events.record(events.len() as f64);
         events.iter().for_each(|event| self.ctx.subscribers.tracer.record_event(event, || Step::Durable {}));
-        self.ctx.reader.slot_tail(self.slot).push(block, events.clone());
+        let tail = self.ctx.reader.slot_tail(self.slot);
+        debug_assert!(tail.is_continued_by(block, &events), "block {block} skips, repeats or reorders a block or a seq");
+        tail.push(block, events.clone());
         self.ctx.reader.commits().notify(|listener| listener.committed(self.slot, &events));
         let now_ms = now_ms();
         for_each_room(events, |room, events| {

@@ -128,7 +128,10 @@ impl Actor for SlotActor {
             SlotMessage::WakeSession(user) if state.grant.is_none() => drop(state.ctx.sessions.directory.remove(user)),
             SlotMessage::WakeSession(user) => Box::pin(state.activate_session(&myself, user)).await,
             SlotMessage::Projected(block) => state.step(&myself, Input::Projected { block }).await,
-            SlotMessage::Restart { activation } if activation == state.activation => Box::pin(state.take_over_or_release(&myself)).await,
+            SlotMessage::Restart { activation } if activation == state.activation => {
+                let grant = state.granted();
+                Box::pin(state.take_over_or_release(&myself, grant)).await;
+            }
             SlotMessage::Restart { .. } => {}
             SlotMessage::Placed { before } => Box::pin(state.on_table_change(&myself, before)).await,
             // Another node owns the slot now.

@@ -112,8 +112,7 @@ impl State {
 
     /// Returns when the table's owner or grant for the slot differs from this activation's.
     async fn wait_until_replaced(&self) {
-        let placement = || self.ctx.ring.placement(self.slot);
-        while self.grant == Some(placement().grant).filter(|_| placement().owner == self.ctx.ring.node()) {
+        while self.grant == self.granted() {
             tokio::time::sleep(TABLE_POLL_INTERVAL).await;
         }
     }

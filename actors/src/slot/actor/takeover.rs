@@ -19,16 +19,19 @@ use crate::session::SessionMessage;
 use crate::telemetry::metrics::metrics;
 
 impl State {
-    /// Starts a takeover with a new epoch if the current table assigns the slot to this node. Otherwise releases the slot.
-    pub(super) async fn take_over_or_release(&mut self, myself: &ActorRef<SlotMessage>) {
+    /// Starts a takeover with a new epoch under `grant`. Without one, releases the slot.
+    pub(super) async fn take_over_or_release(&mut self, myself: &ActorRef<SlotMessage>, grant: Option<u64>) {
         let limits = TailLimits { tail_events_max: self.ctx.config.tail_events_max, tail_bytes_max: self.ctx.config.tail_bytes_max };
         // A new activation number makes the previous activation's pending results stale.
-        self.activation = self.ctx.next_activation(self.slot);
+        let activation = self.ctx.next_activation(self.slot);
+        debug_assert!(activation > self.activation, "an epoch belongs to one activation");
+        self.activation = activation;
         self.core = Core::new(self.slot, limits);
-        let placement = self.ctx.ring.placement(self.slot);
-        let previous_grant = std::mem::replace(&mut self.grant, (placement.owner == self.ctx.ring.node()).then_some(placement.grant));
-        let Some(grant) = self.grant else { return self.release() };
-        if previous_grant.is_some_and(|previous| previous != grant) {
+        let previous_grant = std::mem::replace(&mut self.grant, grant);
+        let Some(epoch) = self.epoch() else { return self.release() };
+        debug_assert_eq!(Some(epoch >> 16), grant, "the grant fits in the epoch");
+        debug_assert!(self.rooms.is_empty(), "no room outlives its activation");
+        if previous_grant.is_some() && previous_grant != grant {
             // Another node may have owned the sessions in between.
             self.stop_sessions();
         }
@@ -36,13 +39,23 @@ impl State {
             self.stop_rooms();
             return self.stop_halted(&reason);
         }
-        self.step(myself, Input::Start { epoch: grant << 16 | u64::from(self.activation) }).await;
+        self.step(myself, Input::Start { epoch }).await;
     }
 
-    /// Takes the slot over or releases it. Does nothing if the grant is unchanged, as when `take_over_or_release` has already read the new table.
-    pub(super) async fn on_table_change(&mut self, myself: &ActorRef<SlotMessage>, previous_owner: NodeId) {
+    /// The grant under which the current table assigns the slot to this node.
+    pub(super) fn granted(&self) -> Option<u64> {
         let placement = self.ctx.ring.placement(self.slot);
-        let grant = (placement.owner == self.ctx.ring.node()).then_some(placement.grant);
+        (placement.owner == self.ctx.ring.node()).then_some(placement.grant)
+    }
+
+    /// The epoch of this activation. `None` if another node owns the slot.
+    pub(super) fn epoch(&self) -> Option<u64> {
+        self.grant.map(|grant| grant << 16 | u64::from(self.activation))
+    }
+
+    /// Takes the slot over or releases it. Does nothing if the grant is unchanged, as when a restart has already read the new table.
+    pub(super) async fn on_table_change(&mut self, myself: &ActorRef<SlotMessage>, previous_owner: NodeId) {
+        let grant = self.granted();
         if grant == self.grant {
             return;
         }
@@ -51,7 +64,7 @@ impl State {
             self.stop_rooms();
         }
         self.previous_owner = Some(previous_owner).filter(|previous| grant.is_some() && *previous != self.ctx.ring.node());
-        self.take_over_or_release(myself).await;
+        self.take_over_or_release(myself, grant).await;
     }
 
     /// Gives the slot up. Unapplied requests go to its new owner.
@@ -135,6 +148,7 @@ impl State {
 
     /// Completes a takeover: opens the tail to readers and broadcasts what subscribers missed. The caller then activates the pending rooms.
     pub(super) async fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
+        debug_assert!(self.rooms.is_empty(), "rooms are activated only after the tail is open");
         self.backoff_ms.reset();
         self.refusal = ErrorCode::Unavailable;
         // If the slot had been released, this activation's results would have been ignored.

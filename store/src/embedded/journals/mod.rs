@@ -92,6 +92,7 @@ impl State {
             Err(moved) => return moved,
         };
         slot.logged.push_back(self.log.add(append, entry));
+        debug_assert!(slot.first_logged() >= slot.ledger.first_retained(), "only retained blocks count as logged");
         if entry.opens.is_some() {
             self.thresholds.update(append.slot, &slot.ledger);
         }

@@ -80,7 +80,9 @@ impl State {
         // The file stays until it is released, so the move needs no sync of its own.
         self.committer.commit(batch)?;
         for (id, count) in moved {
-            self.slots.get_mut(&id).expect("slots are never removed").logged.drain(..count);
+            let slot = self.slots.get_mut(&id).expect("slots are never removed");
+            slot.logged.drain(..count);
+            debug_assert!(slot.first_logged() <= slot.saved_head + 1, "a block leaves the log before its slot is saved");
         }
         self.may_release = true;
         Ok(bytes)
