@@ -1,6 +1,7 @@
 //! The crate's errors, and the mapping from store errors to client error codes.
 
 use schema::ErrorCode;
+use schema::refusal::Reason;
 use schema::server::Refusal;
 
 #[derive(Debug, thiserror::Error)]
@@ -30,6 +31,12 @@ impl Refused {
 impl From<ErrorCode> for Refused {
     fn from(code: ErrorCode) -> Self {
         Self { code, why: code.sentence() }
+    }
+}
+
+impl From<Reason> for Refused {
+    fn from(reason: Reason) -> Self {
+        Self { code: reason.code(), why: reason.message() }
     }
 }
 

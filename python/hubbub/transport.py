@@ -18,7 +18,7 @@ class ApiError(Exception):
     """A failed request. If the server did not respond, `code` is "offline" and `status` is None."""
 
     reason: str | None = None
-    """Which restriction caused a `forbidden`, such as `banned`, `timed_out`, `slow_mode` or `over_budget`."""
+    """Tells apart errors that share a code, such as `banned`, `timed_out`, `slow_mode` or `over_budget`."""
 
     def __init__(self, detail: str, code: str = "offline", status: int | None = None, temporary: bool = True, retry_after: int = 0) -> None:
         super().__init__(detail)

@@ -1,10 +1,10 @@
-//! The `error` event, the machine-readable reason of a `forbidden` response, and the error type that carries it.
+//! The `error` event, the machine-readable reason of an error, and the error type that carries it.
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Serialize};
 
 use crate::ErrorCode;
-use crate::authz::{Block, Denial, Right};
+use crate::authz::{Denial, Right};
 use crate::rest::SanctionKind;
 use crate::wire::Format;
 
@@ -26,35 +26,17 @@ pub struct Refusal {
 #[serde(rename = "Refusal")]
 pub(crate) struct Serialized<'a> {
     /// The request's id, or 0 if it could not be parsed.
-    id: u32,
-    code: ErrorCode,
+    pub id: u32,
+    pub code: ErrorCode,
     /// An explanation for the client's developer.
-    message: &'a str,
+    pub message: &'a str,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    retry_after_ms: Option<u32>,
+    pub retry_after_ms: Option<u32>,
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    reason: Option<Reason>,
+    pub reason: Option<Reason>,
 }
 
-impl Serialize for Refusal {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let Self { id, code, ref message, retry_after_ms } = *self;
-        Serialized { id, code, message, retry_after_ms, reason: Reason::of(code, message) }.serialize(serializer)
-    }
-}
-
-#[cfg(feature = "generate")]
-impl schemars::JsonSchema for Refusal {
-    fn schema_name() -> std::borrow::Cow<'static, str> {
-        "Refusal".into()
-    }
-
-    fn json_schema(generator: &mut schemars::SchemaGenerator) -> schemars::Schema {
-        <Serialized<'static> as schemars::JsonSchema>::json_schema(generator)
-    }
-}
-
-/// Why a request is `forbidden`, if a restriction rather than a role is the cause. Later releases may add values.
+/// Tells apart errors that share a code. Most are restrictions, whose code is `forbidden`. Later releases may add values.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "ForbiddenReason"))]
 #[serde(rename_all = "snake_case")]
@@ -73,6 +55,38 @@ pub enum Reason {
     Suspended,
     #[doc(hidden)]
     OverBudget,
+    #[doc(hidden)]
+    HookRejected,
+    #[doc(hidden)]
+    BlockedLinkCreator,
+    #[doc(hidden)]
+    TooManyRooms,
+    #[doc(hidden)]
+    TargetTooManyRooms,
+    #[doc(hidden)]
+    TargetTooManyRequests,
+    #[doc(hidden)]
+    TargetDeclined,
+    #[doc(hidden)]
+    IdentitySuspended,
+    #[doc(hidden)]
+    IdentityHasAccount,
+    #[doc(hidden)]
+    AmbiguousClaim,
+    #[doc(hidden)]
+    CallEnded,
+    #[doc(hidden)]
+    CallFull,
+    #[doc(hidden)]
+    CallNeedsLivekit,
+    #[doc(hidden)]
+    MediaServerUnavailable,
+    #[doc(hidden)]
+    RecipientsChanged,
+    #[doc(hidden)]
+    RecipientsAhead,
+    #[doc(hidden)]
+    UpgradePending,
 }
 
 impl Reason {
@@ -82,7 +96,90 @@ impl Reason {
     #[doc(hidden)]
     pub const SUSPENDED_MESSAGE: &'static str = "this tenant is suspended";
     #[doc(hidden)]
-    pub const OVER_BUDGET_MESSAGE: &'static str = "the room is busy";
+    pub const ALL: &'static [Self] = &[
+        Self::Banned,
+        Self::TimedOut,
+        Self::SlowMode,
+        Self::AnnouncementOnly,
+        Self::Blocked,
+        Self::TargetBanned,
+        Self::ModerationRule,
+        Self::NotPermitted,
+        Self::NotAContact,
+        Self::Suspended,
+        Self::OverBudget,
+        Self::HookRejected,
+        Self::BlockedLinkCreator,
+        Self::TooManyRooms,
+        Self::TargetTooManyRooms,
+        Self::TargetTooManyRequests,
+        Self::TargetDeclined,
+        Self::IdentitySuspended,
+        Self::IdentityHasAccount,
+        Self::AmbiguousClaim,
+        Self::CallEnded,
+        Self::CallFull,
+        Self::CallNeedsLivekit,
+        Self::MediaServerUnavailable,
+        Self::RecipientsChanged,
+        Self::RecipientsAhead,
+        Self::UpgradePending,
+    ];
+
+    #[doc(hidden)]
+    pub const fn code(self) -> ErrorCode {
+        match self {
+            Self::CallEnded => ErrorCode::NotFound,
+            Self::MediaServerUnavailable | Self::UpgradePending => ErrorCode::Unavailable,
+            Self::RecipientsChanged => ErrorCode::OutOfOrder,
+            Self::RecipientsAhead => ErrorCode::BadRequest,
+            _ => ErrorCode::Forbidden,
+        }
+    }
+
+    /// Released clients and nodes recognise an error by this text, so it must not change. Details may follow after a colon.
+    #[doc(hidden)]
+    pub const fn message(self) -> &'static str {
+        match self {
+            Self::Banned => "you are banned",
+            Self::TimedOut => "you are timed out",
+            Self::SlowMode => "slow mode is on",
+            Self::AnnouncementOnly => "only moderators can post in this channel",
+            Self::Blocked => "this user does not accept your messages",
+            Self::TargetBanned => "this account is banned here",
+            Self::ModerationRule => Self::RULE_MESSAGE,
+            Self::NotPermitted => Self::NOT_PERMITTED_MESSAGE,
+            Self::NotAContact => Self::NOT_A_CONTACT_MESSAGE,
+            Self::Suspended => Self::SUSPENDED_MESSAGE,
+            Self::OverBudget => "the room is busy",
+            Self::HookRejected => "the message was rejected",
+            Self::BlockedLinkCreator => "you have blocked the creator of this link; unblock them to use it",
+            Self::TooManyRooms => "you are in too many rooms; leave some first",
+            Self::TargetTooManyRooms => "this user is in too many rooms to be added to another",
+            Self::TargetTooManyRequests => "this user has too many unanswered requests",
+            Self::TargetDeclined => "this user has left the room and cannot be added again",
+            Self::IdentitySuspended => {
+                "this identity is suspended; sign in another way and confirm it in your security settings, or ask an administrator"
+            }
+            Self::IdentityHasAccount => {
+                "this identity already has an account, so nothing was changed; \
+                 sign in another way, or delete that account and open the link again"
+            }
+            Self::AmbiguousClaim => "several imported accounts have your address; ask an administrator for a claim link",
+            Self::CallEnded => "the call has ended",
+            Self::CallFull => "the call is full: for more than 200 participants, use a stream",
+            Self::CallNeedsLivekit => "the call is full: for more than 4 participants, an administrator must configure LiveKit",
+            Self::MediaServerUnavailable => "the media server is unavailable: retry, or ask an administrator to check LiveKit",
+            Self::RecipientsChanged => "field `encrypted.recipients_at`: members or devices have changed; encrypt again",
+            Self::RecipientsAhead => "field `encrypted.recipients_at`: exceeds the room's head",
+            Self::UpgradePending => "this feature is unavailable until every node of the cluster is upgraded",
+        }
+    }
+
+    #[doc(hidden)]
+    pub fn message_with_wait(self, seconds: u64) -> String {
+        format!("{}: wait {seconds} s", self.message())
+    }
 
     /// `None` if no restriction is the cause.
     #[doc(hidden)]
@@ -96,30 +193,6 @@ impl Reason {
             Denial::AnnouncementOnly => Some(Self::AnnouncementOnly),
             Denial::SlowMode => Some(Self::SlowMode),
         }
-    }
-
-    /// Recovers a reason from the fixed text before the message's first colon. It serves errors that have no field for one: those of older
-    /// nodes, and the released types. Everything else carries a [`RequestError`].
-    pub fn of(code: ErrorCode, message: &str) -> Option<Self> {
-        if code != ErrorCode::Forbidden {
-            return None;
-        }
-        let fixed = message.split_once(':').map_or(message, |(fixed, _)| fixed);
-        let known = [
-            (Denial::Sanctioned(SanctionKind::Ban).message(), Self::Banned),
-            (Denial::Sanctioned(SanctionKind::Timeout).message(), Self::TimedOut),
-            (Denial::SlowMode.message(), Self::SlowMode),
-            (Denial::AnnouncementOnly.message(), Self::AnnouncementOnly),
-            (Denial::Blocked(Block::ByPrincipal).message(), Self::Blocked),
-            (Denial::Blocked(Block::ByTarget).message(), Self::Blocked),
-            (Denial::TargetBanned.message(), Self::TargetBanned),
-            (Self::RULE_MESSAGE, Self::ModerationRule),
-            (Self::NOT_PERMITTED_MESSAGE, Self::NotPermitted),
-            (Self::NOT_A_CONTACT_MESSAGE, Self::NotAContact),
-            (Self::SUSPENDED_MESSAGE, Self::Suspended),
-            (Self::OVER_BUDGET_MESSAGE, Self::OverBudget),
-        ];
-        known.into_iter().find_map(|(text, reason)| (text == fixed).then_some(reason))
     }
 }
 
@@ -174,15 +247,15 @@ impl From<ErrorCode> for RequestError {
     }
 }
 
-impl From<Denial> for RequestError {
-    fn from(denial: Denial) -> Self {
-        Self { reason: Reason::of_denial(denial), ..Self::new(denial.code(), denial.message()) }
+impl From<Reason> for RequestError {
+    fn from(reason: Reason) -> Self {
+        Self { reason: Some(reason), ..Self::new(reason.code(), reason.message()) }
     }
 }
 
-impl From<Refusal> for RequestError {
-    fn from(Refusal { id: _, code, message, retry_after_ms }: Refusal) -> Self {
-        Self { code, reason: Reason::of(code, &message), message, retry_after_ms }
+impl From<Denial> for RequestError {
+    fn from(denial: Denial) -> Self {
+        Self { reason: Reason::of_denial(denial), ..Self::new(denial.code(), denial.message()) }
     }
 }
 
@@ -190,6 +263,7 @@ impl From<Refusal> for RequestError {
 mod tests {
     use super::*;
     use crate::ServerEvent;
+    use crate::authz::Block;
     use crate::wire::{from_msgpack, to_json, to_msgpack};
 
     fn forbidden(message: &str) -> Refusal {
@@ -225,12 +299,5 @@ mod tests {
                 assert_eq!(error.encode(7, format), format.encode(&released), "{denial:?}");
             }
         }
-    }
-
-    #[test]
-    fn only_a_restriction_has_a_reason() {
-        assert_eq!(Reason::of(ErrorCode::Forbidden, "slow mode is on: wait 3 s"), Some(Reason::SlowMode));
-        assert_eq!(Reason::of(ErrorCode::Forbidden, Denial::Role.message()), None);
-        assert_eq!(Reason::of(ErrorCode::BadRequest, "you are banned"), None);
     }
 }

@@ -6,5 +6,6 @@ mod interface;
 mod layers;
 mod openapi;
 mod repair;
+mod sentences;
 mod shared_store;
 mod stored_kinds;

@@ -20,7 +20,7 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::future::boxed;
 use schema::hash::FastMap;
 use schema::peer::PeerMessage;
-use schema::refusal::RequestError;
+use schema::refusal::{Reason, RequestError};
 use schema::rest::Committed;
 use schema::server::Refusal;
 use schema::{ConnectionId, LoginId, RoomId, SlotId, UserId};
@@ -226,8 +226,7 @@ impl Node {
             return None;
         }
         if !services.ring.supports(act.capability()) {
-            let why = "this feature is unavailable until every node of the cluster is upgraded";
-            responder.refuse(Refused { code: schema::ErrorCode::Unavailable, why }, Some(RETRY_NODE_MS));
+            responder.refuse(Reason::UpgradePending.into(), Some(RETRY_NODE_MS));
             return None;
         }
         if let Err(why) = services.shed.check(Class::Send) {

@@ -186,7 +186,7 @@ fn wait(limiter: RateLimiter, burst: u64, now: u64) -> u64 {
 }
 
 fn over_budget(delay: u64) -> RequestError {
-    let message = format!("{}: wait {} s", Reason::OVER_BUDGET_MESSAGE, delay.div_ceil(SECOND));
+    let message = Reason::OverBudget.message_with_wait(delay.div_ceil(SECOND));
     RequestError { retry_after_ms: Some(delay.div_ceil(1_000) as u32), ..RequestError::forbidden(Reason::OverBudget, message) }
 }
 

@@ -2,6 +2,7 @@
 
 use schema::ciphertext::{Ciphertext, PAYLOAD_BYTES_MAX};
 use schema::event::Message;
+use schema::refusal::Reason;
 use schema::{ErrorCode, EventBody, UserId};
 
 use super::state::State;
@@ -10,8 +11,6 @@ use crate::error::Refused;
 
 const PLAINTEXT: Refused =
     Refused { code: ErrorCode::Forbidden, why: "this room is end-to-end encrypted; use a client that supports encryption" };
-const STALE: Refused =
-    Refused { code: ErrorCode::OutOfOrder, why: "field `encrypted.recipients_at`: members or devices have changed; encrypt again" };
 const NOT_ENCRYPTED: &str = "this room is not end-to-end encrypted";
 
 /// Checks the content of a post or an edit; `None` is plaintext.
@@ -27,8 +26,10 @@ pub fn check(state: &State, encrypted: Option<&Ciphertext>) -> Result<(), Refuse
         !payload.is_empty() && payload.bytes().all(|byte| (b' '..=b'~').contains(&byte)),
         "field `encrypted.payload`: must be printable ASCII",
     )?;
-    require(*recipients_at <= state.head, "field `encrypted.recipients_at`: exceeds the room's head")?;
-    if *recipients_at < state.recipients_changed { Err(STALE) } else { Ok(()) }
+    if *recipients_at > state.head {
+        return Err(Reason::RecipientsAhead.into());
+    }
+    if *recipients_at < state.recipients_changed { Err(Reason::RecipientsChanged.into()) } else { Ok(()) }
 }
 
 /// The server's record of a call holds only what the server knows anyway, so it needs no encryption.

@@ -1,6 +1,7 @@
 //! Starts and joins calls, and issues the credentials for their media.
 
 use schema::id::{CallId, PeerId};
+use schema::refusal::Reason;
 use schema::rest::{Call, CallKind, CallOptions, CallTicket, CallTransport, JoinCall, MediaAccess};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use uuid::Uuid;
@@ -28,7 +29,7 @@ impl Calls {
         self.record(current).await?;
         let running = current.call().cloned();
         if request.call.is_some() && request.call != running.as_ref().map(|call| call.id) {
-            return Err(Error::new(ErrorCode::NotFound, "the call has ended"));
+            return Err(Reason::CallEnded.into());
         }
         let identity = Identity { user, peer: request.peer, seat: if request.watch == Some(true) { Seat::Viewer } else { Seat::Speaker } };
         if identity.seat == Seat::Viewer {

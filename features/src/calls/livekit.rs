@@ -5,6 +5,7 @@ use std::time::Duration;
 use jsonwebtoken::{EncodingKey, Header};
 use reqwest::Client;
 use schema::id::{CallId, PeerId};
+use schema::refusal::Reason;
 use schema::rest::MediaAccess;
 use schema::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize};
@@ -127,8 +128,7 @@ fn http_url(url: &str) -> String {
     url.strip_prefix("ws").map_or_else(|| url.to_owned(), |rest| format!("http{rest}"))
 }
 
-/// Clients recognise the error by the part before the colon.
 fn failure(method: &str, reason: &str) -> Error {
     tracing::warn!(method, reason, "LiveKit request failed");
-    Error::new(ErrorCode::Unavailable, "the media server is unavailable: retry, or ask an administrator to check LiveKit")
+    Reason::MediaServerUnavailable.into()
 }

@@ -1,6 +1,7 @@
 //! Pure. Who is in a call, and when it is over.
 
 use schema::id::PeerId;
+use schema::refusal::Reason;
 use schema::rest::{Call, CallOutcome, CallParticipant, CallTransport};
 use schema::{ErrorCode, UserId};
 
@@ -16,8 +17,6 @@ pub fn user_of(call: &Call, peer: PeerId) -> Option<UserId> {
 }
 
 /// Adds the device in place of the user's earlier one. A mesh that overflows moves to LiveKit.
-///
-/// Clients recognise a full call by the part of the error before the colon.
 pub fn join(mut call: Call, user: UserId, peer: PeerId, has_livekit: bool, now: u64) -> Result<Call, Error> {
     match user_of(&call, peer) {
         Some(owner) if owner == user => return Ok(call),
@@ -25,10 +24,9 @@ pub fn join(mut call: Call, user: UserId, peer: PeerId, has_livekit: bool, now: 
         None => {}
     }
     call.participants.retain(|participant| participant.user != user || participant.encoder);
-    let (limit, advice) =
-        if has_livekit { (PARTICIPANTS_MAX, "use a stream") } else { (MESH_MAX, "an administrator must configure LiveKit") };
+    let (limit, reason) = if has_livekit { (PARTICIPANTS_MAX, Reason::CallFull) } else { (MESH_MAX, Reason::CallNeedsLivekit) };
     if call.participants.len() >= limit {
-        return Err(Error::new(ErrorCode::Forbidden, format!("the call is full: for more than {limit} participants, {advice}")));
+        return Err(reason.into());
     }
     call.participants.push(CallParticipant { user, peer, encoder: false });
     if call.participants.len() > MESH_MAX {
@@ -61,5 +59,16 @@ pub fn ending(call: &Call, was_ringing: &[UserId], alive_at: u64) -> Option<(Cal
         None if !call.participants.is_empty() && !call.ringing.is_empty() => None,
         None if was_ringing.iter().all(|user| call.declined.contains(user)) => Some((CallOutcome::Declined, 0)),
         None => Some((CallOutcome::Missed, 0)),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_error_for_a_full_call_states_the_limit() {
+        assert!(Reason::CallFull.message().contains(&format!(" {PARTICIPANTS_MAX} participants")));
+        assert!(Reason::CallNeedsLivekit.message().contains(&format!(" {MESH_MAX} participants")));
     }
 }

@@ -104,7 +104,7 @@ impl Scheduled {
         let act = match self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &original).await {
             Verdict::Allow => original,
             Verdict::Rewrite(rewritten) => rewritten,
-            Verdict::Reject(error) => return Err(error),
+            Verdict::Reject(error) => return Err(error.without_reason()),
         };
         if !self.replace(user, message, sending(message)).await? {
             return Ok(false);

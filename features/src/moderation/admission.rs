@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::future::try_join_all;
 use quick_cache::sync::Cache;
 use schema::record::{RequestState, StoredRequest};
-use schema::refusal::RequestError;
-use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use schema::refusal::{Reason, RequestError};
+use schema::{RoomId, RoomKind, UserId};
 use tokio::time::Instant;
 
 use super::Blocks;
@@ -83,7 +83,7 @@ impl Admission {
             return Ok(Err(refusal));
         }
         if addition.creates.is_some() && !self.has_space(*sender, ROOMS_MAX).await? {
-            return Ok(Err(RequestError::new(ErrorCode::Forbidden, "you are in too many rooms; leave some first")));
+            return Ok(Err(Reason::TooManyRooms.into()));
         }
         let needs_consent = needs_consent && !addition.users.is_empty() && !host.is_bot(*sender).await?;
         let senders_rooms = if needs_consent { host.joined_rooms(*sender).await? } else { Vec::new() };
@@ -94,7 +94,7 @@ impl Admission {
             for (user, outcome) in users.iter().zip(try_join_all(checks).await?) {
                 match outcome {
                     Ok(is_request) => strangers.extend(is_request.then_some(*user)),
-                    Err(refusal) => return Ok(Err(RequestError::new(ErrorCode::Forbidden, refusal))),
+                    Err(reason) => return Ok(Err(reason.into())),
                 }
             }
         }
@@ -102,21 +102,16 @@ impl Admission {
         for users in strangers.chunks(USERS_AT_ONCE) {
             let writes: Vec<_> = users.iter().map(|user| self.blocks.add_request(*user, request)).collect();
             if try_join_all(writes).await?.contains(&false) {
-                return Ok(Err(RequestError::new(ErrorCode::Forbidden, "this user has too many unanswered requests")));
+                return Ok(Err(Reason::TargetTooManyRequests.into()));
             }
         }
         Ok(Ok(()))
     }
 
     /// Returns whether the addition is a request. `senders_rooms` is `None` if it cannot be one.
-    async fn check(
-        &self,
-        addition: &Addition,
-        user: UserId,
-        senders_rooms: Option<&[RoomId]>,
-    ) -> Result<Result<bool, &'static str>, Error> {
+    async fn check(&self, addition: &Addition, user: UserId, senders_rooms: Option<&[RoomId]>) -> Result<Result<bool, Reason>, Error> {
         if !self.has_space(user, ADDED_ROOMS_MAX).await? {
-            return Ok(Err("this user is in too many rooms to be added to another"));
+            return Ok(Err(Reason::TargetTooManyRooms));
         }
         let Some(senders_rooms) = senders_rooms else { return Ok(Ok(false)) };
         let lists = self.blocks.lists.read(user.0).await?;
@@ -126,7 +121,7 @@ impl Admission {
             || self.blocks.host.is_bot(user).await?
             || self.shares_workspace(user, &lists, senders_rooms).await?;
         Ok(match state {
-            Some(RequestState::Declined) if !is_known => Err("this user has left the room and cannot be added again"),
+            Some(RequestState::Declined) if !is_known => Err(Reason::TargetDeclined),
             _ => Ok(!is_known),
         })
     }

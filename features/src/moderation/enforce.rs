@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
-use schema::authz::{Action, Denial};
+use schema::authz::Action;
 use schema::record::{RequestState, TenancyKind};
 use schema::refusal::{Reason, RequestError};
 use schema::rest::{AuditActor, ModerationRule, PutSanction, RuleAction, SanctionKind};
@@ -149,7 +149,7 @@ impl Enforcer {
             return Ok(Some(edited));
         }
         super::telemetry::refused("slow_mode").increment(u64::from(!is_provisional));
-        let message = format!("{}: wait {} s", Denial::SlowMode.message(), wait_ms.div_ceil(1000));
+        let message = Reason::SlowMode.message_with_wait(wait_ms.div_ceil(1000));
         let retry_after_ms = Some(u32::try_from(wait_ms).unwrap_or(u32::MAX));
         Err(Ruling::Deny(RequestError { retry_after_ms, ..RequestError::forbidden(Reason::SlowMode, message) }))
     }

@@ -45,35 +45,35 @@ impl RestrictionSource for Enforcer {
     fn explain(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> Explanation {
         let now = now_ms();
         let scopes = self.scopes_of(subject, now).unwrap_or_default();
-        let (cause, detail, wait_ms) = match denial {
+        let fixed = denial.message().to_owned();
+        let (cause, message, wait_ms) = match denial {
             Denial::Sanctioned(kind) => {
                 let sanction = sanction(&scopes, subject, now);
-                let reason = sanction.as_ref().map(|sanction| sanction.reason.clone()).unwrap_or_default();
-                (
-                    if kind == SanctionKind::Ban { "ban" } else { "timeout" },
-                    reason,
-                    sanction.and_then(|sanction| Some(sanction.until? - now)),
-                )
+                let message = match &sanction {
+                    Some(sanction) if !sanction.reason.is_empty() => format!("{fixed}: {}", sanction.reason),
+                    _ => fixed,
+                };
+                let cause = if kind == SanctionKind::Ban { "ban" } else { "timeout" };
+                (cause, message, sanction.and_then(|sanction| Some(sanction.until? - now)))
             }
             Denial::SlowMode => {
                 let wait_ms = limits(&scopes, subject.room, subject.user).map_or(0, |limits| self.wait_ms(subject, &limits, now)).max(1);
-                ("slow_mode", format!("wait {} s", wait_ms.div_ceil(1000)), Some(wait_ms))
+                ("slow_mode", Reason::SlowMode.message_with_wait(wait_ms.div_ceil(1000)), Some(wait_ms))
             }
-            Denial::AnnouncementOnly => ("announcement_only", String::new(), None),
-            Denial::TargetBanned => ("ban", String::new(), None),
-            _ => ("block", String::new(), None),
+            Denial::AnnouncementOnly => ("announcement_only", fixed, None),
+            Denial::TargetBanned => ("ban", fixed, None),
+            _ => ("block", fixed, None),
         };
         // Only commands are counted, because features also ask in order to show what a user may do.
         if is_final && subject.cmid.is_some() {
             super::telemetry::refused(cause).increment(1);
         }
-        let message = if detail.is_empty() { denial.message().to_owned() } else { format!("{}: {detail}", denial.message()) };
         Explanation { message, retry_after_ms: wait_ms.map(|ms| u32::try_from(ms).unwrap_or(u32::MAX)) }
     }
 
     fn refuse(&self, subject: &Subject<'_>, denial: Denial, is_final: bool) -> RequestError {
         if matches!(denial, Denial::Sanctioned(_)) && self.scopes_of(subject, now_ms()).is_ok_and(|scopes| is_suspended(&scopes)) {
-            return RequestError::forbidden(Reason::Suspended, Reason::SUSPENDED_MESSAGE);
+            return Reason::Suspended.into();
         }
         self.explain(subject, denial, is_final).into_error(denial)
     }

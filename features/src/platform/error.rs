@@ -19,8 +19,8 @@ impl Error {
     /// For text from outside the server, which must not be taken for the fixed text of a [`Reason`].
     pub(crate) fn without_reason(self) -> Self {
         match Reason::of(self.code, &self.detail) {
+            None | Some(Reason::HookRejected) => self,
             Some(_) => Self::new(self.code, format!("rejected: {}", self.detail)),
-            None => self,
         }
     }
 }
@@ -28,6 +28,12 @@ impl Error {
 impl From<ErrorCode> for Error {
     fn from(code: ErrorCode) -> Self {
         Self::new(code, code.sentence())
+    }
+}
+
+impl From<Reason> for Error {
+    fn from(reason: Reason) -> Self {
+        Self::new(reason.code(), reason.message())
     }
 }
 

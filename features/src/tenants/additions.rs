@@ -52,7 +52,7 @@ impl Tenants {
             Some(_) => workspace.or(tenants.first().copied()),
         };
         if tenants.iter().any(|other| Some(*other) != tenant) || !self.are_contacts(&entry, users).await? {
-            return Ok(Some(RequestError::forbidden(Reason::NotAContact, Reason::NOT_A_CONTACT_MESSAGE)));
+            return Ok(Some(Reason::NotAContact.into()));
         }
         if let Some(tenant) = tenant.filter(|_| creates.is_some()) {
             match assign(&self.host, TenancyKind::Room, room.0, tenant).await {

@@ -7,6 +7,7 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Custom;
 use schema::event::Message;
 use schema::record::BeforeSendRecord;
+use schema::refusal::Reason;
 use schema::rest::{BeforeSendHook, HookFailurePolicy, SetBeforeSendHook, SigningSecret};
 use schema::{ErrorCode, UserId, limits};
 use serde::Deserialize;
@@ -131,7 +132,8 @@ fn verdict(response: Response, message: Message, target: Option<u64>) -> Result<
     match response {
         Response::Allow => Ok(Verdict::Allow),
         Response::Reject { reason } => {
-            let mut reason = reason.filter(|reason| !reason.trim().is_empty()).unwrap_or_else(|| "the message was rejected".to_owned());
+            let reason = reason.filter(|reason| !reason.trim().is_empty());
+            let mut reason = reason.unwrap_or_else(|| Reason::HookRejected.message().to_owned());
             reason.truncate(reason.floor_char_boundary(limits::REASON_BYTES_MAX));
             Ok(Verdict::Reject(Error::new(ErrorCode::Forbidden, reason)))
         }

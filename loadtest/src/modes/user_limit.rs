@@ -14,7 +14,7 @@ use crate::report::file::ReportFile;
 use crate::report::screen::{grouped, ms};
 use crate::report::search::{self, Step};
 use crate::report::{Figure, Integrity, Phase, RunReport, Verdict, judge};
-use crate::run::{self, CONNECT_STALLED, Connected, Copies, RunEventSink};
+use crate::run::{self, ConnectStalled, Connected, Copies, RunEventSink};
 use crate::scenario::{Scenario, USERS_MAX};
 
 /// The pause between steps. It is also how far a cluster's reads may lag, so the next step reads the rooms' final heads.
@@ -118,7 +118,7 @@ async fn run_step(session: &Session, copies: &mut Copies, count: u32, started_us
     let connecting_since = Instant::now();
     let (connected, nodes) = session.sample(ready(()), Connected::new(&scenario, options, prepared, started_us, on_event)).await;
     let connected = match connected {
-        Err(error) if error.to_string().contains(CONNECT_STALLED) => {
+        Err(error) if error.is::<ConnectStalled>() => {
             let phases = vec![Phase { to_s: connecting_since.elapsed().as_secs_f64(), ..Phase::default() }];
             let cause = Diagnosis::new(&RunReport { phases, ..RunReport::default() }, nodes, Vec::new()).cause(0.0);
             return Ok(Trial { users, failure: Some(format!("connections were refused ({error}). {cause}")), report: None });

@@ -8,6 +8,7 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use hyper::Method;
 use schema::EventBody;
+use schema::refusal::Reason;
 use schema::rest::{SearchBackend, SearchResults, SearchStatus};
 use serde_json::{Value, json};
 
@@ -160,7 +161,7 @@ impl Features<'_> {
         let probe = json!({ "text": format!("claim your {BLOCKED_PHRASE} today") });
         let probe_blocked = match send::<Value>(&member, Method::POST, &format!("/v1/rooms/{room}/messages"), &probe).await {
             Ok(_) => false,
-            Err(Error::Problem(problem)) if problem.detail.starts_with("blocked by a moderation rule") => true,
+            Err(Error::Problem(problem)) if problem.reason == Some(Reason::ModerationRule) => true,
             Err(error) => return Err(error).context("the moderation probe failed"),
         };
         Ok(Evidence { indexed, search_hit, probe_blocked, pushes, webhooks })

@@ -77,6 +77,7 @@ pub enum WorkerMessage {
         done: u32,
     },
     Connected,
+    Stalled(ConnectStalled),
     /// Statistics for the second that has just ended.
     Second(Box<SecondStats>),
     /// The schedule has ended, and all requests were answered or the wait timed out.
@@ -88,6 +89,16 @@ pub enum WorkerMessage {
     /// The totals since the start of the run.
     Checked(Box<Outcome>),
     Done(Box<Outcome>),
+}
+
+/// A worker's users made no progress in connecting.
+#[derive(Clone, Debug, Serialize, Deserialize, thiserror::Error)]
+#[error("{done} of {total} connections established, none in the last {seconds} s; last error: {last_error}")]
+pub struct ConnectStalled {
+    pub done: usize,
+    pub total: usize,
+    pub seconds: u64,
+    pub last_error: String,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]

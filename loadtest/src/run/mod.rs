@@ -44,9 +44,9 @@ pub use stop::StopSignal;
 pub(crate) use build_report::machine;
 pub(crate) use clock::unix_us;
 pub(crate) use copies::Copies;
+pub(crate) use job::ConnectStalled;
 pub(crate) use prepare::{Prepared, prepare};
 pub(crate) use stages::Connected;
-pub(crate) use worker::CONNECT_STALLED;
 
 use crate::client::Trust;
 use crate::cluster::LocalCluster;
@@ -207,6 +207,7 @@ async fn wait_until_connected(fleet: &mut Fleet, users: u32, on_event: RunEventS
         match fleet.receive().await? {
             (worker, WorkerMessage::Connecting { done: count }) => done[worker as usize] = count,
             (_, WorkerMessage::Connected) => connected += 1,
+            (_, WorkerMessage::Stalled(stalled)) => bail!(stalled),
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
         on_event(RunEvent::Preparing { what: "connecting", done: done.iter().sum(), all: users });

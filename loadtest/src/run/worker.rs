@@ -17,7 +17,7 @@ use super::accounting::Accounting;
 use super::audit;
 use super::clock::RunClock;
 use super::fleet::{Reply, Work};
-use super::job::{CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
+use super::job::{ConnectStalled, CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
 use super::product::ProductActions;
 use super::ticker::Ticker;
 use super::user::{Core, Shared, Timing, User};
@@ -33,9 +33,6 @@ const ENTRIES_MAX: usize = 400_000;
 const CONNECT_STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The audit starts after this time even if connections are still open.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(300);
-/// Part of the error for that failure, by which a coordinator recognises it.
-pub const CONNECT_STALLED: &str = "connections established, none";
-const ADDRESS_LIMIT_HINT: &str = "; raise `limits.connections_per_address_max`, and behind a proxy set `edge.trusted_proxies`";
 
 struct Worker {
     job: Job,
@@ -159,8 +156,9 @@ impl Worker {
                 (best, progress_at) = (done, Instant::now());
             } else if progress_at.elapsed() > stall_timeout {
                 let last_error = self.shared.last_error.borrow().clone().unwrap_or_else(|| "no reason was given".to_owned());
-                let hint = if last_error.contains("status 429") { ADDRESS_LIMIT_HINT } else { "" };
-                bail!("{best} of {total} {CONNECT_STALLED} in the last {} s; last error: {last_error}{hint}", stall_timeout.as_secs());
+                let stalled = ConnectStalled { done: best, total, seconds: stall_timeout.as_secs(), last_error };
+                self.send(WorkerMessage::Stalled(stalled.clone())).await?;
+                bail!(stalled);
             }
             self.send(WorkerMessage::Connecting { done: done as u32 }).await?;
             tokio::time::sleep(poll_interval).await;

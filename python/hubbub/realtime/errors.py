@@ -17,7 +17,7 @@ class RealtimeError(Exception):
             `token_callback` for a failed token callback, and `protocol_error` if the server rejected the connection's frames.
         temporary: Whether the client retries. Methods raise only permanent errors; temporary ones arrive in `Retrying` notices.
         retry_after: The delay that the server asked for, in seconds.
-        reason: Which restriction caused a `forbidden`, such as `banned`, `timed_out`, `slow_mode` or `over_budget`.
+        reason: Tells apart errors that share a code, such as `banned`, `timed_out`, `slow_mode` or `over_budget`.
     """
 
     def __init__(

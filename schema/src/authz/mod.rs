@@ -11,6 +11,7 @@ pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Wor
 pub use rights::{Cause, Denials, Right};
 
 use crate::access::RoomAccess;
+use crate::refusal::Reason;
 use crate::rest::SanctionKind;
 use crate::{ErrorCode, Role, RoomKind};
 
@@ -42,17 +43,17 @@ impl Denial {
         !matches!(self, Self::NotFound | Self::Archived | Self::Role)
     }
 
-    /// Clients recognise a denial by this text, so it must not change. Details may follow after a colon.
+    /// Released clients recognise a denial by this text, so it must not change. Details may follow after a colon.
     pub fn message(self) -> &'static str {
         match self {
             Self::NotFound | Self::Archived | Self::Role => self.code().sentence(),
-            Self::Sanctioned(SanctionKind::Ban) => "you are banned",
-            Self::Sanctioned(SanctionKind::Timeout) => "you are timed out",
+            Self::Sanctioned(SanctionKind::Ban) => Reason::Banned.message(),
+            Self::Sanctioned(SanctionKind::Timeout) => Reason::TimedOut.message(),
             Self::Blocked(Block::ByPrincipal) => "you have blocked this user",
-            Self::Blocked(Block::ByTarget) => "this user does not accept your messages",
-            Self::TargetBanned => "this account is banned here",
-            Self::AnnouncementOnly => "only moderators can post in this channel",
-            Self::SlowMode => "slow mode is on",
+            Self::Blocked(Block::ByTarget) => Reason::Blocked.message(),
+            Self::TargetBanned => Reason::TargetBanned.message(),
+            Self::AnnouncementOnly => Reason::AnnouncementOnly.message(),
+            Self::SlowMode => Reason::SlowMode.message(),
         }
     }
 }

@@ -3,3 +3,4 @@
 #[rustfmt::skip]
 pub mod aliases;
 mod levels;
+mod reason;

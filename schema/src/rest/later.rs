@@ -40,9 +40,14 @@ request_bodies! {
     }
 }
 
+/// The error that posting a scheduled message returned. Its JSON form also has the reason.
+#[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
+pub struct ScheduledFailure {
+    pub code: ErrorCode,
+    pub detail: String,
+}
+
 response_bodies! {
-    /// The error that posting a scheduled message returned.
-    ScheduledFailure { code: ErrorCode, detail: String }
     /// A message that has not been posted yet.
     ScheduledMessage {
         id: ScheduledId,

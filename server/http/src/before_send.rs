@@ -15,7 +15,7 @@ use features::tenants::Tenants;
 use features::webhooks::{BeforeSend, Verdict};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::record::RequestKey;
-use schema::refusal::RequestError;
+use schema::refusal::{Reason, RequestError};
 use schema::rest::Committed;
 use schema::server::Done;
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId, limits};
@@ -188,7 +188,8 @@ impl Gate {
     }
 }
 
-/// It has no reason, whatever the hook's text.
+/// Only the hook forbids, and its text never decides the reason.
 fn rejection(code: ErrorCode, message: String) -> RequestError {
-    RequestError { retry_after_ms: code.is_temporary().then_some(RETRY_MS), ..RequestError::new(code, message) }
+    let reason = (code == ErrorCode::Forbidden).then_some(Reason::HookRejected);
+    RequestError { code, message, retry_after_ms: code.is_temporary().then_some(RETRY_MS), reason }
 }

@@ -12,6 +12,7 @@ use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::level::FeatureLevel;
 use schema::record::InviteLink;
+use schema::refusal::{Reason, RequestError};
 use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
 use schema::{ErrorCode, Role, RoomId, UserId};
 
@@ -47,7 +48,7 @@ pub async fn accept(State(http): State<Http>, Caller(who): Caller, Body(body): B
         if let Ok(blocks) = http.service::<Blocks>()
             && blocks.has_blocked(who.user, link.created_by).await?
         {
-            return Err(Problem::new(ErrorCode::Forbidden, "you have blocked the creator of this link; unblock them to use it"));
+            return Err(RequestError::from(Reason::BlockedLinkCreator).into());
         }
         http.0.auth.use_link(&link, who.user).await.map_err(link_problem)?;
         join(&http, &link, who.user).await?;

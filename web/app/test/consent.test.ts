@@ -16,9 +16,6 @@ import { isFirstRun, markFirstRun } from '../src/model/firstRun';
 import { HiddenRooms, useRequests } from '../src/model/hiddenRooms';
 import { canDelete, canModerate, canResolve, isModeratorReason } from '../src/model/permissions';
 import { setApp, START } from '../src/model/state';
-import { speak } from '../src/words';
-import en from '../src/words/en';
-import { sentence } from '../src/words/errors';
 
 const state = (room: string, more: Partial<RoomState> = {}): RoomState => ({
   room,
@@ -167,16 +164,4 @@ test('an author’s own reason shows only if they moderate, and only owners reso
     true,
     true,
   ]);
-});
-
-test.each([
-  ['you have blocked the creator of this link; unblock them to use it', 'denied.blockedInviter'],
-  ['you have blocked this user', 'denied.ownBlock'],
-  ['this user has left the room and cannot be added again', 'denied.declined'],
-  ['you are in too many rooms; leave some first', 'denied.ownRoomLimit'],
-  ['this user is in too many rooms to be added to another', 'denied.roomLimit'],
-  ['this user has too many unanswered requests', 'denied.requestLimit'],
-] as const)('the refusal "%s" is translated', (message, key) => {
-  speak('en', en);
-  expect(sentence({ code: 'forbidden', message }, { forbidden: 'another cause' })).toBe(en[key]);
 });

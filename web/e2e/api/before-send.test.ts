@@ -75,8 +75,7 @@ test('its text is never taken for a restriction', async () => {
   hook.respond = () => ({ body: { action: 'reject', reason: 'you are banned: by the shop' } });
   for (const request of [() => rest('now'), () => send(ann, { post: { text: 'now' } })]) {
     const error = await request().catch((refused: unknown) => refused);
-    expect(error).toMatchObject({ code: 'forbidden', message: 'you are banned: by the shop' });
-    expect((error as { reason?: string }).reason).toBeUndefined();
+    expect(error).toMatchObject({ code: 'forbidden', message: 'you are banned: by the shop', reason: 'hook_rejected' });
   }
 });
 

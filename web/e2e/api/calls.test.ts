@@ -53,7 +53,7 @@ test('two users who call each other at once get one call, and either can end it'
   expect(first.state.call!.id).toBe(second.state.call!.id);
   expect(await callOf(room)).toMatchObject({ transport: 'mesh', ringing: [], participants: [{}, {}] });
   await leave(ben, room);
-  await expect(join(ben, room, { call: first.state.call!.id })).rejects.toThrow(/404.*the call has ended/);
+  await expect(join(ben, room, { call: first.state.call!.id })).rejects.toThrow(/404.*the call has ended.*"reason":"call_ended"/);
   expect(await api.texts(ann, room)).toEqual(['Call started', ENDED]);
 
   const { urls, username, credential } = first.ice_servers[0]!;
@@ -84,7 +84,7 @@ test('without LiveKit the fifth caller and a presenter are told why; another dev
   const room = await group([ben, ...others]);
   await expect(join(ann, room, { kind: 'stream' })).rejects.toThrow(/403.*need LiveKit/);
   for (const who of [ann, ...others]) await join(who, room);
-  await expect(join(ben, room)).rejects.toThrow(/403.*the call is full.*LiveKit/);
+  await expect(join(ben, room)).rejects.toThrow(/403.*the call is full.*LiveKit.*"reason":"call_needs_livekit"/);
   await join(ann, room, { peer: randomUUID() });
   await leave(ann, room);
   expect(await usersIn(room)).toHaveLength(4);

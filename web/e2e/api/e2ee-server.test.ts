@@ -110,7 +110,7 @@ test('ciphertext for outdated recipients is refused, and a re-encrypted retry la
   ]) {
     const encrypted = await ciphertext();
     await change();
-    await refused(act(ann, { post_encrypted: { encrypted } }), 'out_of_order');
+    await expect(act(ann, { post_encrypted: { encrypted } })).rejects.toMatchObject({ code: 'out_of_order', reason: 'recipients_changed' });
     await refused(act(ann, { edit_encrypted: { target: 2, encrypted } }), 'out_of_order');
   }
   expect((await keysOf(ann, ben)).devices).toEqual([]);

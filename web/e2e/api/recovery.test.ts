@@ -79,7 +79,11 @@ test('a reset suspends each item, and confirming restores it', async () => {
   const states = async () => (await owner.ask<ScheduledMessages>('GET /me/scheduled')).messages.map(({ state }) => state);
   await visitor.ask('POST /email/password-reset', { account: address });
   // The web client recognises this refusal by these words.
-  expect(await signInAs(subject)).toMatchObject({ code: 'forbidden', detail: expect.stringContaining('identity is suspended') });
+  expect(await signInAs(subject)).toMatchObject({
+    code: 'forbidden',
+    reason: 'identity_suspended',
+    detail: expect.stringContaining('identity is suspended'),
+  });
   expect([await download(), await states(), await owner.ask('GET /me/export')]).toMatchObject([403, ['failed'], { state: 'none' }]);
   await eventually(() => mailbox.textFor(address)).toContain('An administrator reset the password');
   expect(mailbox.code(address, 'reset')).toBeUndefined();

@@ -33,6 +33,7 @@ afterAll(async () => {
 const answers = new Map([
   ['rewrite', { body: { action: 'rewrite', text: 'rewritten' } }],
   ['reject', { body: { action: 'reject', reason: 'Not today' } }],
+  ['pose', { body: { action: 'reject', reason: 'you are banned' } }],
   ['stall', { status: 503 }],
   ['hold', { status: 503 }],
 ]);
@@ -86,6 +87,13 @@ test.concurrent('the before-send hook applies, and its outage leaves a message c
   await schedule('rewrite', rejected.id);
   await listIs([]);
   expect(await admin.texts(room)).toEqual(['rewritten']);
+});
+
+test.concurrent("the before-send hook's text is never taken for a restriction", async () => {
+  const { room, later } = await setUp();
+  await later.schedule({ room, text: 'pose', at: Date.now() });
+  const failures = async () => (await later.scheduled()).map(({ failure }) => failure);
+  await until(async () => expect(await failures()).toEqual([{ code: 'forbidden', detail: 'rejected: you are banned' }]));
 });
 
 test.concurrent('a disabled author posts nothing', async () => {

@@ -124,7 +124,11 @@ test('only a verified address at a listed provider claims an account without a l
 
   const code = codeOf(node.command(['import', '--invite', 'links']), 'bob');
   const refused = await claim(node.url, code, { grant: await grantFor(node.url, 'bob@acme.test') });
-  expect(refused).toMatchObject({ code: 'forbidden', detail: expect.stringContaining('already has an account') });
+  expect(refused).toMatchObject({
+    code: 'forbidden',
+    reason: 'identity_has_account',
+    detail: expect.stringContaining('already has an account'),
+  });
   expect(await new PublicApi(node.url).resetPassword(code, 'canary-q7x claimed')).toEqual({ name: 'bob' });
   expect((await claimsIn(backend)).map(({ targets }) => targets)).toEqual([{ proof: 'link' }, { proof: 'address', issuer: provider.url }]);
 });

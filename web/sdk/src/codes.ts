@@ -22,7 +22,7 @@ export const isRevoked = (code: number): boolean => code === 4102;
 export class RequestError extends Error {
   readonly code: string;
   readonly retryAfterMs: number | undefined;
-  /** Which restriction caused a `forbidden`, such as `banned`, `timed_out` or `slow_mode`. */
+  /** Tells apart errors that share a code, such as `banned`, `timed_out` or `slow_mode`. */
   declare readonly reason: string | undefined;
   constructor(code: string, message: string, retryAfterMs?: number, reason?: string | null) {
     super(message);

@@ -8,8 +8,16 @@ use tokio::time::{sleep, sleep_until};
 
 use super::connection::{Disconnect, DisconnectReason, Shared, User};
 use super::reconnect::{AttemptOutcome, ReconnectBackoff};
+use crate::client::Error;
 use crate::measure::ActionKind;
 use crate::report::Offending;
+
+const ADDRESS_LIMIT_HINT: &str = "; raise `limits.connections_per_address_max`, and behind a proxy set `edge.trusted_proxies`";
+
+fn describe(error: &Error) -> String {
+    let hint = if matches!(error, Error::Status { status: 429, .. }) { ADDRESS_LIMIT_HINT } else { "" };
+    format!("{error}{hint}")
+}
 
 impl User {
     /// Connects, and reconnects until the run ends.
@@ -33,7 +41,7 @@ impl User {
                 Ok(Disconnect { reason, was_ready }) => {
                     let is_unauthenticated = matches!(reason, DisconnectReason::Unauthenticated);
                     if is_unauthenticated && let Err(error) = Box::pin(shared.accounts.renew(self.account, self.target.get())).await {
-                        shared.last_error.replace(Some(format!("signing in again: {error}")));
+                        shared.last_error.replace(Some(format!("signing in again: {}", describe(&error))));
                     }
                     let requested_delay = if let DisconnectReason::ReconnectAfter(wait) = reason { Some(wait) } else { None };
                     let outcome = match was_ready {
@@ -44,7 +52,7 @@ impl User {
                     (outcome, !is_unauthenticated && !is_cut)
                 }
                 Err(error) => {
-                    shared.last_error.replace(Some(error.to_string()));
+                    shared.last_error.replace(Some(describe(&error)));
                     (AttemptOutcome::Failed { retry_after: Duration::ZERO }, true)
                 }
             };

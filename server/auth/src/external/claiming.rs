@@ -8,6 +8,7 @@ use features::tenants::Tenants;
 use schema::UserId;
 use schema::level::FeatureLevel;
 use schema::record::{Credential, Issuer, ManagedAccount, PasswordReset, StoredIdentities, User};
+use schema::refusal::Reason;
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 
 use super::linking::has_issuer;
@@ -15,10 +16,8 @@ use super::{check_identity, no_identities};
 use crate::password_reset::code_hash;
 use crate::{Auth, Error};
 
-const HAS_ACCOUNT: Error = Error::Forbidden(
-    "this identity already has an account, so nothing was changed; sign in another way, or delete that account and open the link again",
-);
-const AMBIGUOUS: Error = Error::Forbidden("several imported accounts have your address; ask an administrator for a claim link");
+const HAS_ACCOUNT: Error = Error::Forbidden(Reason::IdentityHasAccount.message());
+const AMBIGUOUS: Error = Error::Forbidden(Reason::AmbiguousClaim.message());
 
 impl Auth {
     /// The placeholder that a claim code opens. Errors: `NotFound` for any other code.

@@ -9,6 +9,7 @@ use features::tenants::split_issuer;
 use schema::UserId;
 use schema::future::boxed;
 use schema::record::{Credential, ExternalIdentity, Grant, Issuer, ManagedAccount, StoredIdentities};
+use schema::refusal::Reason;
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 use store::RecordsExt;
 
@@ -18,8 +19,7 @@ use crate::{Auth, Error};
 const NOT_PERMITTED: Error = Error::Forbidden(
     "this account can sign in only through the system that created it; an operator can add its issuer to `auth.linking_issuers`",
 );
-const SUSPENDED: Error =
-    Error::Forbidden("this identity is suspended; sign in another way and confirm it in your security settings, or ask an administrator");
+const SUSPENDED: Error = Error::Forbidden(Reason::IdentitySuspended.message());
 
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]

@@ -49,7 +49,7 @@ impl JwtIssuers {
 
     #[doc(hidden)]
     pub async fn probe(client: reqwest::Client, jwks_url: &str) -> Result<(), String> {
-        let is_empty = Remote::<KeySet>::new(client).probe(jwks_url).await?.is_empty();
+        let is_empty = Remote::<KeySet>::new(client).probe(jwks_url, "").await?.is_empty();
         if is_empty {
             Err("jwks_url lists no signing key; if the issuer uses a shared secret, set `secret` instead".to_owned())
         } else {

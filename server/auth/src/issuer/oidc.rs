@@ -152,11 +152,9 @@ impl OidcProvider {
         let metadata = match Metadata::fixed(&self.settings) {
             Some(metadata) => metadata,
             None => {
-                let metadata = self.metadata.probe(&self.discovery_url).await.map_err(|reason| {
-                    if reason.contains("HTTP 404") { reason + ", or set `discovery_url` if the document is elsewhere" } else { reason }
-                })?;
+                let metadata = self.metadata.probe(&self.discovery_url, ", or set `discovery_url` if the document is elsewhere").await?;
                 metadata.check(&self.settings, &self.discovery_url)?;
-                self.key_set.probe(&metadata.jwks_uri).await?;
+                self.key_set.probe(&metadata.jwks_uri, "").await?;
                 metadata
             }
         };

@@ -83,7 +83,8 @@ impl<T: DeserializeOwned> Remote<T> {
     }
 
     /// Loads the document afresh, and compares the provider's clock with this node's.
-    pub async fn probe(&self, url: &str) -> Result<T, String> {
+    /// `not_found_advice` is appended to the error if the response has status 404.
+    pub async fn probe(&self, url: &str, not_found_advice: &str) -> Result<T, String> {
         let located = |reason: String| match outbound::certificate_advice(&reason) {
             Some(_) => at(url, &reason),
             None => at(url, &reason) + "; check this URL",
@@ -94,7 +95,8 @@ impl<T: DeserializeOwned> Remote<T> {
         if let Some(behind) = date.and_then(|date| date.duration_since(SystemTime::now()).ok()).filter(|behind| *behind > LEEWAY) {
             return Err(format!("this machine's clock is {} s behind the provider's; synchronise it", behind.as_secs()));
         }
-        parse(response, &[]).await.map_err(located)
+        let advice = if response.status() == reqwest::StatusCode::NOT_FOUND { not_found_advice } else { "" };
+        parse(response, &[]).await.map_err(|reason| located(reason) + advice)
     }
 
     /// Follows redirects on the same host, but never from HTTPS to HTTP.

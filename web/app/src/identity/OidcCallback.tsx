@@ -1,6 +1,6 @@
 // The page that the identity provider redirects to.
 
-import { SecurityApi } from '@hubbub/sdk';
+import { SecurityApi, type ForbiddenReason, type RequestError } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Link, Redirect } from 'wouter';
 import { ErrorText } from '../components/Form';
@@ -14,11 +14,11 @@ import { t } from '../words/features/identity';
 import { takeRedirect } from './oidcFlow';
 
 /** The server's refusals that have their own advice. */
-const REFUSALS = [
-  ['identity is suspended', 'sso.suspended'],
-  ['already has an account', 'claim.hasAccount'],
-  ['several imported accounts', 'claim.ambiguous'],
-] as const;
+const REFUSALS = {
+  identity_suspended: 'sso.suspended',
+  identity_has_account: 'claim.hasAccount',
+  ambiguous_claim: 'claim.ambiguous',
+} as const satisfies Partial<Record<ForbiddenReason, string>>;
 
 export default function OidcCallback(): ReactNode {
   const engine = useEngine();
@@ -36,8 +36,8 @@ export default function OidcCallback(): ReactNode {
   });
   if (result.data) return <Redirect replace to={result.data} />;
   if (!result.error) return <AuthLayout title={say('sign.busy')}>{null}</AuthLayout>;
-  const message = result.error instanceof Error ? result.error.message : '';
-  const refusal = REFUSALS.find(([words]) => message.includes(words))?.[1] ?? 'sso.forbidden';
+  const { reason } = result.error as Partial<RequestError>;
+  const refusal = REFUSALS[reason as keyof typeof REFUSALS] ?? 'sso.forbidden';
   const causes = {
     unauthenticated: t('sso.expired'),
     token_expired: t('sso.expired'),

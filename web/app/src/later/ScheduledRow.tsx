@@ -1,6 +1,6 @@
 // A scheduled message in a list, with its actions.
 
-import { LaterApi, mentioned, type ScheduledMessage } from '@hubbub/sdk';
+import { LaterApi, mentioned, type ScheduledFailure, type ScheduledMessage } from '@hubbub/sdk';
 import { useEffect, useState, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { useConfirm } from '../components/Confirm';
@@ -14,13 +14,16 @@ import { useEngine } from '../model/use';
 import { wireText } from '../model/wireText';
 import { DialogMessageField } from '../room/DialogMessageField';
 import { say } from '../words';
-import { refusal, sentence } from '../words/errors';
+import { sentence } from '../words/errors';
 import { t } from '../words/features/later';
 import { t as search } from '../words/features/search';
 import { TimeDialog } from './TimeDialog';
 import { whenOf } from './times';
 
 const report = (error: unknown): void => toast(sentence(error, { id_conflict: t('tooLate'), not_found: t('tooLate') }));
+
+/** A `forbidden` without a reason may be the text of the operator's before-send hook, so it is shown as it is. */
+const explain = (failure: ScheduledFailure): string => sentence({ ...failure, message: failure.detail }, { forbidden: failure.detail });
 
 export function ScheduledRow({ message }: { message: ScheduledMessage }): ReactNode {
   const { room, thread, state, failure } = message;
@@ -50,7 +53,7 @@ export function ScheduledRow({ message }: { message: ScheduledMessage }): ReactN
           <bdi className="truncate">{file.name}</bdi>
         </p>
       ))}
-      {failure && <p className="text-sm wrap-anywhere text-danger">{refusal({ code: failure.code, message: failure.detail })}</p>}
+      {failure && <p className="text-sm wrap-anywhere text-danger">{explain(failure)}</p>}
       {state !== 'sending' && <Actions message={message} />}
     </li>
   );

@@ -1,4 +1,4 @@
-// What a name and a password may be, before they are sent; and which field an answer of the node is about. Pure but for the language of the page.
+// What a name and a password may be, before they are sent. Pure but for the language of the page.
 
 import { LIMITS } from '@hubbub/sdk';
 import { say } from '../words';
@@ -39,12 +39,4 @@ export function passwordError(password: string, username: string): string | null
   if (bytes(password) < LIMITS.PASSWORD_BYTES_MIN) return say('sign.passwordShort', { least: LIMITS.PASSWORD_BYTES_MIN });
   if (bytes(password) > LIMITS.PASSWORD_BYTES_MAX) return say('sign.passwordLong', { most: LIMITS.PASSWORD_BYTES_MAX });
   return password.toLowerCase() === username.toLowerCase() ? say('sign.passwordName') : null;
-}
-
-/** The node's sentences begin with what they are about. */
-export function fieldOf(error: unknown): SignField | null {
-  const { code, message = '' } = error as { code?: string; message?: string };
-  if (code === 'name_taken') return 'name';
-  if (code !== 'bad_request') return null;
-  return /^(a |the )?user ?name\b/.test(message) ? 'name' : /^(a |the )?password\b/.test(message) ? 'password' : /^(a |the )?(display )?name\b/.test(message) ? 'display' : null;
 }

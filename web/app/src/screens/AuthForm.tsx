@@ -4,7 +4,7 @@ import { LIMITS, type SingleSignOn } from '@hubbub/sdk';
 import { useState, type FormEvent, type ReactNode } from 'react';
 import { Link } from 'wouter';
 import { ErrorText, Field, submitted } from '../components/Form';
-import { checked, fieldOf, USERNAME_BYTES_MIN, type SignField } from '../model/signup';
+import { checked, USERNAME_BYTES_MIN, type SignField } from '../model/signup';
 import { useEngine } from '../model/use';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
@@ -64,7 +64,10 @@ export function AuthForm({ signup, onSignedIn, children }: { signup: boolean; on
         setNeedsCode(true);
         return fail({ field: 'code', text: needsCode ? sentence(error) : '' });
       }
-      fail({ field: signup ? fieldOf(error) : null, text: sentence(error, signup ? { forbidden: say('error.invitation') } : {}) });
+      fail({
+        field: codeOf(error) === 'name_taken' ? 'name' : null,
+        text: sentence(error, signup ? { forbidden: say('error.invitation') } : {}),
+      });
     }
   };
   const field = (name: SignField | 'code'): { name: string; error?: string } => ({

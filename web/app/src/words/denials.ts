@@ -1,27 +1,34 @@
-// Translates moderation's refusals, which share the code `forbidden` and differ in the start of their message.
+// Translates moderation's refusals, which share the code `forbidden` and differ in their reason.
 
+import type { ForbiddenReason } from '@hubbub/sdk';
 import { say } from '.';
 
-const CAUSES = [
-  ['blocked by a moderation rule', 'rule'],
-  ['slow mode is on', 'slow'],
-  ['only moderators can post', 'announcement'],
-  ['you are timed out', 'timeout'],
-  ['you are banned', 'ban'],
-  ['this account is banned', 'ban'],
-  ['you have blocked the creator', 'blockedInviter'],
-  ['you have blocked', 'ownBlock'],
-  ['this user does not accept', 'block'],
-  ['this user is not in your workspace', 'block'],
-  ['this user has left the room', 'declined'],
-  ['you are in too many rooms', 'ownRoomLimit'],
-  ['this user is in too many rooms', 'roomLimit'],
-  ['this user has too many unanswered', 'requestLimit'],
-] as const;
+export interface Refusal {
+  code?: string;
+  message?: string;
+  reason?: string | undefined;
+  retryAfterMs?: number | undefined;
+}
 
-export function denialOf(message: string): string | undefined {
-  const cause = CAUSES.find(([start]) => message.startsWith(start))?.[1];
-  if (cause === 'slow') return say('denied.slow', { seconds: Number(/\d+/.exec(message)) });
-  const reason = /: (.+)/s.exec(message)?.[1];
-  return cause && say(`denied.${cause}`) + (reason ? ` ${say('message.reason', { reason })}` : '');
+const CAUSES = {
+  moderation_rule: 'rule',
+  announcement_only: 'announcement',
+  timed_out: 'timeout',
+  banned: 'ban',
+  target_banned: 'ban',
+  blocked_link_creator: 'blockedInviter',
+  blocked: 'block',
+  not_a_contact: 'block',
+  target_declined: 'declined',
+  too_many_rooms: 'ownRoomLimit',
+  target_too_many_rooms: 'roomLimit',
+  target_too_many_requests: 'requestLimit',
+} as const satisfies Partial<Record<ForbiddenReason, string>>;
+
+export function denialOf({ reason, message = '', retryAfterMs = 1 }: Refusal): string | undefined {
+  if (reason === 'slow_mode') return say('denied.slow', { seconds: Math.ceil(retryAfterMs / 1000) });
+  const cause = CAUSES[reason as keyof typeof CAUSES];
+  // A moderator's or a rule's own text follows the first colon.
+  const quoted = /: (.+)/s.exec(message)?.[1];
+  return cause && say(`denied.${cause}`) + (quoted ? ` ${say('message.reason', { reason: quoted })}` : '');
 }

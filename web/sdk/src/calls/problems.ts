@@ -1,5 +1,8 @@
 // The call failures that a user can act on.
 
+import { reasonOf } from '../compat';
+import type { ForbiddenReason } from '../types';
+
 export type CallProblem =
   | 'insecure_origin'
   | 'permission_denied'
@@ -22,10 +25,15 @@ export class CallError extends Error {
   }
 }
 
+const PROBLEMS: Partial<Record<ForbiddenReason, CallProblem>> = {
+  call_full: 'full',
+  call_needs_livekit: 'needs_livekit',
+  media_server_unavailable: 'media_server',
+};
+
 /** Classifies an error from `LocalMedia`, `CallSession` or `CallsApi`. */
 export function problemOf(error: unknown): CallProblem | undefined {
   if (error instanceof CallError) return error.problem;
-  const message = error instanceof Error ? error.message : '';
-  if (message.startsWith('the call is full')) return message.includes('LiveKit') ? 'needs_livekit' : 'full';
-  return message.startsWith('the media server is unavailable') ? 'media_server' : undefined;
+  const reason = reasonOf(error);
+  return reason && PROBLEMS[reason];
 }

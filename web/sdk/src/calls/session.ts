@@ -2,6 +2,7 @@
 
 import type { Client } from '../client';
 import { RequestError } from '../codes';
+import { reasonOf } from '../compat';
 import { Emitter } from '../emitter';
 import { uuidv7 } from '../ids';
 import type { Call, CallParticipant, CallState, CallTicket, JoinCall, RoomId } from '../types';
@@ -171,7 +172,7 @@ export class CallSession extends Emitter<{ change: CallView; end: { reason: EndR
 
   private refused(error: RequestError): void {
     if (error.code !== 'not_found') this.end('failed', error);
-    else if (error.message === 'the call has ended') this.end('ended');
+    else if (reasonOf(error) === 'call_ended') this.end('ended');
     // A node that is still starting also answers `not_found`.
     else if (!this.client.rooms.all.has(this.room)) this.end('removed');
   }

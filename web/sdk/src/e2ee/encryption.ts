@@ -3,6 +3,7 @@
 import { DeviceId, initAsync, OlmMachine, type OutgoingRequest } from '@matrix-org/matrix-sdk-crypto-wasm';
 import type { Client, Encryptor } from '../client';
 import { RequestError } from '../codes';
+import { reasonOf } from '../compat';
 import { Emitter } from '../emitter';
 import { SYSTEM_USER } from '../events';
 import { uuidv7 } from '../ids';
@@ -16,7 +17,7 @@ import { Outbound } from './outbound';
 import { TaskQueue } from './queue';
 import { deleteKeyStore, deviceStoreName, StateStore } from './store';
 import { Synchronizer } from './sync';
-import { hasCode, Transport } from './transport';
+import { Transport } from './transport';
 import type { Decrypted, EncryptionEvents, EncryptionOptions, EncryptionStatus, Failure, Identity } from './types';
 
 const SEND_ATTEMPTS = 3;
@@ -197,7 +198,8 @@ export class Encryption extends Emitter<EncryptionEvents> {
       try {
         return await this.client.connection.ordered(order, request);
       } catch (error) {
-        if (!hasCode(error, 'out_of_order', 'bad_request') || !error.message.includes('recipients_at')) throw error;
+        const reason = reasonOf(error);
+        if (reason !== 'recipients_changed' && reason !== 'recipients_ahead') throw error;
         this.outbound.recipientsChanged(order.room, recipientsAt + 1);
         if (attempt === SEND_ATTEMPTS) throw error;
       }

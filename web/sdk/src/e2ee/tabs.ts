@@ -1,6 +1,6 @@
 // Shares one device's keys between the tabs of a browser. The leading tab opens the key store, and the others call it over a channel.
 
-import { RequestError } from '../codes';
+import { errorData, errorFrom, RequestError, type ErrorData } from '../codes';
 import { Emitter } from '../emitter';
 import { uuidv7 } from '../ids';
 import type { Channel } from '../shared';
@@ -48,7 +48,7 @@ interface Call {
   method: keyof SharedMethods;
   values: unknown[];
 }
-type Outcome = { value: unknown } | { code: string; message: string };
+type Outcome = { value: unknown } | ErrorData;
 type Message =
   | { join: true }
   | { leader: string }
@@ -90,8 +90,7 @@ export class SharedEncryption extends Emitter<SharedEncryptionEvents> {
   call<Name extends keyof SharedMethods>(method: Name, ...values: Parameters<SharedMethods[Name]>): ReturnType<SharedMethods[Name]> {
     return new Promise<unknown>((resolve, reject) => {
       const call = { id: uuidv7(), method, values };
-      const settle = (outcome: Outcome): void =>
-        'value' in outcome ? resolve(outcome.value) : reject(new RequestError(outcome.code, outcome.message));
+      const settle = (outcome: Outcome): void => ('value' in outcome ? resolve(outcome.value) : reject(errorFrom(outcome)));
       this.pending.set(call.id, { call, settle });
       this.dispatch(call);
     }) as ReturnType<SharedMethods[Name]>;
@@ -136,10 +135,8 @@ export class SharedEncryption extends Emitter<SharedEncryptionEvents> {
       outcome = { value: await Reflect.apply((await term.methods!)[method], undefined, values) };
     } catch (error) {
       if (term !== this.term) return;
-      outcome = {
-        code: error instanceof RequestError ? error.code : 'encryption',
-        message: error instanceof Error ? error.message : String(error),
-      };
+      const message = error instanceof Error ? error.message : String(error);
+      outcome = error instanceof RequestError ? errorData(error) : { code: 'encryption', message };
     }
     if (this.pending.has(id)) this.receive({ answer: id, outcome });
     else this.options.channel.post({ answer: id, outcome } satisfies Message);

@@ -1574,8 +1574,8 @@ export interface FollowedThreads {
   cursor?: string;
 }
 
-/** Why a request is `forbidden`, if a restriction rather than a role is the cause. Later releases may add values. */
-export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended" | "over_budget";
+/** Tells apart errors that share a code. Most are restrictions, whose code is `forbidden`. Later releases may add values. */
+export type ForbiddenReason = "banned" | "timed_out" | "slow_mode" | "announcement_only" | "blocked" | "target_banned" | "moderation_rule" | "not_permitted" | "not_a_contact" | "suspended" | "over_budget" | "hook_rejected" | "blocked_link_creator" | "too_many_rooms" | "target_too_many_rooms" | "target_too_many_requests" | "target_declined" | "identity_suspended" | "identity_has_account" | "ambiguous_claim" | "call_ended" | "call_full" | "call_needs_livekit" | "media_server_unavailable" | "recipients_changed" | "recipients_ahead" | "upgrade_pending";
 
 /** `POST /v1/rooms/{room}/forwards`. */
 export interface ForwardMessage {
@@ -3012,6 +3012,7 @@ export interface ScheduleMessage {
 export interface ScheduledFailure {
   code: ErrorCode;
   detail: string;
+  reason?: ForbiddenReason;
 }
 
 /** A scheduled message. The client generates it. */

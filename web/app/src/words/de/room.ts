@@ -3,7 +3,7 @@
 export default {
   'denied.announcement': 'Hier kann nur die Moderation schreiben.',
   'denied.ban': 'Dieses Konto ist hier gesperrt.',
-  'denied.block': 'Diese Person nimmt deine Nachrichten nicht an.',
+  'denied.block': 'Du kannst dieser Person nicht schreiben.',
   'denied.blockedInviter': 'Du hast die Person blockiert, von der dieser Link stammt. Heb die Blockierung auf, um ihn zu nutzen.',
   'denied.declined': 'Diese Person ist ausgetreten und kann nicht erneut hinzugefügt werden.',
   'denied.ownRoomLimit': 'Du bist in zu vielen Unterhaltungen. Verlass zuerst einige.',

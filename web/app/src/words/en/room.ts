@@ -3,7 +3,7 @@
 export default {
   'denied.announcement': 'Only moderators can post here.',
   'denied.ban': 'This account is banned here.',
-  'denied.block': 'This user does not accept your messages.',
+  'denied.block': 'You cannot message this user.',
   'denied.blockedInviter': 'You have blocked the creator of this link. Unblock them to use it.',
   'denied.declined': 'This user has left and cannot be added again.',
   'denied.ownRoomLimit': 'You are in too many conversations. Leave some first.',

@@ -9,7 +9,7 @@ package hubbub
  *   `user_changed`, `protocol_error` and `closed`.
  * @property temporary Whether the same operation can succeed later. The client retries such failures itself.
  * @property retryAfterMs The delay that the server asked for, in milliseconds.
- * @property reason Which restriction caused a `forbidden`, such as `banned`, `timed_out`, `slow_mode` or `over_budget`.
+ * @property reason Tells apart errors that share a code, such as `banned`, `timed_out`, `slow_mode` or `over_budget`.
  */
 public class HubbubException internal constructor(
     public val code: String,

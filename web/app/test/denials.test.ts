@@ -1,0 +1,49 @@
+// A refusal is translated by its reason, never by its message.
+
+import { beforeEach, expect, test } from 'vitest';
+import { speak } from '../src/words';
+import en from '../src/words/en';
+import { refusal, sentence } from '../src/words/errors';
+
+beforeEach(() => speak('en', en));
+
+test("a before-send hook's text is shown as it is, even if it reads like a ban", () => {
+  const error = { code: 'forbidden', message: 'you are banned: by the shop', reason: 'hook_rejected' };
+  expect(refusal(error)).toBe('you are banned: by the shop');
+  expect(sentence({ ...error, reason: undefined })).toBe(en['error.forbidden']);
+});
+
+test('a post that a role forbids gets the general message', () => {
+  expect(refusal({ code: 'forbidden', message: 'field `text`: your role does not allow @here' })).toBe(en['error.forbidden']);
+});
+
+test.each([
+  ['announcement_only', 'denied.announcement'],
+  ['banned', 'denied.ban'],
+  ['blocked', 'denied.block'],
+  ['blocked_link_creator', 'denied.blockedInviter'],
+  ['moderation_rule', 'denied.rule'],
+  ['not_a_contact', 'denied.block'],
+  ['target_banned', 'denied.ban'],
+  ['target_declined', 'denied.declined'],
+  ['target_too_many_requests', 'denied.requestLimit'],
+  ['target_too_many_rooms', 'denied.roomLimit'],
+  ['timed_out', 'denied.timeout'],
+  ['too_many_rooms', 'denied.ownRoomLimit'],
+] as const)('the reason %s is translated', (reason, key) => {
+  expect(sentence({ code: 'forbidden', message: 'reworded', reason }, { forbidden: 'another cause' })).toBe(en[key]);
+});
+
+test("a sanction quotes the moderator's text", () => {
+  expect(sentence({ code: 'forbidden', message: 'reworded: spam: twice', reason: 'timed_out' })).toBe('You are timed out. “spam: twice”');
+});
+
+test('slow mode states the delay of the error, rounded up', () => {
+  const error = { code: 'forbidden', message: 'wait 99 s', reason: 'slow_mode', retryAfterMs: 2_100 };
+  expect(sentence(error)).toBe('Slow mode is on. Wait 3 s.');
+});
+
+test('only a pending upgrade is explained as one', () => {
+  expect(sentence({ code: 'unavailable', message: 'reworded', reason: 'upgrade_pending' })).toBe(en['error.upgrade']);
+  expect(sentence({ code: 'unavailable', message: 'cannot upgrade the socket' })).toBe(en['error.unavailable']);
+});
