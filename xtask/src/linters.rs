@@ -1,4 +1,4 @@
-//! Linters for everything but Rust. `web/.lintignore` and `ruff.toml` list the files that predate them.
+//! Linters for everything but Rust. They cover the whole repository; `.lintignore` and `ruff.toml` list the files that predate them.
 
 use std::process::Command;
 
