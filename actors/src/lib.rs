@@ -27,16 +27,16 @@ pub mod tick;
 
 pub use crate::compat::aliases::root::*;
 pub use clock::now_ms;
+pub use compat::command::{Command, Reply};
 pub use config::Config;
 pub use delivery::{ViewerRequest, subscribers, worker_queue};
 pub use error::Error;
 pub use history::{PageQuery, Pinned, View, project};
 pub use journal::{BatchListener, CommitListener, Commits};
 pub use limits::shed::Class;
-pub use node::{ClusterContext, Command, ConnectRequest, Load, NEW_ROOM, Node, NodeMetrics};
+pub use node::{ClusterContext, ConnectRequest, Load, NEW_ROOM, Node, NodeMetrics};
 #[doc(hidden)]
 pub use room::reactions::canonical_emoji;
-pub use room::reply::Reply;
 pub use telemetry::trace;
 #[doc(hidden)]
 pub use {node::Submission, room::reply::Destination};

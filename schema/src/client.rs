@@ -356,3 +356,31 @@ pub enum ClientEvent {
     Show(Show),
     Messages(Messages),
 }
+
+impl ClientEvent {
+    /// Splits a room request, which produces at most one event in the room's sequence. Returns any other frame unchanged.
+    #[doc(hidden)]
+    #[allow(clippy::result_large_err, reason = "boxing the frame would allocate for every other request")]
+    pub fn into_room_request(self) -> Result<(RequestHeader, RoomCommand), Self> {
+        Ok(match self {
+            Self::Post(request) => request.into_parts(),
+            Self::Edit(request) => request.into_parts(),
+            Self::Delete(request) => request.into_parts(),
+            Self::React(request) => request.into_parts(),
+            Self::Pin(request) => request.into_parts(),
+            Self::Join(request) => request.into_parts(),
+            Self::Leave(request) => request.into_parts(),
+            Self::DeleteRoom(request) => request.into_parts(),
+            Self::EnableEncryption(request) => request.into_parts(),
+            Self::AnnounceDevices(request) => request.into_parts(),
+            Self::PostEncrypted(request) => request.into_parts(),
+            Self::EditEncrypted(request) => request.into_parts(),
+            Self::Invite(request) => request.into_parts(),
+            Self::Kick(request) => request.into_parts(),
+            Self::Role(request) => request.into_parts(),
+            Self::Create(request) => request.into_parts(),
+            Self::Settings(request) => request.into_parts(),
+            other => return Err(other),
+        })
+    }
+}

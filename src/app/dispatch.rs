@@ -15,9 +15,9 @@ use std::time::{Duration, Instant};
 
 use actors::error::Refused;
 use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
-use actors::{Command, ConnectRequest, Node, PageQuery, Reply};
+use actors::{ConnectRequest, Destination, Node, PageQuery, Submission};
+use features::webhooks::Gate;
 use hubbub_http::Services;
-use hubbub_http::before_send::Gate;
 use parking_lot::Mutex;
 use schema::client::{Hello, History, Rpc, StateHash};
 use schema::peer::RoomRpc;
@@ -125,23 +125,33 @@ impl Dispatcher {
 
     /// Consecutive ordered requests are submitted together, so that a room appends them as one batch.
     fn dispatch_batch(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
-        let mut commands = Vec::new();
+        let mut submissions = Vec::new();
         for event in events.drain(..) {
-            match classify(event) {
-                Classified::Ordered(command) => commands.push(command),
-                Classified::Other(event) => {
-                    self.submit(&mut commands);
-                    self.dispatch_unordered(event);
-                }
-            }
+            let unordered = match event {
+                WorkerEvent::Event { connection, user, format, event } => match event.into_room_request() {
+                    Ok((header, act)) => {
+                        let destination = Destination::Connection { connection, id: header.id };
+                        submissions.push(Submission { user, header, act, destination });
+                        continue;
+                    }
+                    Err(event) => WorkerEvent::Event { connection, user, format, event },
+                },
+                event => event,
+            };
+            self.submit(&mut submissions);
+            self.dispatch_unordered(unordered);
         }
-        self.submit(&mut commands);
+        self.submit(&mut submissions);
     }
 
-    /// Passes room requests through the before-send hook to `Node::commands`. The responses arrive through the worker's `WorkerQueue`.
-    fn submit(&self, commands: &mut Vec<Command>) {
-        self.active.record(commands.iter().map(|command| command.user));
-        self.gate.submit(commands.drain(..).map(Into::into));
+    /// The responses arrive through the worker's `WorkerQueue`.
+    fn submit(&self, submissions: &mut Vec<Submission>) {
+        self.active.record(submissions.iter().map(|submission| submission.user));
+        if self.gate.is_active() {
+            self.gate.submit(submissions.drain(..));
+        } else {
+            self.node.submit(submissions.drain(..));
+        }
     }
 
     fn dispatch_unordered(self: &Arc<Self>, worker_event: WorkerEvent) {
@@ -296,35 +306,4 @@ impl Dispatcher {
     fn send(&self, connection: ConnectionId, event: ServerEvent) {
         self.queue_for(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });
     }
-}
-
-enum Classified {
-    /// A room request: one that produces at most one event in the room's sequence.
-    Ordered(Command),
-    Other(WorkerEvent),
-}
-
-fn classify(worker_event: WorkerEvent) -> Classified {
-    let WorkerEvent::Event { connection, user, format, event } = worker_event else { return Classified::Other(worker_event) };
-    let (header, command) = match event {
-        ClientEvent::Post(e) => e.into_parts(),
-        ClientEvent::Edit(e) => e.into_parts(),
-        ClientEvent::Delete(e) => e.into_parts(),
-        ClientEvent::React(e) => e.into_parts(),
-        ClientEvent::Pin(e) => e.into_parts(),
-        ClientEvent::Join(e) => e.into_parts(),
-        ClientEvent::Leave(e) => e.into_parts(),
-        ClientEvent::DeleteRoom(e) => e.into_parts(),
-        ClientEvent::EnableEncryption(e) => e.into_parts(),
-        ClientEvent::AnnounceDevices(e) => e.into_parts(),
-        ClientEvent::PostEncrypted(e) => e.into_parts(),
-        ClientEvent::EditEncrypted(e) => e.into_parts(),
-        ClientEvent::Invite(e) => e.into_parts(),
-        ClientEvent::Kick(e) => e.into_parts(),
-        ClientEvent::Role(e) => e.into_parts(),
-        ClientEvent::Create(e) => e.into_parts(),
-        ClientEvent::Settings(e) => e.into_parts(),
-        event => return Classified::Other(WorkerEvent::Event { connection, user, format, event }),
-    };
-    Classified::Ordered(Command { user, reply: Reply::Connection { connection, id: header.id }, order: header, act: command })
 }

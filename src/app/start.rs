@@ -242,7 +242,6 @@ impl Startup<'_> {
         };
         let reporter = Reporter::new(admin::metrics::install()?, self.health.clone());
         let core = wiring::Core {
-            node: actors.node.clone(),
             queues,
             cluster: ClusterView::start(actors.node.clone(), self.cluster.member.clone(), self.records.clone(), reporter.clone()),
             moderation: actors.moderation.clone(),

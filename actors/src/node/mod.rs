@@ -8,6 +8,7 @@ mod load;
 mod observe;
 mod queries;
 mod services;
+mod submit;
 mod supervisor;
 mod viewers;
 
@@ -16,12 +17,8 @@ use std::time::Duration;
 
 use cluster::{NodeId, Ring, Table};
 use ractor::Actor;
-use schema::client::{RequestHeader, RoomCommand};
 use schema::future::boxed;
-use schema::hash::FastMap;
 use schema::peer::PeerMessage;
-use schema::refusal::{Reason, RequestError};
-use schema::rest::Committed;
 use schema::server::Refusal;
 use schema::{ConnectionId, LoginId, RoomId, SlotId, UserId};
 use store::{Journal, Records};
@@ -29,69 +26,25 @@ use tokio::sync::oneshot;
 
 use crate::config::Config;
 use crate::delivery::worker_queue::{Drain, WorkerCommand, WorkerQueue};
-use crate::error::{Error, Refused};
+use crate::error::Error;
 use crate::history::project::Projector;
 use crate::journal::SlotMessage;
-use crate::limits::RETRY_NODE_MS;
-use crate::limits::shed::Class;
 use crate::node::services::Services;
 use crate::node::supervisor::Supervisor;
-use crate::room::Request;
-use crate::room::reactions::canonical_emoji;
-use crate::room::reply::{Destination, Reply, Responder};
 use crate::routing::Peers;
 use crate::session::SessionMessage;
 
 pub use crate::compat::aliases::node::*;
+pub use crate::compat::command::Command;
 pub use crate::connect::ConnectRequest;
 #[doc(hidden)]
 pub use inbox::RoomSelection;
 pub use inbox::{InboxEntry, InboxPosition, InboxQuery, UnreadFilter};
 pub use load::Load;
 pub use observe::NodeMetrics;
-
-/// The error text for an invalid new room ID. The REST handler makes the same check earlier.
-pub const NEW_ROOM: &str = "field `room`: must be a new client-generated UUIDv7";
-
-/// A room request from an authenticated user.
-#[derive(Debug)]
-pub struct Command {
-    pub user: UserId,
-    /// The request's header: its ID, its room and its deduplication fields.
-    pub order: RequestHeader,
-    /// The action to perform.
-    pub act: RoomCommand,
-    pub reply: Reply,
-}
-
-/// A [`Command`] with any [`Destination`].
+pub use submit::NEW_ROOM;
 #[doc(hidden)]
-#[derive(Debug)]
-pub struct Submission {
-    pub user: UserId,
-    pub header: RequestHeader,
-    pub act: RoomCommand,
-    pub destination: Destination,
-}
-
-impl Submission {
-    /// A submission from this process, and its response. The response is `unavailable` if the submission is dropped.
-    pub fn new(
-        user: UserId,
-        header: RequestHeader,
-        act: RoomCommand,
-    ) -> (Self, impl Future<Output = Result<Committed, RequestError>> + Send) {
-        let (sender, receiver) = oneshot::channel();
-        let response = async { receiver.await.unwrap_or_else(|_| Err(schema::ErrorCode::Unavailable.into())) };
-        (Self { user, header, act, destination: Destination::Caller(sender) }, response)
-    }
-}
-
-impl From<Command> for Submission {
-    fn from(Command { user, order, act, reply }: Command) -> Self {
-        Self { user, header: order, act, destination: Destination::Reply(reply) }
-    }
-}
+pub use submit::Submission;
 
 /// A node's view of slot ownership and its link to the other nodes.
 pub struct ClusterContext {
@@ -168,73 +121,6 @@ impl Node {
             serving.map_err(|why| Error::Slot { slot: slot.0, why })?;
         }
         Ok(())
-    }
-
-    /// Never blocks. The command gets exactly one response, which is `busy` under overload or if a queue is full.
-    pub fn command(&self, command: Command) {
-        self.commands([command]);
-    }
-
-    /// Like [`Self::command`], for a batch. The commands of one room reach it in order, as one actor message.
-    pub fn commands(&self, commands: impl IntoIterator<Item = Command>) {
-        self.submit(commands.into_iter().map(Submission::from));
-    }
-
-    /// Like [`Self::commands`].
-    #[doc(hidden)]
-    pub fn submit(&self, submissions: impl IntoIterator<Item = Submission>) {
-        let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
-        let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
-        for request in submissions.into_iter().filter_map(|submission| self.acquire_permit(submission)) {
-            let room = request.order.room;
-            let index = match rooms.last() {
-                Some((last, _)) if *last == room => rooms.len() - 1,
-                _ => *room_indices.entry(room).or_insert(rooms.len()),
-            };
-            match rooms.get_mut(index) {
-                Some((_, requests)) => requests.push(request),
-                None => rooms.push((room, vec![request])),
-            }
-        }
-        rooms.into_iter().for_each(|(room, requests)| self.services.rooms.route_requests(room, requests));
-    }
-
-    /// Admission control: takes the command's permits, or rejects the command and returns `None`. The room authorises it later.
-    fn acquire_permit(&self, submission: Submission) -> Option<Request> {
-        let Submission { user, header: mut order, mut act, destination } = submission;
-        if let RoomCommand::React { emoji, .. } | RoomCommand::ImportReaction { emoji, .. } = &mut act
-            && let Some(canonical) = canonical_emoji(emoji)
-        {
-            canonical.clone_into(emoji);
-        }
-        if let RoomCommand::Create { kind: schema::RoomKind::Direct, members, .. } = &act {
-            order.room = RoomId::direct(user, members.first().copied().unwrap_or(user));
-        }
-        let services = &self.services;
-        services.subscribers.tracer.record_received(user, &order);
-        let is_client = matches!(destination, Destination::Reply(Reply::Connection { .. }));
-        let responder = Responder::to(destination, order.room, order.cmid, services.subscribers.clone());
-        if matches!(act, RoomCommand::Create { kind, .. } if kind != schema::RoomKind::Direct)
-            && is_client
-            && !order.room.is_client_generated()
-        {
-            responder.refuse(Refused::bad(NEW_ROOM), None);
-            return None;
-        }
-        if is_client && order.cmid.is_link_join() {
-            responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
-            return None;
-        }
-        if !services.ring.supports(act.capability()) {
-            responder.refuse(Reason::UpgradePending.into(), Some(RETRY_NODE_MS));
-            return None;
-        }
-        if let Err(why) = services.shed.check(Class::Send) {
-            responder.refuse(why, Some(RETRY_NODE_MS));
-            return None;
-        }
-        let responder = services.rooms.admit(order.room, &act, responder)?;
-        Some(Request { user, order, act, answering: responder })
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.

@@ -12,7 +12,7 @@ use super::{resubscriptions, resync};
 use crate::delivery::subscribers::{PRESSURE_NOTICE, Resubscription, SubscribeRequest};
 use crate::remote::Inbound;
 use crate::room::Request;
-use crate::room::reply::{Reply, Responder};
+use crate::room::reply::{Destination, Responder};
 
 /// How long a subscribe request waits for this node to start serving the room's slot.
 pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
@@ -119,7 +119,7 @@ fn handle_requests(ctx: &Arc<Inbound>, from: NodeId, room: RoomId, requests: Vec
     }
     let mut permitted = Vec::with_capacity(requests.len());
     for Forwarded { token, user, order, act } in requests {
-        let responder = Responder::new(Reply::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
+        let responder = Responder::to(Destination::Node { node: from, token }, room, order.cmid, ctx.subscribers.clone());
         if let Some(responder) = ctx.rooms.admit(room, &act, responder) {
             permitted.push(Request { user, order, act, answering: responder });
         }

@@ -11,7 +11,7 @@ use store::{Range, RecordsExt};
 use tokio::sync::oneshot;
 use uuid::Uuid;
 
-use super::reply::{Reply, Responder};
+use super::reply::{Destination, Responder};
 use super::{Request, Rooms};
 use crate::history::Reader;
 
@@ -72,7 +72,7 @@ impl Rooms {
                 && same(&spelling, emoji)
             {
                 let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: seq, prev: None };
-                let answering = Responder::new(Reply::Once(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
+                let answering = Responder::to(Destination::Caller(oneshot::channel().0), room, order.cmid, self.subscribers.clone());
                 requests.push(Request { user, order, act: RoomCommand::React { target, emoji: spelling, on: false }, answering });
             }
         }

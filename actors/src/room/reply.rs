@@ -19,23 +19,58 @@ use crate::room::Outcome;
 use crate::room::policy::DENIED;
 use crate::telemetry::metrics::metrics;
 
-/// Where the response goes.
-#[derive(Debug)]
-pub enum Reply {
-    /// A WebSocket connection on this node, and the client's request ID.
-    Connection { connection: ConnectionId, id: u32 },
-    /// A caller in this process, such as a REST handler.
-    Once(oneshot::Sender<Result<rest::Committed, Refusal>>),
-    /// The entry node that forwarded the request, and its token for it.
-    Node { node: NodeId, token: u64 },
-}
-
-/// A [`Reply`] that can also pass an error's reason to a caller in this process.
+/// Where a response goes.
 #[doc(hidden)]
 #[derive(Debug)]
 pub enum Destination {
-    Reply(Reply),
+    /// A WebSocket connection on this node, and the client's request ID.
+    Connection { connection: ConnectionId, id: u32 },
+    /// The entry node that forwarded the request, and its token for it.
+    Node { node: NodeId, token: u64 },
+    /// A caller in this process, such as a REST handler.
     Caller(oneshot::Sender<Result<rest::Committed, RequestError>>),
+    /// A caller of the released `Node::command`, whose errors have no reason.
+    Once(oneshot::Sender<Result<rest::Committed, Refusal>>),
+}
+
+impl Destination {
+    /// Responds at once. An [`AddressedResponse`] could not carry the error's reason.
+    pub(crate) fn reject(self, error: RequestError, subscribers: &Subscribers) {
+        match self {
+            Self::Connection { connection, id } => subscribers.send_error(connection, id, error),
+            Self::Node { node, token } => subscribers.send_error_to_node(node, token, &error),
+            Self::Caller(sender) => _ = sender.send(Err(error)),
+            Self::Once(sender) => _ = sender.send(Err(error.into_refusal(0))),
+        }
+    }
+
+    /// Returns the response for a connection or a node. A caller in this process gets it immediately instead.
+    pub(crate) fn address(self, result: Result<rest::Committed, Refusal>) -> Option<AddressedResponse> {
+        match self {
+            Self::Connection { connection, id } => {
+                let event = match result {
+                    Ok(rest::Committed { room, seq, ordinal, at, .. }) => {
+                        ServerEvent::Ok(Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) })
+                    }
+                    Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
+                };
+                return Some(AddressedResponse::Connection(connection, event));
+            }
+            Self::Node { node, token } => {
+                let outcome = match result {
+                    Ok(committed) => peer::Outcome::Landed(committed),
+                    // The entry node still holds the request and resends it.
+                    Err(refusal) if refusal.code == ErrorCode::Unavailable => peer::Outcome::Moved,
+                    Err(refusal) => peer::Outcome::Refused(refusal),
+                };
+                return Some(AddressedResponse::Node(node, token, outcome));
+            }
+            // The caller may have stopped waiting.
+            Self::Once(sender) => _ = sender.send(result),
+            Self::Caller(sender) => _ = sender.send(result.map_err(RequestError::from)),
+        }
+        None
+    }
 }
 
 /// Sends a request's response. Dropping it responds `unavailable`: the outcome is unknown, and the client must retry unchanged. For a
@@ -54,9 +89,6 @@ pub struct Responder {
 }
 
 impl Responder {
-    pub fn new(reply: Reply, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
-        Self::to(Destination::Reply(reply), room, cmid, subscribers)
-    }
     pub(crate) fn to(destination: Destination, room: RoomId, cmid: Cmid, subscribers: Arc<Subscribers>) -> Self {
         Self {
             destination: Some(destination),
@@ -84,11 +116,11 @@ impl Responder {
     }
     /// Whether the request entered at this node, so that no other node has a copy.
     pub fn is_local(&self) -> bool {
-        !matches!(self.destination, None | Some(Destination::Reply(Reply::Node { .. })))
+        !matches!(self.destination, None | Some(Destination::Node { .. }))
     }
     /// Whether the response takes the same path as the room's events, and must precede them.
     pub fn is_ordered_with_events(&self) -> bool {
-        matches!(self.destination, Some(Destination::Reply(Reply::Connection { .. } | Reply::Node { .. })))
+        matches!(self.destination, Some(Destination::Connection { .. } | Destination::Node { .. }))
     }
     /// Returns the response for a connection or a node. A caller in this process gets its response immediately instead, and so does a
     /// request that a policy or a restriction denied.
@@ -116,21 +148,17 @@ impl Responder {
         }
     }
 
-    /// Responds at once. An [`AddressedResponse`] could not carry the error's reason.
+    /// Responds at once, with the error's reason.
     pub(crate) fn reject(mut self, error: RequestError) {
-        match self.take_destination(Some(error.code)) {
-            Some(Destination::Reply(Reply::Connection { connection, id })) => self.subscribers.send_error(connection, id, error),
-            Some(Destination::Reply(Reply::Node { node, token })) => self.subscribers.send_error_to_node(node, token, &error),
-            Some(Destination::Reply(Reply::Once(sender))) => _ = sender.send(Err(error.into_refusal(0))),
-            Some(Destination::Caller(sender)) => _ = sender.send(Err(error)),
-            None => {}
+        if let Some(destination) = self.take_destination(Some(error.code)) {
+            destination.reject(error, &self.subscribers);
         }
     }
 
     /// For a moved room, whose next owner decides: responds `Moved` to a forwarded request, and returns a local one for rerouting.
     pub fn keep_if_local(mut self) -> Option<Self> {
         self.end_commit();
-        let Some(Destination::Reply(Reply::Node { node, token })) = self.destination else { return Some(self) };
+        let Some(Destination::Node { node, token }) = self.destination else { return Some(self) };
         self.destination = None;
         self.subscribers.respond(vec![AddressedResponse::Node(node, token, peer::Outcome::Moved)]);
         None
@@ -163,30 +191,7 @@ impl Responder {
     }
 
     fn finish(&mut self, result: Result<rest::Committed, Refusal>) -> Option<AddressedResponse> {
-        match self.take_destination(result.as_ref().err().map(|refusal| refusal.code))? {
-            Destination::Reply(Reply::Connection { connection, id }) => {
-                let event = match result {
-                    Ok(rest::Committed { room, seq, ordinal, at, .. }) => {
-                        ServerEvent::Ok(Done { id, room: Some(room), seq: Some(seq), ordinal: Some(ordinal), at: Some(at) })
-                    }
-                    Err(refusal) => ServerEvent::Error(Refusal { id, ..refusal }),
-                };
-                return Some(AddressedResponse::Connection(connection, event));
-            }
-            Destination::Reply(Reply::Node { node, token }) => {
-                let outcome = match result {
-                    Ok(committed) => peer::Outcome::Landed(committed),
-                    // The entry node still holds the request and resends it.
-                    Err(refusal) if refusal.code == ErrorCode::Unavailable => peer::Outcome::Moved,
-                    Err(refusal) => peer::Outcome::Refused(refusal),
-                };
-                return Some(AddressedResponse::Node(node, token, outcome));
-            }
-            // The caller may have stopped waiting.
-            Destination::Reply(Reply::Once(sender)) => _ = sender.send(result),
-            Destination::Caller(sender) => _ = sender.send(result.map_err(RequestError::from)),
-        }
-        None
+        self.take_destination(result.as_ref().err().map(|refusal| refusal.code))?.address(result)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Configures and calls the before-send hook. The server's `before_send` module keeps requests in order around the call.
+//! Configures and calls the before-send hook. `gate.rs` keeps requests in order around the call.
 
 use std::time::Duration;
 

@@ -7,6 +7,7 @@ mod before_send;
 mod coverage;
 mod dead_letters;
 mod delivery;
+mod gate;
 mod log;
 mod manage;
 mod notices;
@@ -21,6 +22,8 @@ use schema::record::Restored;
 use tokio::sync::OnceCell;
 
 pub use before_send::{BeforeSend, Verdict};
+#[doc(hidden)]
+pub use gate::Gate;
 pub use notices::{AccountChange, Notices};
 
 use crate::integrations::Registry;

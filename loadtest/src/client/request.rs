@@ -61,26 +61,7 @@ pub fn frame(header: RequestHeader, act: RoomCommand) -> ClientEvent {
 
 /// Splits an ordered request into its header and command. Returns `None` for other frames.
 pub fn parts(frame: &ClientEvent) -> Option<(RequestHeader, RoomCommand)> {
-    Some(match frame.clone() {
-        ClientEvent::Post(it) => it.into_parts(),
-        ClientEvent::Edit(it) => it.into_parts(),
-        ClientEvent::Delete(it) => it.into_parts(),
-        ClientEvent::React(it) => it.into_parts(),
-        ClientEvent::Pin(it) => it.into_parts(),
-        ClientEvent::Join(it) => it.into_parts(),
-        ClientEvent::Leave(it) => it.into_parts(),
-        ClientEvent::DeleteRoom(it) => it.into_parts(),
-        ClientEvent::EnableEncryption(it) => it.into_parts(),
-        ClientEvent::AnnounceDevices(it) => it.into_parts(),
-        ClientEvent::PostEncrypted(it) => it.into_parts(),
-        ClientEvent::EditEncrypted(it) => it.into_parts(),
-        ClientEvent::Invite(it) => it.into_parts(),
-        ClientEvent::Kick(it) => it.into_parts(),
-        ClientEvent::Role(it) => it.into_parts(),
-        ClientEvent::Create(it) => it.into_parts(),
-        ClientEvent::Settings(it) => it.into_parts(),
-        _ => return None,
-    })
+    frame.clone().into_room_request().ok()
 }
 
 /// Whether `body` is the event that `act` from `sender` must produce.

@@ -5,7 +5,7 @@ use std::net::{IpAddr, Ipv4Addr};
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use actors::{Command, Node, Reply};
+use actors::{Node, Submission};
 use features::integrations::Registry;
 use features::privacy::Erasures;
 use features::room_list::{self, ListedRoom};
@@ -17,7 +17,6 @@ use schema::peer::trace::TraceTarget;
 use schema::{Cmid, DeviceId, ErrorCode, RoomId, RoomKind, RoomSettings, UserId, client, rest};
 use store::Records;
 use store::encryption::keyring;
-use tokio::sync::oneshot;
 use uuid::Uuid;
 
 use super::command::{AddedCommand, RoomEntry, TraceSubject, UserEntry};
@@ -248,14 +247,10 @@ impl AdminHandler {
             _ => RoomId(Uuid::now_v7()),
         };
         let header = client::RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
-        let (reply_tx, reply_rx) = oneshot::channel();
-        let create = client::RoomCommand::Create { kind, settings, members };
-        self.node.command(Command { user: owner, order: header, act: create, reply: Reply::Once(reply_tx) });
-        match reply_rx.await {
-            Ok(Ok(committed)) => Ok(AdminResponse::Room { room: committed.room }),
-            Ok(Err(refusal)) => Err(Refused::new(refusal.code, refusal.message)),
-            Err(_) => Err(Refused::new(ErrorCode::Unavailable, ErrorCode::Unavailable.sentence())),
-        }
+        let (submission, response) = Submission::new(owner, header, client::RoomCommand::Create { kind, settings, members });
+        self.node.submit([submission]);
+        let committed = response.await.map_err(|error| Refused::new(error.code, error.message))?;
+        Ok(AdminResponse::Room { room: committed.room })
     }
 
     async fn find_user(&self, name: &str) -> Result<UserId, Refused> {

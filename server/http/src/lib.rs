@@ -10,8 +10,6 @@ mod assistant;
 mod audience;
 mod auth;
 mod batch;
-#[doc(hidden)]
-pub mod before_send;
 mod body;
 mod calls;
 mod channel_preview;
@@ -70,6 +68,7 @@ use actors::error::code_of;
 use actors::{Node, Submission, View};
 use axum::Router;
 use axum::http::{HeaderMap, HeaderValue, header};
+use features::webhooks::Gate;
 use hubbub_auth::{Auth, Identity};
 use hubbub_edge::Origins;
 use hubbub_telemetry::traces::root;
@@ -81,8 +80,6 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::Semaphore;
-
-use crate::before_send::Gate;
 
 pub use compat::problem as released;
 #[doc(hidden)]
@@ -245,7 +242,7 @@ impl Http {
             self.0.node.set_trace_parent(user, &header, parent);
         }
         let (submission, result) = Submission::new(user, header, act);
-        match self.enabled::<Arc<Gate>>() {
+        match self.enabled::<Arc<Gate>>().filter(|gate| gate.is_active()) {
             Some(gate) => gate.submit([submission]),
             None => self.0.node.submit([submission]),
         }

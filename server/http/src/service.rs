@@ -30,12 +30,11 @@ use features::tenants::Tenants;
 use features::threads::Threads;
 use features::transfer::Transfers;
 use features::viewers::{ReactionRelay, Viewers};
-use features::webhooks::{BeforeSend, Webhooks};
+use features::webhooks::{BeforeSend, Gate, Webhooks};
 use hubbub_admin::observe::ClusterView;
 use hubbub_auth::issuer::{JwtIssuers, OidcProviders};
 use schema::ErrorCode;
 
-use crate::before_send::Gate;
 use crate::{Http, Problem, ServerApi};
 
 /// The type of a field of [`Services`].

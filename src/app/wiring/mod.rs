@@ -24,8 +24,8 @@ use std::sync::Arc;
 use features::engagement::Engagement;
 use features::moderation::Moderation;
 use features::sharing::Sharing;
+use features::webhooks::Gate;
 use hubbub_http::Services;
-use hubbub_http::before_send::Gate;
 
 use self::integration::Integration;
 use self::privacy::Privacy;
@@ -35,7 +35,6 @@ pub use context::Wiring;
 
 /// What runs before the features start.
 pub struct Core {
-    pub node: actors::Node,
     pub queues: Vec<actors::worker_queue::WorkerQueue>,
     pub cluster: ClusterView,
     pub moderation: Moderation,
@@ -44,7 +43,7 @@ pub struct Core {
 
 /// Each feature takes the services that it uses as arguments. Privacy is last, because it collects the personal data of all others.
 pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> {
-    let Core { node, queues, cluster, moderation, engagement } = core;
+    let Core { queues, cluster, moderation, engagement } = core;
     let audit = moderation::start(cx, &moderation, &engagement);
     let groups = people::start(cx);
     let (oidc_providers, jwt_issuers) = identity::start(cx, &moderation)?;
@@ -62,10 +61,10 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> 
     let key_server = e2ee::start(cx, &notifier);
     let transfers = transfer::start(cx, &files, &notifier)?;
     let offboarding = offboarding::start(cx, &moderation, &server_api.keys);
-    let (viewers, reaction_relay) = viewers::start(cx, &moderation, &server_api.keys, &files, queues.clone());
+    let (viewers, reaction_relay) = viewers::start(cx, &moderation, &server_api.keys, &files, queues);
     let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &files)).await?;
     Ok(Services {
-        gate: Arc::new(Gate::new(node, before_send.clone(), queues)),
+        gate: Arc::new(Gate::new(cx.host.clone(), before_send.clone())),
         blocks: moderation.blocks.clone(),
         tenants: moderation.tenants.clone(),
         assistant,

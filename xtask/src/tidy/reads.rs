@@ -33,7 +33,6 @@ const ALLOWED: &[&str] = &[
     // Users' own events, which outlast their membership.
     "features/src/privacy/",
     "features/src/streams/finish.rs",
-    "server/http/src/before_send.rs",
     "server/http/src/messages.rs",
 ];
 

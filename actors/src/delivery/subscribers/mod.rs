@@ -6,6 +6,7 @@
 //! A room has one entry, whatever its size. It lives while the room has local or remote subscribers, and a while longer (`idle.rs`).
 
 mod audience;
+mod broadcast;
 mod deferred;
 mod denials;
 pub mod idle;
@@ -35,26 +36,25 @@ use std::sync::atomic::AtomicU64;
 use cluster::NodeId;
 use parking_lot::Mutex;
 use schema::hash::FastMap;
-use schema::peer::trace::Step;
 use schema::peer::{Outcome, PeerMessage};
 use schema::refusal::RequestError;
 use schema::viewer::{ALL_VIEWERS, is_for_viewers};
-use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent};
+use schema::{CloseCode, ConnectionId, RoomId, ServerEvent};
 use store::locks::NodeMutex;
 
 pub use crate::compat::aliases::subscribers::*;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
-use crate::history::{View, access_after};
+use crate::history::View;
 use crate::routing::{MessageBatches, Peers};
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
 use audience::Audience;
 pub(super) use audience::NodeInfo;
+use broadcast::Outgoing;
 pub(crate) use deferred::{DeferredJoins, DeferredRoom, WaitingConnection};
 use idle::IdleRooms;
 pub(crate) use pressure::PRESSURE_NOTICE;
 pub(crate) use pressure::Pressure;
-use reaction_buffer::is_reaction;
 use reactions::{BufferTotals, TrackedBuffer};
 pub(super) use receipt_log::LARGE_MESSAGES_MAX;
 use receipts::Receipts;
@@ -88,37 +88,6 @@ pub struct Subscribers {
 pub enum AddressedResponse {
     Connection(ConnectionId, ServerEvent),
     Node(NodeId, u64, Outcome),
-}
-
-/// Output grouped by destination, so that each I/O worker and node gets one batch. Nodes are sent theirs first.
-#[derive(Default)]
-struct Outgoing {
-    workers: Vec<(u16, Vec<WorkerCommand>)>,
-    nodes: Vec<(NodeId, Vec<(u64, Outcome)>)>,
-}
-
-impl Outgoing {
-    fn from_responses(responses: Vec<AddressedResponse>) -> Self {
-        let mut outgoing = Self::default();
-        for response in responses {
-            match response {
-                AddressedResponse::Connection(connection, event) => {
-                    outgoing.add(connection.lot, WorkerCommand::Send { connection, event: EncodedEvent::new(event) })
-                }
-                AddressedResponse::Node(node, token, outcome) => match outgoing.nodes.iter_mut().find(|(other, _)| *other == node) {
-                    Some((_, outcomes)) => outcomes.push((token, outcome)),
-                    None => outgoing.nodes.push((node, vec![(token, outcome)])),
-                },
-            }
-        }
-        outgoing
-    }
-    fn add(&mut self, worker: u16, command: WorkerCommand) {
-        match self.workers.iter_mut().find(|(other, _)| *other == worker) {
-            Some((_, commands)) => commands.push(command),
-            None => self.workers.push((worker, vec![command])),
-        }
-    }
 }
 
 #[derive(Default)]
@@ -246,75 +215,6 @@ impl Subscribers {
         self.release_if_idle(&mut shard, room);
     }
 
-    /// Broadcasts a room's applied events, in order, to every subscribed I/O worker and node. Events up to the broadcast head are skipped,
-    /// so repeating them is harmless. After a gap, the room's local connections are closed, so that they reconnect and resume.
-    pub fn broadcast(&self, room: RoomId, events: &[Arc<Event>]) {
-        self.broadcast_with_responses(room, events, Vec::new());
-    }
-
-    /// Like `broadcast`, but queues the responses first. A worker is woken only when it has both, so the requester gets one write.
-    pub fn broadcast_with_responses(&self, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
-        let mut outgoing = Outgoing::from_responses(responses);
-        self.respond_to_nodes(&mut outgoing);
-        let mut shard = self.shard(room).lock();
-        if let Some(entry) = shard.get_mut(&room) {
-            entry.broadcasts += 1;
-            entry.removals += events.iter().filter(|event| event.body.removed().is_some()).count() as u64;
-            let head = entry.view.as_deref().map_or(0, |view| view.head);
-            let fresh: Vec<&Arc<Event>> = events.iter().filter(|event| event.seq > head).collect();
-            if let Some(remote) = &entry.remote {
-                // A remote subscriber that detects a gap requests the missing events itself.
-                remote::send_events((&self.peers, &self.tracer), room, &remote.subscriptions.followers, &fresh);
-            }
-            entry.log_for_receipts(&fresh);
-            if let Some(view) = entry.view.as_deref_mut() {
-                let is_contiguous = fresh.first().is_none_or(|event| event.seq == head + 1);
-                fresh.iter().for_each(|event| view.apply(event));
-                if is_contiguous {
-                    // A viewer must not receive any event after the one that closes the room, and gets totals where reactions end.
-                    let has_audience = entry.audience.is_some();
-                    let ends_reactions = |event: &Event, next: &Event| has_audience && is_reaction(event) && !is_reaction(next);
-                    for events in fresh.chunk_by(|event, next| access_after(event).is_none() && !ends_reactions(event, next)) {
-                        entry.announce_totals_before(room, events, &mut outgoing);
-                        // Defined in `reactions.rs`, but used for all events. It calls `add_batches`.
-                        entry.broadcast(room, events, &self.buffered, &mut outgoing);
-                        entry.update_audience(room, events, &mut outgoing);
-                    }
-                    self.schedule_totals(room, entry);
-                    self.trace(room, entry, &fresh, &mut outgoing);
-                } else {
-                    entry.disconnect_all(room, &mut outgoing);
-                }
-            }
-        }
-        // Pushed under the lock, so that a concurrent join is queued after these events.
-        self.push(outgoing);
-    }
-
-    /// Records the broadcast of traced events, and asks the I/O workers to record their writes.
-    fn trace(&self, room: RoomId, entry: &Entry, fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
-        let Some(write_trace) = self.tracer.write_trace(fresh.iter().copied()) else { return };
-        let nodes: Vec<u64> = entry.remote.iter().flat_map(|remote| &remote.subscriptions.followers).map(|node| node.0).collect();
-        fresh.iter().for_each(|event| self.tracer.record_event(event, || Step::Shown { nodes: nodes.clone() }));
-        for (worker, _) in &entry.workers {
-            outgoing.add(*worker, WorkerCommand::Traced { room, writing: write_trace.clone() });
-        }
-    }
-
-    pub fn respond(&self, responses: Vec<AddressedResponse>) {
-        let mut outgoing = Outgoing::from_responses(responses);
-        self.respond_to_nodes(&mut outgoing);
-        self.push(outgoing);
-    }
-    fn respond_to_nodes(&self, outgoing: &mut Outgoing) {
-        for (node, outcomes) in std::mem::take(&mut outgoing.nodes) {
-            self.peers.send(node, &PeerMessage::Answered { outcomes });
-        }
-    }
-    fn push(&self, outgoing: Outgoing) {
-        outgoing.workers.into_iter().for_each(|(worker, commands)| self.queues[usize::from(worker)].push_all(commands));
-    }
-
     /// Sends an ephemeral event to the room's local and remote subscribers.
     pub fn broadcast_ephemeral(&self, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let mut shard = self.shard(room).lock();
@@ -370,21 +270,4 @@ impl Subscribers {
             self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });
         }
     }
-}
-
-/// Adds the events to `outgoing` as `WorkerCommand::Batch` for each subscribed I/O worker, which writes them to its sockets.
-fn add_batches(room: RoomId, workers: &[(u16, u32)], fresh: &[&Arc<Event>], outgoing: &mut Outgoing) {
-    for batch in cut_at_removals(fresh) {
-        let encoded: Vec<EncodedEvent> = reaction_buffer::frames(room, batch).into_iter().map(EncodedEvent::new).collect();
-        let removed = batch.last().and_then(|event| event.body.removed());
-        metrics().broadcast.increment(batch.len() as u64);
-        for ((worker, _), events) in workers.iter().zip(std::iter::repeat_n(encoded, workers.len())) {
-            outgoing.add(*worker, WorkerCommand::Batch { room, events, removed });
-        }
-    }
-}
-
-/// Splits after each removal, because a user who is removed at seq k must not receive k + 1.
-fn cut_at_removals<'a, 'b>(events: &'b [&'a Arc<Event>]) -> impl Iterator<Item = &'b [&'a Arc<Event>]> {
-    events.split_inclusive(|event: &&Arc<Event>| event.body.removed().is_some())
 }

@@ -1,13 +1,12 @@
 //! Pure. Buffers the reactions of a large room until the next tick, so that they share one frame. Any other durable event flushes the
-//! buffer and follows it. This module decides timing and framing, and sends nothing.
+//! buffer and follows it. This module decides the timing, and sends nothing.
 //!
 //! Invariant: every event comes out exactly once, in seq order.
 
 use std::sync::Arc;
 
 use schema::limits::{EVENTS_FRAME_BYTES_MAX, EVENTS_FRAME_MAX};
-use schema::server::Events;
-use schema::{Event, EventBody, RoomId, ServerEvent};
+use schema::{Event, EventBody};
 
 use crate::journal::weight;
 
@@ -68,44 +67,24 @@ impl ReactionBuffer {
     }
 }
 
-/// Groups events into frames. Consecutive reactions share a frame of bounded size; any other event has its own.
-pub fn frames(room: RoomId, events: &[&Arc<Event>]) -> Vec<ServerEvent> {
-    let (mut count, mut bytes) = (1, 0);
-    let runs = events.chunk_by(|event, next| {
-        bytes += weight(event);
-        count += 1;
-        let joins = is_reaction(event) && is_reaction(next) && count <= EVENTS_FRAME_MAX && bytes + weight(next) <= EVENTS_FRAME_BYTES_MAX;
-        if !joins {
-            (count, bytes) = (1, 0);
-        }
-        joins
-    });
-    let owned = |event: &&Arc<Event>| Event::clone(event);
-    let frame = |run: &[&Arc<Event>]| match run {
-        [one] => ServerEvent::Event(owned(one)),
-        many => ServerEvent::Events(Events { room, events: many.iter().map(owned).collect() }),
-    };
-    runs.map(frame).collect()
-}
-
 pub fn is_reaction(event: &Event) -> bool {
     matches!(event.body, EventBody::React { .. })
 }
 
 #[cfg(test)]
-mod tests {
+pub(super) mod tests {
     use schema::event::Message;
-    use schema::{Cmid, UserId};
+    use schema::{Cmid, RoomId, UserId};
 
     use super::*;
 
     fn event(seq: u64, body: EventBody) -> Arc<Event> {
         Arc::new(Event { room: RoomId::default(), seq, ordinal: 1, at: seq, user: UserId::default(), cmid: Cmid::default(), body })
     }
-    fn reaction(seq: u64) -> Arc<Event> {
+    pub fn reaction(seq: u64) -> Arc<Event> {
         event(seq, EventBody::React { target: 1, emoji: "👋".into(), on: true })
     }
-    fn message(seq: u64) -> Arc<Event> {
+    pub fn message(seq: u64) -> Arc<Event> {
         event(seq, EventBody::Message(Message { text: "hi".into(), reply: None, origin: None, ..Default::default() }))
     }
     fn seqs(events: &[Arc<Event>]) -> Vec<u64> {
@@ -158,21 +137,5 @@ mod tests {
             assert!(frames <= 5, "{frames} frames");
         }
         assert!(ready.into_iter().eq(1..=seq), "every reaction is delivered");
-    }
-
-    #[test]
-    fn consecutive_reactions_share_a_frame_of_bounded_size() {
-        let mut events: Vec<_> = (1..=EVENTS_FRAME_MAX as u64 + 2).map(reaction).collect();
-        events.extend([message(2000), message(2001), reaction(2002)]);
-        let frames = frames(RoomId::default(), &events.iter().collect::<Vec<_>>());
-        let lengths: Vec<usize> = frames
-            .iter()
-            .map(|frame| match frame {
-                ServerEvent::Events(many) => many.events.len(),
-                _ => 1,
-            })
-            .collect();
-        assert_eq!(lengths, [EVENTS_FRAME_MAX, 2, 1, 1, 1]);
-        assert!(matches!(frames[4], ServerEvent::Event(_)));
     }
 }

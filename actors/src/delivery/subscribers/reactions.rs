@@ -8,8 +8,9 @@ use schema::{Event, RoomId};
 use store::locks::NodeMutex;
 use tokio::sync::Notify;
 
+use super::broadcast::add_batches;
 use super::reaction_buffer::{BufferSize, CONNECTIONS_MIN, ReactionBuffer, is_reaction};
-use super::{Entry, Outgoing, Subscribers, add_batches};
+use super::{Entry, Outgoing, Subscribers};
 use crate::telemetry::metrics::metrics;
 
 /// Limits for all rooms of the node together. Beyond them, reactions are not buffered.
@@ -65,13 +66,15 @@ impl Drop for TrackedBuffer {
 }
 
 impl Entry {
-    /// Queues the room's next events for every subscribed I/O worker. Reactions may be buffered instead.
-    pub(super) fn broadcast(&mut self, room: RoomId, fresh: &[&Arc<Event>], totals: &Arc<BufferTotals>, outgoing: &mut Outgoing) {
+    /// Whether the events end with a reaction that should wait for the tick.
+    pub(super) fn should_buffer(&self, fresh: &[&Arc<Event>]) -> bool {
         let connections = || self.workers.iter().map(|(_, count)| count).sum::<u32>();
-        let should_buffer = fresh.last().is_some_and(|last| is_reaction(last)) && connections() >= CONNECTIONS_MIN;
-        if self.reactions.is_none() && !should_buffer {
-            return add_batches(room, &self.workers, fresh, outgoing);
-        }
+        fresh.last().is_some_and(|last| is_reaction(last)) && connections() >= CONNECTIONS_MIN
+    }
+
+    /// Adds the room's next events to its buffer, and queues those that must not wait for every subscribed I/O worker.
+    pub(super) fn buffer_reactions(&mut self, room: RoomId, fresh: &[&Arc<Event>], totals: &Arc<BufferTotals>, outgoing: &mut Outgoing) {
+        let should_buffer = self.should_buffer(fresh);
         let has_capacity = totals.has_capacity();
         let reactions = self.reactions.get_or_insert_with(|| {
             totals.request_tick(room);

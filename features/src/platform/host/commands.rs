@@ -1,7 +1,7 @@
 //! Submits commands to rooms.
 
 use actors::room::{validate_attachments, validate_text};
-use actors::{Command, Reply, Submission};
+use actors::{Destination, Submission};
 use anyhow::{Context, ensure};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Attachment;
@@ -9,9 +9,7 @@ use schema::level::FeatureLevel;
 use schema::record::EXPIRED_REASON;
 use schema::refusal::RequestError;
 use schema::rest::Committed;
-use schema::server::Refusal;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
-use tokio::sync::oneshot;
 use uuid::Uuid;
 
 use super::{Host, Rejected};
@@ -27,10 +25,19 @@ pub(crate) fn validate_content(text: &str, attachments: &[Attachment]) -> Result
 impl Host {
     /// Submits a command as `user`. `cmid` must be a UUIDv8; commands with the same one take effect once.
     pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, Rejected> {
-        let (reply, response) = oneshot::channel();
-        let order = RequestHeader { id: 0, room, cmid, after: 0, prev: None };
-        self.node.command(Command { user, order, act, reply: Reply::Once(reply) });
-        response.await.unwrap_or_else(|_| Err(Refusal::new(0, ErrorCode::Unavailable))).map_err(Rejected)
+        let (submission, response) = Submission::new(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, act);
+        self.pass_on(submission);
+        response.await.map_err(|error| Rejected(error.into_refusal(0)))
+    }
+
+    /// Never blocks. The response goes to the submission's destination.
+    pub(crate) fn pass_on(&self, submission: Submission) {
+        self.node.submit([submission]);
+    }
+
+    /// Responds to a submission that is not passed on.
+    pub(crate) fn respond(&self, destination: Destination, result: Result<Committed, RequestError>) {
+        self.node.respond(destination, result);
     }
 
     /// The commands reach their room in order and share journal writes. Returns one result for each.
@@ -75,24 +82,17 @@ impl Host {
         }
         let mut after = self.room(room).await?.context("the room does not exist")?.head;
         for batch in targets.chunks(BATCH) {
-            let (mut commands, mut responses) = (Vec::new(), Vec::new());
-            for &target in batch {
-                let (reply, response) = oneshot::channel();
-                let order = RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
-                let act = deletion(target);
-                commands.push(Command { user: UserId::SYSTEM, order, act, reply: Reply::Once(reply) });
-                responses.push((target, response));
-            }
-            self.node.commands(commands);
-            for (target, response) in responses {
-                match response.await.context("the room stopped before it answered")? {
+            let header = || RequestHeader { id: 0, room, cmid: Cmid(Uuid::now_v7()), after, prev: None };
+            let commands = batch.iter().map(|&target| (UserId::SYSTEM, header(), deletion(target))).collect();
+            for (&target, result) in batch.iter().zip(self.submit_ordered(commands).await) {
+                match result {
                     Ok(landed) => after = after.max(landed.seq),
                     // A busy room gives the same answer if `after` is far behind its head.
-                    Err(refusal) if refusal.code == ErrorCode::NotFound => {
+                    Err(error) if error.code == ErrorCode::NotFound => {
                         let remains = self.event_unchecked(room, target).await?.is_some_and(|event| event.body.is_message());
                         ensure!(!remains, "room {room} did not accept the deletion of message {target}");
                     }
-                    Err(refusal) => return Err(Rejected(refusal).into()),
+                    Err(error) => return Err(Rejected(error.into_refusal(0)).into()),
                 }
             }
         }

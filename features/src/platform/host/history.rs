@@ -2,13 +2,14 @@
 
 use std::sync::Arc;
 
+use schema::client::RequestHeader;
 use schema::fate::Removal;
 use schema::future::boxed;
 use schema::record::{Annotation, RequestKey};
 use schema::rest::Page;
-use schema::{Cmid, Event, RoomId, UserId};
+use schema::{Cmid, Event, RoomId, UserId, limits};
 use store::records::decode;
-use store::{Error, Range};
+use store::{Error, Range, RecordsExt};
 
 use super::Host;
 
@@ -52,6 +53,28 @@ impl Host {
         let tail = self.node.reader().tail(room).await?;
         let is_recent = tail.iter().any(|event| event.cmid == cmid && event.user == user);
         Ok(is_recent || self.records().get(RequestKey::key_of(room, user, cmid)).await?.is_some())
+    }
+
+    /// The event with the request's cmid. The caller must check that it is the user's.
+    pub(crate) async fn find_committed_unchecked(&self, user: UserId, header: RequestHeader) -> Result<Option<Arc<Event>>, Error> {
+        let reader = self.node.reader();
+        reader.read_barrier(header.room).await?;
+        let (floor, mut to) = match reader.records.fetch::<RequestKey>(RequestKey::key_of(header.room, user, header.cmid)).await? {
+            Some((key, _)) => (key.seq - 1, key.seq),
+            None => {
+                let head = reader.view(header.room).await?.map_or(0, |view| view.head);
+                (header.after.max(head.saturating_sub(limits::CMID_SCAN_MAX)), head)
+            }
+        };
+        while to > floor {
+            let after = floor.max(to.saturating_sub(EVENTS_PER_READ));
+            let events = reader.events(header.room, after + 1, to).await?;
+            if let Some(event) = events.into_iter().find(|event| event.cmid == header.cmid) {
+                return Ok(Some(event));
+            }
+            to = after;
+        }
+        Ok(None)
     }
 
     /// The message's deletion or latest edit.

@@ -25,7 +25,7 @@ pub(crate) use actors::clock::TOLERANCE_MS as CLOCK_TOLERANCE_MS;
 pub(crate) use actors::error::code_of;
 pub(crate) use actors::node::RoomSelection;
 pub(crate) use actors::room::{reference_to, resolve_references};
-pub(crate) use actors::{BatchListener, CommitListener, View, canonical_emoji};
+pub(crate) use actors::{BatchListener, CommitListener, Submission, View, canonical_emoji};
 pub use actors::{now_ms, tick};
 pub(crate) use commands::validate_content;
 pub(crate) use notices::next_notice;

@@ -1,5 +1,6 @@
 //! Handles complete client messages: first `hello` or `subscribe`, then requests, each of which is in flight until it is answered.
 
+use actors::worker_queue::{ViewerCommand, WorkerCommand};
 use schema::client::ClientEvent;
 use schema::frames::{ExtraClientEvent, heartbeat};
 use schema::server::{Pong, Refusal};
@@ -7,12 +8,12 @@ use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
 
 use super::IoWorker;
-use crate::WorkerEvent;
 use crate::decode::{decode, decode_extra, event_policy};
 use crate::frame::{Opcode, frame_bytes, write_frame};
 use crate::outbox::Outbox;
 use crate::slab::Phase;
 use crate::workers::WorkerMode;
+use crate::{ViewerEvent, WorkerEvent};
 
 /// Pending events are passed to the sink at this count, which is about the size of one journal block.
 const PENDING_EVENTS_MAX: usize = 128;
@@ -85,13 +86,22 @@ impl IoWorker {
         if policy.id.is_some() {
             self.slab.at(index).in_flight += 1;
         }
-        match (self.handle_viewer_request(index, user, event), user) {
-            (Some(ClientEvent::Show(show)), _) => self.show(index, show.rooms),
-            (Some(event), Some(user)) => {
-                let format = self.slab.at(index).format;
-                self.emit(WorkerEvent::Event { connection, user, format, event });
+        let format = self.slab.at(index).format;
+        match (event, user) {
+            (ClientEvent::Subscribe(request), _) => {
+                self.report_viewer_level(index, user);
+                self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user, is_first: false, request }));
             }
-            _ => {}
+            // Queued, because a fan-out may be in progress.
+            (ClientEvent::Unsubscribe(request), _) => {
+                self.commands.push(WorkerCommand::Viewer(ViewerCommand::Stop { connection, id: request.id, room: request.room }));
+            }
+            (ClientEvent::Show(show), _) => self.show(index, show.rooms),
+            (event, _) if self.views_room_of(index, &event) => {
+                self.emit(WorkerEvent::Viewer(ViewerEvent::Read { connection, format, event }));
+            }
+            (event, Some(user)) => self.emit(WorkerEvent::Event { connection, user, format, event }),
+            (_, None) => {}
         }
     }
 

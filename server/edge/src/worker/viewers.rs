@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use actors::worker_queue::{EncodedEvent, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{EncodedEvent, ViewerCommand};
 use schema::access::ViewerPolicy;
 use schema::client::{ClientEvent, Subscribe};
 use schema::limits::SUBSCRIPTIONS_MAX;
@@ -63,31 +63,13 @@ impl IoWorker {
         admitted.map_err(|retry_after_ms| (ErrorCode::RateLimited, Some(retry_after_ms)))
     }
 
-    fn views_room_of(&mut self, index: u32, event: &ClientEvent) -> bool {
+    pub(super) fn views_room_of(&mut self, index: u32, event: &ClientEvent) -> bool {
         let room = match event {
             ClientEvent::History(request) => request.room,
             ClientEvent::Messages(request) => request.room,
             _ => return false,
         };
         self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER))
-    }
-
-    /// Handles a request that concerns a subscription as a viewer, and returns any other. `user` is `None` on an anonymous connection.
-    pub(super) fn handle_viewer_request(&mut self, index: u32, user: Option<UserId>, event: ClientEvent) -> Option<ClientEvent> {
-        let (connection, format) = (self.id(index), self.slab.at(index).format);
-        match event {
-            ClientEvent::Subscribe(request) => {
-                self.report_viewer_level(index, user);
-                self.emit(WorkerEvent::Viewer(ViewerEvent::Subscribe { connection, user, is_first: false, request }));
-            }
-            // Queued, because a fan-out may be in progress.
-            ClientEvent::Unsubscribe(request) => {
-                self.commands.push(WorkerCommand::Viewer(ViewerCommand::Stop { connection, id: request.id, room: request.room }));
-            }
-            event if self.views_room_of(index, &event) => self.emit(WorkerEvent::Viewer(ViewerEvent::Read { connection, format, event })),
-            event => return Some(event),
-        }
-        None
     }
 
     pub(super) fn handle_viewer_command(&mut self, command: ViewerCommand) {

@@ -8,32 +8,29 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
-use actors::{Destination, Node, Reply, Submission};
-use features::platform::shares::{Share, Shares};
-use features::tenants::Tenants;
-use features::webhooks::{BeforeSend, Verdict};
-use schema::client::{RequestHeader, RoomCommand};
-use schema::record::RequestKey;
+use schema::client::RoomCommand;
 use schema::refusal::{Reason, RequestError};
 use schema::rest::Committed;
-use schema::server::Done;
-use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, UserId, limits};
-use store::RecordsExt;
+use schema::{ErrorCode, EventBody, RoomId, UserId};
 use store::locks::NodeMutex;
 use tokio::sync::oneshot;
+
+use super::{BeforeSend, Verdict};
+use crate::Host;
+use crate::platform::host::Submission;
+use crate::platform::shares::{Share, Shares};
+use crate::tenants::Tenants;
 
 /// One tenant's commands that wait for the hook on one node.
 const WAITING_MAX: usize = 4_096;
 /// The same for one user in one room.
 const QUEUE_MAX: usize = 64;
 const RETRY_MS: u32 = 1_000;
-const EVENTS_PER_READ: u64 = 500;
 
+#[doc(hidden)]
 pub struct Gate {
-    node: Node,
+    host: Host,
     hook: BeforeSend,
-    worker_queues: Vec<WorkerQueue>,
     tenants: Tenants,
     shares: Shares,
     queues: NodeMutex<HashMap<(UserId, RoomId), Queue>>,
@@ -66,28 +63,30 @@ impl Drop for Position {
 }
 
 impl Gate {
-    pub fn new(node: Node, hook: BeforeSend, worker_queues: Vec<WorkerQueue>) -> Self {
-        let tenants = Tenants::new(features::Host::new(node.clone()));
-        Self { node, hook, worker_queues, tenants, shares: Shares::new("before_send", WAITING_MAX), queues: NodeMutex::default() }
+    pub fn new(host: Host, hook: BeforeSend) -> Self {
+        let tenants = Tenants::new(host.clone());
+        Self { host, hook, tenants, shares: Shares::new("before_send", WAITING_MAX), queues: NodeMutex::default() }
     }
 
-    /// Like [`Node::submit`], it never blocks and answers each submission once.
+    /// Whether a hook is set or a command still waits for one. Otherwise callers submit to the node, which keeps their batches together.
+    pub fn is_active(&self) -> bool {
+        self.hook.is_enabled() || !self.shares.is_unused()
+    }
+
+    /// Like `Node::submit`, it never blocks and answers each submission once.
     pub fn submit(self: &Arc<Self>, submissions: impl IntoIterator<Item = Submission>) {
         let is_enabled = self.hook.is_enabled();
-        if !is_enabled && self.shares.is_unused() {
-            return self.node.submit(submissions);
-        }
         for submission in submissions {
             let queue = (submission.user, submission.header.room);
             let has_content = submission.act.text().is_some() || matches!(submission.act, RoomCommand::EditCustom { .. });
             let must_wait = (is_enabled && has_content) || self.queues.lock().contains_key(&queue);
             if !must_wait {
-                self.node.submit([submission]);
+                self.host.pass_on(submission);
             } else if let Some(position) = self.enqueue(queue) {
                 tokio::spawn(self.clone().process(submission, position));
             } else {
                 let error = rejection(ErrorCode::Busy, "too many messages await the before-send hook; retry later".into());
-                self.respond(submission.destination, Err(error));
+                self.host.respond(submission.destination, Err(error));
             }
         }
     }
@@ -116,22 +115,25 @@ impl Gate {
             let _ = predecessor.await;
         }
         if rejected.is_none() && edited.is_none() {
-            return self.node.submit([Submission { user, header, act, destination }]);
+            return self.host.pass_on(Submission { user, header, act, destination });
         }
         let (submission, response) = Submission::new(user, header, act);
-        self.node.submit([submission]);
+        self.host.pass_on(submission);
         drop(position);
         let result = match (response.await, rejected, edited) {
-            (Err(refused), _, Some(target)) if refused.code == ErrorCode::IdConflict => match self.find_committed(user, header).await {
-                Ok(Some(event))
-                    if event.user == user
-                        && matches!(event.body, EventBody::Edit { target: t, .. } | EventBody::EditCustom { target: t, .. } if t == target) =>
-                {
-                    Ok(Committed { room: event.room, cmid: event.cmid, seq: event.seq, ordinal: event.ordinal, at: event.at })
+            // Edits have no `rewritten` flag, so the room reports a retry with other text as a conflict.
+            (Err(refused), _, Some(target)) if refused.code == ErrorCode::IdConflict => {
+                match self.host.find_committed_unchecked(user, header).await {
+                    Ok(Some(event))
+                        if event.user == user
+                            && matches!(event.body, EventBody::Edit { target: t, .. } | EventBody::EditCustom { target: t, .. } if t == target) =>
+                    {
+                        Ok(Committed { room: event.room, cmid: event.cmid, seq: event.seq, ordinal: event.ordinal, at: event.at })
+                    }
+                    Ok(_) => Err(refused),
+                    Err(_) => Err(ErrorCode::Unavailable.into()),
                 }
-                Ok(_) => Err(refused),
-                Err(_) => Err(ErrorCode::Unavailable.into()),
-            },
+            }
             (Err(refused), Some(rejected), _) if refused.code == ErrorCode::OutOfOrder => Err(rejected),
             // The hook failed. The room may yet admit the request, once it is rewritten or its predecessor has arrived.
             (Err(refused), Some(rejected), _)
@@ -141,50 +143,7 @@ impl Gate {
             }
             (result, ..) => result,
         };
-        self.respond(destination, result);
-    }
-
-    /// Edits have no `rewritten` flag, so the room reports a retry with other text as a conflict, and its event is looked up here.
-    async fn find_committed(&self, user: UserId, header: RequestHeader) -> Result<Option<Arc<Event>>, store::Error> {
-        let reader = self.node.reader();
-        reader.read_barrier(header.room).await?;
-        let (floor, mut to) = match reader.records.fetch::<RequestKey>(RequestKey::key_of(header.room, user, header.cmid)).await? {
-            Some((key, _)) => (key.seq - 1, key.seq),
-            None => {
-                let head = reader.view(header.room).await?.map_or(0, |view| view.head);
-                (header.after.max(head.saturating_sub(limits::CMID_SCAN_MAX)), head)
-            }
-        };
-        while to > floor {
-            let after = floor.max(to.saturating_sub(EVENTS_PER_READ));
-            let events = reader.events(header.room, after + 1, to).await?;
-            if let Some(event) = events.into_iter().find(|event| event.cmid == header.cmid) {
-                return Ok(Some(event));
-            }
-            to = after;
-        }
-        Ok(None)
-    }
-
-    fn respond(&self, destination: Destination, result: Result<Committed, RequestError>) {
-        match destination {
-            Destination::Reply(Reply::Connection { connection, id }) => {
-                let event = match result {
-                    Ok(Committed { room, seq, ordinal, at, .. }) => EncodedEvent::new(ServerEvent::Ok(Done {
-                        id,
-                        room: Some(room),
-                        seq: Some(seq),
-                        ordinal: Some(ordinal),
-                        at: Some(at),
-                    })),
-                    Err(error) => EncodedEvent::error(id, error),
-                };
-                self.worker_queues[usize::from(connection.lot)].push(WorkerCommand::Send { connection, event });
-            }
-            Destination::Caller(sender) => _ = sender.send(result),
-            Destination::Reply(Reply::Once(sender)) => _ = sender.send(result.map_err(|error| error.into_refusal(0))),
-            Destination::Reply(Reply::Node { .. }) => unreachable!("a forwarded command has passed the gate of its own node"),
-        }
+        self.host.respond(destination, result);
     }
 }
 

@@ -1,0 +1,112 @@
+//! The entry of room requests into a node: admission control, and batching by room.
+
+use schema::client::{RequestHeader, RoomCommand};
+use schema::hash::FastMap;
+use schema::refusal::{Reason, RequestError};
+use schema::rest::Committed;
+use schema::{RoomId, UserId};
+use tokio::sync::oneshot;
+
+use super::Node;
+use crate::error::Refused;
+use crate::limits::RETRY_NODE_MS;
+use crate::limits::shed::Class;
+use crate::room::Request;
+use crate::room::reactions::canonical_emoji;
+use crate::room::reply::{Destination, Responder};
+
+/// The error text for an invalid new room ID. The REST handler makes the same check earlier.
+pub const NEW_ROOM: &str = "field `room`: must be a new client-generated UUIDv7";
+
+/// A room request from an authenticated user. It holds no permit yet.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Submission {
+    pub user: UserId,
+    pub header: RequestHeader,
+    pub act: RoomCommand,
+    pub destination: Destination,
+}
+
+impl Submission {
+    /// A submission from this process, and its response. The response is `unavailable` if the submission is dropped.
+    pub fn new(
+        user: UserId,
+        header: RequestHeader,
+        act: RoomCommand,
+    ) -> (Self, impl Future<Output = Result<Committed, RequestError>> + Send) {
+        let (sender, receiver) = oneshot::channel();
+        let response = async { receiver.await.unwrap_or_else(|_| Err(schema::ErrorCode::Unavailable.into())) };
+        (Self { user, header, act, destination: Destination::Caller(sender) }, response)
+    }
+}
+
+impl Node {
+    /// Never blocks. Each submission gets exactly one response, which is `busy` under overload or if a queue is full. The submissions for
+    /// one room reach it in order, as one actor message.
+    #[doc(hidden)]
+    pub fn submit(&self, submissions: impl IntoIterator<Item = Submission>) {
+        let mut rooms: Vec<(RoomId, Vec<Request>)> = Vec::new();
+        let mut room_indices: FastMap<RoomId, usize> = FastMap::default();
+        for request in submissions.into_iter().filter_map(|submission| self.acquire_permit(submission)) {
+            let room = request.order.room;
+            let index = match rooms.last() {
+                Some((last, _)) if *last == room => rooms.len() - 1,
+                _ => *room_indices.entry(room).or_insert(rooms.len()),
+            };
+            match rooms.get_mut(index) {
+                Some((_, requests)) => requests.push(request),
+                None => rooms.push((room, vec![request])),
+            }
+        }
+        rooms.into_iter().for_each(|(room, requests)| self.services.rooms.route_requests(room, requests));
+    }
+
+    /// Responds to a submission that its caller does not pass to [`Self::submit`].
+    #[doc(hidden)]
+    pub fn respond(&self, destination: Destination, result: Result<Committed, RequestError>) {
+        let subscribers = &self.services.subscribers;
+        match result {
+            Ok(committed) => subscribers.respond(destination.address(Ok(committed)).into_iter().collect()),
+            Err(error) => destination.reject(error, subscribers),
+        }
+    }
+
+    /// Admission control: takes the command's permits, or rejects the command and returns `None`. The room authorises it later.
+    fn acquire_permit(&self, submission: Submission) -> Option<Request> {
+        let Submission { user, header: mut order, mut act, destination } = submission;
+        if let RoomCommand::React { emoji, .. } | RoomCommand::ImportReaction { emoji, .. } = &mut act
+            && let Some(canonical) = canonical_emoji(emoji)
+        {
+            canonical.clone_into(emoji);
+        }
+        if let RoomCommand::Create { kind: schema::RoomKind::Direct, members, .. } = &act {
+            order.room = RoomId::direct(user, members.first().copied().unwrap_or(user));
+        }
+        let services = &self.services;
+        services.subscribers.tracer.record_received(user, &order);
+        let is_client = matches!(destination, Destination::Connection { .. });
+        let responder = Responder::to(destination, order.room, order.cmid, services.subscribers.clone());
+        if matches!(act, RoomCommand::Create { kind, .. } if kind != schema::RoomKind::Direct)
+            && is_client
+            && !order.room.is_client_generated()
+        {
+            responder.refuse(Refused::bad(NEW_ROOM), None);
+            return None;
+        }
+        if is_client && order.cmid.is_link_join() {
+            responder.refuse(Refused::bad("field `cmid`: this prefix is reserved for invitation links"), None);
+            return None;
+        }
+        if !services.ring.supports(act.capability()) {
+            responder.refuse(Reason::UpgradePending, Some(RETRY_NODE_MS));
+            return None;
+        }
+        if let Err(why) = services.shed.check(Class::Send) {
+            responder.refuse(why, Some(RETRY_NODE_MS));
+            return None;
+        }
+        let responder = services.rooms.admit(order.room, &act, responder)?;
+        Some(Request { user, order, act, answering: responder })
+    }
+}
