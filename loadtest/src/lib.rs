@@ -23,7 +23,6 @@ pub mod regression;
 pub mod report;
 pub mod run;
 pub mod scenario;
-mod spelling;
 pub mod users;
 pub mod view;
 

@@ -1,5 +1,6 @@
 //! File storage and media processing.
 
+mod compat;
 pub mod html;
 pub mod location;
 pub mod picture;

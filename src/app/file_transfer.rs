@@ -11,8 +11,9 @@ use store::BackupSummary;
 use uuid::Uuid;
 
 pub use crate::backup::storage::open_storage;
-use crate::backup::storage::{DIRECTORY, existing_storage, open_directory, restore_target};
-use crate::backup::{Backup, Backups, Location, Progress, Request, Source, require_all};
+use crate::backup::storage::{DIRECTORY, existing_storage, open_directory};
+use crate::backup::{Backup, Backups, Location, Progress, Request};
+pub use crate::compat::file_transfer::{restore, with_shared_files};
 use crate::config::Config;
 
 /// Adds the files to a backup of the store. Unlike [`Backups`] with records, it fails if one is deleted meanwhile.
@@ -20,12 +21,7 @@ pub fn with_files(backup: Backup, config: &Config) -> Backup {
     to_directory(Backups::new(backup, None, config))
 }
 
-/// For a store process, whose own data directory never holds the nodes' files.
-pub fn with_shared_files(backup: Backup, config: &Config) -> Backup {
-    to_directory(Backups::of_store_process(backup, None, config, &config.node.data_dir))
-}
-
-fn to_directory(backups: Backups) -> Backup {
+pub(crate) fn to_directory(backups: Backups) -> Backup {
     Arc::new(move |to: PathBuf| {
         let backups = backups.clone();
         Box::pin(async move {
@@ -47,12 +43,6 @@ async fn recorded_files(backup: &Path) -> anyhow::Result<BTreeSet<Uuid>> {
 pub async fn add_remaining(config: &Config, backup: &Path) -> anyhow::Result<()> {
     let Some(source) = existing_storage(config)?.filter(|_| config.files.backup) else { return Ok(()) };
     transfer(&source, &open_directory(&backup.join(DIRECTORY), config.store.reserve_bytes)?).await
-}
-
-/// Copies a backup's files as they are into the configured storage.
-pub async fn restore(from: &Path, config: &Config) -> anyhow::Result<()> {
-    let source = Source::open(&Location::Path(from.to_owned()), config).await?;
-    require_all(&source.read_files(config, Some(&restore_target(config)?)).await?.missing)
 }
 
 /// The export archives that the backup has records of, and that the storage lacks.

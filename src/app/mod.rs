@@ -39,11 +39,11 @@ use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
 
 pub use crate::compat::aliases::app::*;
+pub use crate::compat::app::{offline_handler, serve, start, upgraded_offline_handler};
 pub use address::bind;
 pub use configured::check;
-pub use serve::serve;
 pub(crate) use serve::serve_with;
-pub use start::start;
+pub(crate) use start::start_with;
 
 /// A running node's handles and addresses.
 pub struct Running {
@@ -63,16 +63,6 @@ pub struct Running {
     _lock: Option<Lock>,
 }
 
-/// Opens a handler for admin commands on offline data: a full node without listeners.
-pub async fn offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
-    offline_handler_with(config, data::open(config).await?).await
-}
-
-/// Like `offline_handler`, with imports and exports. It raises the feature level, as starting a node on this embedded store would.
-pub async fn upgraded_offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
-    upgraded_handler_with(config, data::open(config).await?).await
-}
-
 /// The handler of an offline command.
 pub(crate) async fn offline_maintenance(config: &Config, upgrades: bool) -> anyhow::Result<Maintenance<AdminHandler>> {
     let opened = data::open(config).await?;
@@ -80,7 +70,8 @@ pub(crate) async fn offline_maintenance(config: &Config, upgrades: bool) -> anyh
     Ok(extend(if upgrades { upgraded_handler_with(config, opened).await? } else { offline_handler_with(config, opened).await? }))
 }
 
-async fn upgraded_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
+/// Adds imports and exports. It raises the feature level, as starting a node on this embedded store would.
+pub(crate) async fn upgraded_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     store::level::raise(&*opened.records, schema::level::FeatureLevel::CURRENT).await?;
     let files_key = opened.files_key();
     let handler = offline_handler_with(config, opened).await?;
@@ -88,6 +79,7 @@ async fn upgraded_handler_with(config: &Config, opened: Opened) -> anyhow::Resul
     Ok(AdminHandler { transfers: Some(admin::transfer::Transfers::new(transfers)), ..handler })
 }
 
+/// Opens a handler for admin commands on offline data: a full node without listeners.
 pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let Opened { journal, records, installation, slots, backup, .. } = opened;
     let stored = store::level::read(&*records).await?;

@@ -20,10 +20,6 @@ const DRAIN_SPACING_MS: u64 = 5;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs a node until SIGTERM or Ctrl-C, then drains it. A second signal ends it immediately.
-pub async fn serve(config: &Config) -> anyhow::Result<()> {
-    serve_with(config, &Additions::default()).await
-}
-
 pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow::Result<()> {
     actors::tick::align();
     let mut terminate = signal(SignalKind::terminate())?;

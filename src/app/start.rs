@@ -57,11 +57,7 @@ struct Actors {
 }
 
 /// Starts a node and returns once it is serving.
-pub async fn start(config: &Config) -> anyhow::Result<Running> {
-    start_with(config, &Additions::default()).await
-}
-
-pub(super) async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
+pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
     let (config, health, observer) = (&config.effective(), Health::default(), ObserverCell::default());
     if config.is_trial() {
         let description = "this is a trial copy; webhooks, notifications, e-mail and other outside services are off";

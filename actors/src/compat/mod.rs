@@ -3,3 +3,4 @@
 #[rustfmt::skip]
 pub mod aliases;
 pub mod command;
+pub mod tail;

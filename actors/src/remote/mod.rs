@@ -35,7 +35,8 @@ use rescan::Rescans;
 pub use rescan::retry_confirmations;
 use resubscriptions::Resubscriptions;
 pub use resync::apply_table;
-pub use rpc::{serve_handover, serve_tail};
+pub(crate) use rpc::serve_excerpt;
+pub use rpc::serve_handover;
 use subscribe_requests::InFlightSubscribes;
 pub use table_diff::TableDiff;
 

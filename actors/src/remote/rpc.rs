@@ -99,12 +99,7 @@ async fn serve_tail_and_head(ctx: &Inbound, (room, after): (RoomId, u64), messag
     page
 }
 
-/// Returns a page of the room's tail after seq `after`. `table` is the caller's table version.
-pub async fn serve_tail(reader: &Reader, (room, after): (RoomId, u64), table: u64, confirmation: Confirmation) -> PeerResponse {
-    serve_excerpt(reader, (room, after), ALL_MESSAGES, table, confirmation).await
-}
-
-async fn serve_excerpt(
+pub(crate) async fn serve_excerpt(
     reader: &Reader,
     (room, after): (RoomId, u64),
     messages: Range<u64>,

@@ -2,3 +2,5 @@
 
 #[rustfmt::skip]
 pub mod aliases;
+pub mod report;
+pub mod spelling;

@@ -95,7 +95,7 @@ pub async fn bench(options: &Options) -> Result<Report, Error> {
         let mut keys: Vec<_> = keys.iter().filter(|key| !is_overridden(key)).cloned().collect();
         keys.extend(overrides);
         let outcome = run_benchmark(name, options, &keys, folder.path(), files_max).await;
-        results.extend(outcome.with_context(|| format!("benchmark `{}` failed", crate::spelling::BENCHMARKS.standard(name)))?);
+        results.extend(outcome.with_context(|| format!("benchmark `{}` failed", crate::compat::spelling::BENCHMARKS.standard(name)))?);
     }
     let mut changed: Vec<String> = keys.iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
     for (name, keys) in [("idle users", idle_keys), ("slow readers", slow_readers::keys())] {

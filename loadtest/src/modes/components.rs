@@ -7,10 +7,10 @@ use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 
 use super::output::BenchmarkOutput;
 use crate::cluster::Database;
+use crate::compat::spelling::BENCHMARKS;
 use crate::load;
 use crate::process;
 use crate::report::judge;
-use crate::spelling::BENCHMARKS;
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {

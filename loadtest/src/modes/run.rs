@@ -106,7 +106,7 @@ pub fn load(name: &str) -> Result<Scenario> {
         return Ok(scenario);
     }
     if !path.exists() {
-        let names: Vec<_> = BUILT_IN.iter().map(|(name, _)| crate::spelling::SCENARIOS.standard(name)).collect();
+        let names: Vec<_> = BUILT_IN.iter().map(|(name, _)| crate::compat::spelling::SCENARIOS.standard(name)).collect();
         bail!("{name} is neither a file nor a built-in scenario; available: {}", names.join(", "));
     }
     let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?;

@@ -8,14 +8,11 @@ use super::screen::{grouped, ms};
 use super::{Integrity, Latency, RunReport, Verdict};
 
 pub use crate::compat::aliases::report_summary::*;
+pub use crate::compat::report::{sentence, summary, throughput_summary};
 
 const LINE_WIDTH: usize = 80;
 /// The number of violations that the summary lists.
 const VIOLATIONS_MAX: usize = 3;
-
-pub fn summary(report: &RunReport) -> String {
-    summary_with(report, &Diagnosis::default())
-}
 
 pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut text = wrap(&sentence_with(report, diagnosis));
@@ -26,11 +23,7 @@ pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String 
 }
 
 /// Returns the verdict and, for a passing run, the throughput, the latency and whether the node reached its limit.
-pub fn sentence(report: &RunReport) -> String {
-    sentence_with(report, &Diagnosis::default())
-}
-
-fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
+pub(crate) fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let integrity = &report.integrity;
     match (&integrity.unfinished, report.verdict) {
         (Some(reason), _) => format!("RED: verification did not finish: {reason}"),
@@ -43,10 +36,6 @@ fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
 }
 
 /// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
-pub fn throughput_summary(report: &RunReport) -> Option<String> {
-    throughput_with(report, &Diagnosis::default())
-}
-
 pub(crate) fn throughput_with(report: &RunReport, diagnosis: &Diagnosis) -> Option<String> {
     let (post, deliver) = (report.action("post")?, report.action("deliver")?);
     let latency = deliver.from_intended.as_ref()?;

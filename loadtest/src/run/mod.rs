@@ -171,7 +171,7 @@ pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: b
             None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--cluster"),
             None => (FaultRequirement::Nothing, ""),
         };
-        let (name, required) = (crate::spelling::SCENARIO_VALUES.standard(fault.kind.text()), fault.kind.requirement());
+        let (name, required) = (crate::compat::spelling::SCENARIO_VALUES.standard(fault.kind.text()), fault.kind.requirement());
         ensure!(
             required == FaultRequirement::Nothing || available != FaultRequirement::Nothing,
             "the fault `{name}` requires a node started by the harness: use --start"

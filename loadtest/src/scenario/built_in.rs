@@ -1,7 +1,7 @@
 //! Pure. The built-in scenarios, embedded from `loadtest/scenarios`.
 
 use super::Scenario;
-use crate::spelling::SCENARIOS;
+use crate::compat::spelling::SCENARIOS;
 
 macro_rules! built_in {
     ($($name:literal,)*) => {

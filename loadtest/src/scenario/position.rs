@@ -2,7 +2,7 @@
 
 use toml::de::{DeTable, DeValue};
 
-use crate::spelling::SCENARIO_KEYS;
+use crate::compat::spelling::SCENARIO_KEYS;
 
 /// Returns the line of a path such as `rooms.1.members`, or of its longest existing prefix, and the path as the text spells it.
 pub fn locate(text: &str, path: &str) -> (usize, String) {

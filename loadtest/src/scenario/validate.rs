@@ -28,7 +28,7 @@ impl fmt::Display for ScenarioError {
 impl ScenarioError {
     pub(super) fn from_toml(error: &toml::de::Error, text: &str) -> Self {
         let line = error.span().map_or(1, |span| text[..span.start.min(text.len())].matches('\n').count() + 1);
-        Self { line, key: String::new(), what: crate::spelling::in_parse_error(&error.message().trim().replace('\n', " ")) }
+        Self { line, key: String::new(), what: crate::compat::spelling::in_parse_error(&error.message().trim().replace('\n', " ")) }
     }
 }
 

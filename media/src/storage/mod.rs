@@ -84,16 +84,8 @@ impl Storage {
         Ok(Self { objects: Arc::new(objects), directory: Some(directory.canonicalize()?), bucket: None, reserve_bytes, key: None })
     }
 
-    /// Does not contact the service, so that a node starts during an outage.
-    pub fn s3(bucket: &Bucket<'_>) -> io::Result<Self> {
-        Self::s3_with_addressing(bucket, false)
-    }
-
-    /// With `virtual_hosted`, the bucket's name is the first label of the host name, instead of the first segment of the path.
-    pub fn s3_with_addressing(bucket: &Bucket<'_>, virtual_hosted: bool) -> io::Result<Self> {
-        Self::s3_with_roots(bucket, virtual_hosted, &[])
-    }
-
+    /// Does not contact the service, so that a node starts during an outage. With `virtual_hosted`, the bucket's name is the first label of
+    /// the host name, instead of the first segment of the path.
     /// `roots_pem`: certificate authorities to trust besides the system's; may be empty.
     pub fn s3_with_roots(bucket: &Bucket<'_>, virtual_hosted: bool, roots_pem: &[u8]) -> io::Result<Self> {
         let roots = reqwest::Certificate::from_pem_bundle(roots_pem).map_err(io::Error::other)?;

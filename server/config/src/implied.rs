@@ -50,8 +50,8 @@ fn is_private(ip: IpAddr) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use crate::load::{Error, load};
-    use crate::{Backend, Config};
+
+    use crate::{Backend, Config, Error, load};
 
     const CONTACT_POINTS: (&str, &str) = ("HUBBUB_CQL_CONTACT_POINTS", "db:9042");
     const PASSWORD: (&str, &str) = ("HUBBUB_CQL_PASSWORD", "secret");

@@ -9,6 +9,7 @@ mod backup;
 mod calls;
 mod check;
 mod cluster;
+mod compat;
 mod cql;
 mod data;
 mod discovery;
@@ -25,7 +26,6 @@ mod previews;
 mod privacy;
 mod redis;
 mod search;
-mod spelling;
 mod trace;
 #[doc(hidden)]
 pub mod trial;
@@ -43,7 +43,7 @@ use schema::rest::DirectoryScope;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-use crate::additions::{merge, table};
+use crate::additions::merge;
 use crate::limits::Limits;
 
 #[doc(hidden)]
@@ -53,6 +53,8 @@ pub use assistant::Assistant;
 pub use backup::Backup;
 pub use calls::Calls;
 pub use cluster::Cluster;
+pub use compat::spelling::standard_key;
+pub use compat::without_additions::load;
 pub use cql::Cql;
 pub use data::{Backend, Rooms, Store};
 pub use encryption::Encryption;
@@ -60,14 +62,13 @@ pub use files::Files;
 pub use hubbub_telemetry::logs::{Log, LogFormat};
 #[doc(hidden)]
 pub use load::load_with_additions;
-pub use load::{Error, FILE_VARIABLE, load};
+pub use load::{Error, FILE_VARIABLE};
 pub use notify::{Mail, Push};
 pub use outbound::Outbound;
 pub use previews::Previews;
 pub use privacy::Privacy;
 pub use redis::Redis;
 pub use search::Search;
-pub use spelling::standard_key;
 pub use trace::Trace;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
@@ -305,10 +306,6 @@ pub struct Loaded {
 
 impl Loaded {
     /// Renders TOML with the source of each key that was set. Secrets are redacted.
-    pub fn print(&self) -> String {
-        self.print_sections(table(&self.config))
-    }
-
     #[doc(hidden)]
     pub fn print_with(&self, additions: &Additions) -> String {
         self.print_sections(merge(&self.config, additions))
@@ -333,10 +330,6 @@ impl Loaded {
     }
 
     /// Renders JSON. Secrets are redacted.
-    pub fn to_json(&self) -> serde_json::Value {
-        serde_json::to_value(redacted("", table(&self.config).into())).unwrap_or_default()
-    }
-
     #[doc(hidden)]
     pub fn to_json_with(&self, additions: &Additions) -> serde_json::Value {
         serde_json::to_value(redacted("", merge(&self.config, additions).into())).unwrap_or_default()

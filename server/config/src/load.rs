@@ -12,9 +12,9 @@ use toml::de::DeTable;
 use toml::{Table, Value};
 
 use super::additions::{Additions, merge, split};
+use super::compat::spelling::{released_key, standard_key};
 use super::implied::{self, Implied};
 use super::nearest::nearest;
-use super::spelling::{released_key, standard_key};
 use super::{Config, Loaded};
 
 /// Names the configuration file, and is not itself a key.
@@ -44,10 +44,6 @@ fn one_line(problem: &str) -> String {
 }
 
 /// An explicit `file` must exist. Without one, `hubbub.toml` in the working directory is read if it is present.
-pub fn load(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<Loaded, Error> {
-    load_with_additions(file, environment).map(|(loaded, _)| loaded)
-}
-
 #[doc(hidden)]
 pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item = (String, String)>) -> Result<(Loaded, Additions), Error> {
     let mut loader = Loader { values: default_values(), sources: BTreeMap::new(), warnings: Vec::new() };
@@ -251,6 +247,7 @@ fn parse_like(like: &Value, text: &str) -> Result<Value, String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::load;
 
     fn read(text: &str, environment: &[(&str, &str)]) -> Result<Loaded, Error> {
         let dir = tempfile::tempdir().unwrap();

@@ -13,11 +13,8 @@ use super::diagnosis::Diagnosis;
 use super::screen::grouped;
 use super::{RunReport, Verdict, judge, summary};
 
+pub use crate::compat::report::page;
 pub use comparison::page as comparison;
-
-pub fn page(report: &RunReport) -> String {
-    page_with(report, &Diagnosis::default())
-}
 
 pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut out = Markup::default();

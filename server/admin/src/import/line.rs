@@ -2,9 +2,9 @@
 
 use features::transfer::read::time;
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
 
 pub use crate::compat::aliases::admin_import_line::*;
+pub use crate::compat::batch_import::import_name;
 pub use hubbub_telemetry::date_time;
 
 /// One imported message.
@@ -77,15 +77,6 @@ fn without_line_number(why: &str) -> String {
         },
         None => why.to_owned(),
     }
-}
-
-/// Derives an import's name from its room and the first 64 KiB of the decompressed file.
-pub fn import_name(workspace: &str, room: &str, prefix: &[u8]) -> String {
-    let mut hash = Sha256::new();
-    for part in [workspace.as_bytes(), b"\0", room.as_bytes(), b"\0", &prefix[..prefix.len().min(64 * 1024)]] {
-        hash.update(part);
-    }
-    hash.finalize().iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

@@ -12,6 +12,6 @@ pub fn standard_key<'a>(section: &str, key: &'a str) -> &'a str {
     SPELLINGS.iter().find(|entry| (entry.0, entry.1) == (section, key)).map_or(key, |entry| entry.2)
 }
 
-pub(super) fn released_key<'a>(section: &str, key: &'a str) -> &'a str {
+pub(crate) fn released_key<'a>(section: &str, key: &'a str) -> &'a str {
     SPELLINGS.iter().find(|entry| (entry.0, entry.2) == (section, key)).map_or(key, |entry| entry.1)
 }

@@ -1,0 +1,17 @@
+//! The released constructors of S3 storage, which take no root certificates.
+
+use std::io;
+
+use crate::storage::{Bucket, Storage};
+
+impl Storage {
+    /// Does not contact the service, so that a node starts during an outage.
+    pub fn s3(bucket: &Bucket<'_>) -> io::Result<Self> {
+        Self::s3_with_addressing(bucket, false)
+    }
+
+    /// With `virtual_hosted`, the bucket's name is the first label of the host name, instead of the first segment of the path.
+    pub fn s3_with_addressing(bucket: &Bucket<'_>, virtual_hosted: bool) -> io::Result<Self> {
+        Self::s3_with_roots(bucket, virtual_hosted, &[])
+    }
+}

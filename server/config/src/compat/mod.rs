@@ -1,0 +1,4 @@
+//! What this crate keeps only for earlier releases and the programs written against them.
+
+pub mod spelling;
+pub mod without_additions;

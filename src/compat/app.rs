@@ -1,0 +1,25 @@
+//! The released entry points that take only a `Config`. They use the defaults of `Additions`.
+
+use crate::admin::AdminHandler;
+use crate::app::{Running, data, offline_handler_with, serve_with, start_with, upgraded_handler_with};
+use crate::config::{Additions, Config};
+
+/// Starts a node and returns once it is serving.
+pub async fn start(config: &Config) -> anyhow::Result<Running> {
+    start_with(config, &Additions::default()).await
+}
+
+/// Runs a node until SIGTERM or Ctrl-C, then drains it. A second signal ends it immediately.
+pub async fn serve(config: &Config) -> anyhow::Result<()> {
+    serve_with(config, &Additions::default()).await
+}
+
+/// Opens a handler for admin commands on offline data: a full node without listeners.
+pub async fn offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
+    offline_handler_with(config, data::open(config).await?).await
+}
+
+/// Like `offline_handler`, with imports and exports. It raises the feature level, as starting a node on this embedded store would.
+pub async fn upgraded_offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
+    upgraded_handler_with(config, data::open(config).await?).await
+}
