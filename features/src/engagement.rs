@@ -85,7 +85,7 @@ impl Engagement {
     pub async fn save(&self) {
         self.host.drain_commits();
         let changed = self.unsaved();
-        if changed.is_empty() || !self.host.is_upgraded() {
+        if changed.is_empty() {
             return;
         }
         let writes: Vec<Write> = changed.iter().map(|row| Write::put(row, row.messages)).collect();

@@ -6,6 +6,7 @@ pub mod audit;
 pub mod bots;
 pub mod calls;
 pub mod commands;
+mod compat;
 pub mod documents;
 pub mod e2ee;
 pub mod engagement;

@@ -2,7 +2,6 @@
 
 use std::collections::HashSet;
 
-use schema::level::FeatureLevel;
 use schema::limits::NAME_CHARS_MAX;
 use schema::record::{Record, SectionsRow, StoredSections};
 use schema::rest::{SetSidebarSections, SidebarSection, SidebarSections};
@@ -33,7 +32,7 @@ impl Sections {
     }
 
     pub async fn get(&self, user: UserId) -> Result<SidebarSections, Error> {
-        let row = rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user)).await?.record;
+        let row = rows::load(&self.host, empty(user)).await?.record;
         Ok(SidebarSections { version: row.version, sections: row.sections })
     }
 
@@ -84,6 +83,6 @@ impl PersonalData for Sections {
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        Box::pin(rows::erase_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user).key()))
+        Box::pin(async move { Ok(self.host.records().delete(empty(user).key()).await?) })
     }
 }

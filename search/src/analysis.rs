@@ -1,7 +1,7 @@
 //! Turns a message into index terms: its tokens, followed by derived terms.
 //!
 //! A derived term starts with a character that no token starts with: `~` for a word form, `!` for symbols and `=` for a property.
-//! Older documents and older nodes can therefore share the index.
+//! Documents of earlier releases can therefore share the index.
 
 use std::borrow::Cow;
 use std::cell::Cell;
@@ -14,7 +14,7 @@ use crate::tokenizer::tokenize;
 
 /// Marks the documents that have the current derived terms. Change it with them, and history is indexed again in place.
 pub const REVISION: &str = "=r3";
-/// Marks the documents that have any derived terms. Nodes of 0.3.0 look for it too.
+/// Marks the documents that have any derived terms.
 pub const DERIVED: &str = "=r2";
 pub const THREAD_REPLY: &str = "=thread";
 pub const FORM: &str = "~";

@@ -1,13 +1,8 @@
 //! Renames and user search, seen from several nodes over one store.
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, Ordering};
-use std::time::Duration;
-
 use futures_util::future::join_all;
 use hubbub::auth::{Auth, Error, UserOrder, UserQuery};
 use schema::UserId;
-use schema::level::FeatureLevel;
 use schema::record::{User, Username};
 use schema::rest::{ProfileChanges, UpdateProfile};
 use store::{Expect, Put, RecordsExt};
@@ -104,25 +99,6 @@ async fn users_stored_before_the_directory_are_found() {
     assert_eq!(search(&node.auth, "nunez").await.len(), 1_100, "before the index is built");
     node.auth.build_user_index().await.unwrap();
     assert_eq!(search(&node.auth, "nunez").await.len(), 1_100);
-}
-
-#[tokio::test]
-async fn a_node_that_learns_of_the_upgrade_late_indexes_its_users() {
-    let node = TestAuth::new().await;
-    let (late, level) = (node.restarted().await, Arc::new(AtomicU16::new(0)));
-    let seen = level.clone();
-    late.set_feature_level_source(move || FeatureLevel(seen.load(Ordering::SeqCst)));
-    node.auth.build_user_index().await.unwrap();
-    late.ensure_imported_user("grace").await.unwrap();
-    assert_eq!(search(&late, "gr").await, ["grace"]);
-    level.store(FeatureLevel::CURRENT.0, Ordering::SeqCst);
-    late.maintain().await.unwrap();
-    let found = async {
-        while search(&node.auth, "race").await.is_empty() {
-            tokio::task::yield_now().await;
-        }
-    };
-    tokio::time::timeout(Duration::from_secs(120), found).await.expect("the user is indexed");
 }
 
 #[tokio::test]

@@ -5,10 +5,9 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use hubbub::auth::{Auth, Config, UserOrder, UserQuery};
-use schema::level::FeatureLevel;
 use schema::record::{DirectoryEntry, Record, Table, User, UserIndexState, Username};
 use schema::{ErrorCode, UserId};
-use store::{Expect, Records, RecordsExt, SimStore};
+use store::{Expect, Records, RecordsExt, SimStore, Write};
 use uuid::Uuid;
 
 use super::observed::Observed;
@@ -31,11 +30,12 @@ async fn search(auth: &Auth, text: &str, among: Option<HashSet<UserId>>) -> Vec<
 }
 
 /// Stores a user as a release without the index did.
-async fn add_unindexed(store: &Observed, name: &str, display: &str) {
+async fn add_unindexed(store: &Observed, name: &str, display: &str) -> UserId {
     let user =
         User { id: UserId(Uuid::now_v7()), name: name.into(), display: display.into(), admin: false, created_at: 1, last_seen: None };
     store.store(&Username { name: name.into(), user: user.id }, Expect::Absent).await.unwrap();
     store.store(&user, Expect::Absent).await.unwrap();
+    user.id
 }
 
 #[tokio::test]
@@ -124,17 +124,11 @@ async fn an_interrupted_backfill_resumes_at_its_stored_cursor() {
 }
 
 #[tokio::test]
-async fn a_cluster_with_older_nodes_keeps_their_directory_until_it_is_upgraded() {
+async fn the_index_replaces_the_directory_of_feature_level_1() {
     let store = Observed::new(&SimStore::default());
-    let mixed = Auth::open(store.clone(), Config::default()).await.unwrap();
-    mixed.set_feature_level_source(|| FeatureLevel::WORKSPACES);
-    let user = add(&mixed, "ada", "Byron").await;
-    mixed.change_display(user, "Lovelace").await.unwrap();
+    let user = add_unindexed(&store, "ada", "Lovelace").await;
     let entry = DirectoryEntry { user, name: "ada".into(), display: "Lovelace".into() };
-    assert_eq!(store.fetch::<DirectoryEntry>(entry.key()).await.unwrap().unwrap().0, entry);
-    assert_eq!(search(&mixed, "velac", None).await, ["ada"]);
-    assert!(store.plain_writes.lock().iter().all(|write| write.key.table == Table::UserSearch));
-    assert!(store.puts.lock().iter().all(|key| key.table != Table::UserIndex));
+    store.put_many(vec![Write::put(&entry, 1)]).await.unwrap();
 
     let upgraded = Auth::open(store.clone(), Config::default()).await.unwrap();
     upgraded.build_user_index().await.unwrap();

@@ -2,7 +2,6 @@
 
 use hubbub::auth::Error;
 use schema::RoomId;
-use schema::level::FeatureLevel;
 use schema::rest::UpdateUser;
 
 use crate::support::auth::{PASSWORD, TestAuth};
@@ -10,18 +9,13 @@ use crate::support::auth::{PASSWORD, TestAuth};
 const DAY_MS: u64 = 24 * 3600 * 1000;
 
 #[tokio::test]
-async fn a_password_works_in_either_normal_form_whichever_was_hashed() {
+async fn a_password_works_in_either_normal_form_whichever_was_set() {
     let node = TestAuth::new().await;
     node.sign_up("ada").await.unwrap();
-    // At the base level a password is hashed exactly as typed.
-    let old = node.restarted().await;
-    old.set_feature_level_source(|| FeatureLevel::BASE);
     let (nfc, nfd, mixed) = ("ma\u{f1}ana caf\u{e9}", "man\u{303}ana cafe\u{301}", "ma\u{f1}ana cafe\u{301}");
     let (long_nfc, long_nfd) = ("\u{e9}".repeat(128), "e\u{301}".repeat(128));
-    for (setter, set, typed) in
-        [(&old, nfc, nfd), (&old, nfd, nfc), (&old, mixed, mixed), (&node.auth, mixed, nfd), (&node.auth, &long_nfc, &long_nfd)]
-    {
-        setter.set_password("ada", set).await.unwrap();
+    for (set, typed) in [(nfc, nfd), (nfd, nfc), (mixed, mixed), (mixed, nfd), (&long_nfc, &long_nfd)] {
+        node.auth.set_password("ada", set).await.unwrap();
         assert!(node.log_in("ada", typed).await.is_ok(), "{set:?} {typed:?}");
         assert_eq!(node.log_in("ada", "manana cafe").await.err(), Some(Error::WrongPassword));
     }

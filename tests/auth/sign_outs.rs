@@ -7,9 +7,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use futures_util::future::join_all;
 use hubbub::auth::{Auth, Config, ExternalUser, SignedIn};
 use schema::ErrorCode;
-use schema::level::FeatureLevel;
-use schema::record::{Key, Table};
-use store::{Records, SimStore};
+use schema::record::{Key, Record, Revocation, Table};
+use store::{Expect, Records, SimStore};
 
 use super::observed::Observed;
 use crate::support::auth::{now_ms, origin};
@@ -71,15 +70,15 @@ async fn a_node_reads_no_shard_while_nobody_signs_out() {
 }
 
 #[tokio::test]
-async fn sign_outs_of_every_feature_level_are_loaded() {
+async fn sign_outs_of_earlier_feature_levels_are_loaded() {
     let (store, clock) = (Observed::new(&SimStore::default()), Arc::new(AtomicU64::new(now_ms())));
-    for level in [FeatureLevel::BASE, FeatureLevel::WORKSPACES, FeatureLevel::CURRENT] {
+    let until = clock.load(Ordering::SeqCst) + BUCKET_MS;
+    let level_1 = Key::new(Table::Revocations, &[b"until", &(until / BUCKET_MS % 8_192).to_be_bytes()], &[]);
+    for partition in [Revocation::partition(), level_1] {
         let node = open(&store, &clock).await;
-        node.set_feature_level_source(move || level);
-        store.puts.lock().clear();
-        let session = sign_out(&node).await;
-        let has_marker = keys_of(Table::Revocations, &store.puts.lock()).len() > 1;
-        assert_eq!(has_marker, level == FeatureLevel::CURRENT, "older nodes cannot read a marker");
+        let session = node.start_login(node.ensure_imported_user("ada").await.unwrap(), origin()).await.unwrap();
+        let revocation = Revocation { login: session.identity.login, user: session.identity.user, until };
+        store.put(Key { sort: revocation.key().sort, ..partition }, revocation.encode_row(), Expect::Any).await.unwrap();
         assert_eq!(open(&store, &clock).await.check(&session.access), Err(ErrorCode::LoginRevoked));
     }
 }

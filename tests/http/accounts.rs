@@ -1,6 +1,5 @@
 //! First-run state, profiles, the directory scope and account administration.
 
-use schema::level::FeatureLevel;
 use schema::rest::DirectoryScope;
 use serde_json::{Value, json};
 
@@ -41,16 +40,6 @@ async fn a_profile_update_changes_only_its_fields_and_nothing_on_error() {
     let public = server.get(&bob, &format!("/v1/users?ids={}", ada.id)).await["users"][0].take();
     assert_eq!(json!([public["status_text"], public["hide_last_seen"]]), json!(["At lunch 🥪", null]));
     assert_eq!(server.ok(&ada, "PATCH", "/v1/me", json!({ "status_text": "" })).await.get("status_text"), None);
-}
-
-#[tokio::test]
-async fn new_account_features_wait_for_the_cluster_upgrade() {
-    let server = TestApi::new().await;
-    server.auth.set_feature_level_source(|| FeatureLevel::BASE);
-    let ada = server.sign_up("ada").await;
-    assert_eq!(server.request_as(&ada, "PATCH", "/v1/me", Some(&json!({ "name": "other" }))).await.code(), "unavailable");
-    assert_eq!(server.ok(&ada, "PATCH", "/v1/me", json!({ "display": "Ada" })).await["display"], "Ada");
-    assert_eq!(names(&server.get(&ada, "/v1/admin/users").await), ["ada"]);
 }
 
 #[tokio::test]

@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use schema::level::FeatureLevel;
 use schema::record::{AuditDay, AuditRow, Record};
 use store::{Range, RecordsExt, Write};
 
@@ -20,7 +19,6 @@ const DELETED: u64 = 2;
 impl Audit {
     /// Runs until the future is dropped. Only the node that owns the server scope's slot deletes.
     pub async fn expire(self, days: u32) {
-        self.host.until_level(FeatureLevel::WORKSPACES).await;
         loop {
             let Some(now) = self.host.try_checked_ms().filter(|_| self.host.owns(SERVER)) else {
                 crate::platform::host::tick::sleep(OWNER_POLL).await;

@@ -11,7 +11,6 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use schema::RoomId;
-use schema::level::FeatureLevel;
 use schema::record::{AuditDay, AuditRow, Record};
 use schema::rest::{AuditActor, AuditEntry};
 use schema::timing::Backoff;
@@ -50,9 +49,7 @@ impl Audit {
     /// Like `record`, with the HTTP status.
     pub async fn record_call(&self, actor: AuditActor, action: &str, targets: &[(&str, String)], status: Option<u16>) {
         let entry = AuditEntry { status, ..entry(now_ms(), Uuid::now_v7(), actor, action, targets) };
-        if self.host.is_upgraded() {
-            let _ = tokio::time::timeout(CALLER_WAIT, crate::task::spawn(self.clone().write_with_retries(entry))).await;
-        }
+        let _ = tokio::time::timeout(CALLER_WAIT, crate::task::spawn(self.clone().write_with_retries(entry))).await;
     }
 
     async fn write_with_retries(self, entry: AuditEntry) {
@@ -75,11 +72,10 @@ impl Audit {
     async fn write(&self, room: Option<RoomId>, entries: &[AuditEntry]) -> Result<(), store::Error> {
         let workspace = self.workspace_of(room).await?;
         let (mut writes, mut days) = (Vec::new(), BTreeSet::new());
-        let is_sharded = self.host.has_level(FeatureLevel::SCALABLE_FEATURES);
         for scope in workspace.into_iter().chain([SERVER]) {
             for entry in entries {
                 let bucket = AuditDay { scope, day: (entry.at / DAY_MS) as u32 };
-                let shard = if is_sharded { Shard::of(scope, entry.id.as_bytes()) } else { Shard::base(scope) };
+                let shard = Shard::of(scope, entry.id.as_bytes());
                 if days.insert((shard, bucket.day)) {
                     writes.push(put(shard, &bucket));
                 }

@@ -55,7 +55,7 @@ impl Audit {
         let mut readers = try_join_all(reads).await?;
         let (mut entries, mut cursor, mut reads) = (Vec::new(), query.cursor.clone(), 0);
         while let Some((reader, entry)) = take_newest(&mut readers) {
-            // A write that was repeated while the feature level rose is in two shards.
+            // A write that an earlier release repeated during its upgrade is in two shards.
             if entry.id != cursor {
                 if entries.len() == query.limit || reads >= READS_MAX {
                     return Ok(AuditEntries { entries, cursor: Some(cursor) });

@@ -18,7 +18,6 @@ impl Bots {
     /// `request` is the same for each retry. Errors: `NotFound` unless the message has the button now.
     pub async fn click(&self, user: UserId, room: RoomId, seq: u64, button: String, request: Cmid) -> Result<ButtonClick, Error> {
         let host = &self.registry.host;
-        self.registry.require_level("buttons")?;
         host.permit(user, room, Action::ClickButton).await?;
         host.read_barrier(room).await?;
         let (messages, marks) = host.room_for(user, room).await?.messages_at(&[seq]).await?;

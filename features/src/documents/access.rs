@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use schema::authz::Action;
-use schema::level::FeatureLevel;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::time::Instant;
 
@@ -26,7 +25,6 @@ impl Access {
     }
 
     pub async fn check(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
-        self.host.require_level(FeatureLevel::WORKSPACES, "documents are available")?;
         self.host.permit(user, room, action).await?;
         // Turning encryption on must not stop anyone from deleting an earlier document.
         if !matches!(action, Action::DeleteDocument { .. }) && self.host.is_encrypted(room).await? {

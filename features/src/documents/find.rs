@@ -65,7 +65,7 @@ impl Finder {
     ) -> Result<DocumentHits, Error> {
         let query: Expression = query.into();
         let mut found = DocumentHits { hits: Vec::new(), cursor: None };
-        if !self.host.is_upgraded() || !query.has.is_empty() || (query.words.is_empty() && !query.has_filters()) {
+        if !query.has.is_empty() || (query.words.is_empty() && !query.has_filters()) {
             return Ok(found);
         }
         let _permit = self.permits.acquire(crate::tenants::share_of(&self.host, user).await).await;

@@ -32,9 +32,7 @@ impl KeyServer {
 
     /// Removes the devices of ended logins. A sign-out must succeed regardless, so a failure is left to the job or the next query.
     pub async fn signed_out(&self, user: UserId) {
-        if self.host.is_upgraded()
-            && let Err(error) = self.live_account(user).await
-        {
+        if let Err(error) = self.live_account(user).await {
             tracing::warn!(%user, %error, "removal of a signed-out encryption device is delayed");
         }
     }

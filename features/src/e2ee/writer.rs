@@ -8,7 +8,6 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use quick_cache::sync::Cache;
-use schema::level::FeatureLevel;
 use schema::record::KeyLogId;
 use schema::{DeviceId, ErrorCode, RoomId, UserId};
 use serde::{Deserialize, Serialize};
@@ -56,9 +55,7 @@ impl InboxWriter {
     pub async fn change(&self, user: UserId, device: DeviceId, change: Change) -> Result<bool, Error> {
         let request = (device, change);
         // The user's ID only selects a slot; no such room exists.
-        if self.host.has_level(FeatureLevel::SCALABLE_FEATURES)
-            && let Ok(is_stored) = self.host.rpc::<Self>(user, RoomId(user.0), &request).await
-        {
+        if let Ok(is_stored) = self.host.rpc::<Self>(user, RoomId(user.0), &request).await {
             return Ok(is_stored);
         }
         // Both changes are idempotent, so this is safe after an unknown outcome.

@@ -33,7 +33,7 @@ enum Next {
     GiveUp,
 }
 
-/// A job's payload is the file's id, and for a photo its header as JSON. Nodes of 0.3.0 run video jobs, and can read only the id.
+/// A job's payload is the file's id, and for a photo its header as JSON.
 pub(super) fn encode(id: FileId, photo: Option<&Photo>) -> Bytes {
     let json = photo.and_then(|photo| serde_json::to_vec(photo).ok()).unwrap_or_default();
     [&id.as_bytes()[..], &json[..]].concat().into()

@@ -8,7 +8,6 @@ use anyhow::{Context, ensure};
 use media::storage::{PartName, Storage};
 use schema::ErrorCode;
 use schema::future::boxed;
-use schema::level::FeatureLevel;
 use schema::record::{FileRecord, FileState, KnownStorage};
 use store::{Expect, Records, RecordsExt};
 use uuid::Uuid;
@@ -49,7 +48,6 @@ impl Files {
     }
 
     pub(super) async fn watch_storage(self, storage: Storage) {
-        self.0.host.until_level(FeatureLevel::WORKSPACES).await;
         loop {
             let probe = async {
                 if let Some(free) = storage.probe().await.context("cannot use the file storage")? {

@@ -4,7 +4,6 @@
 
 use std::collections::HashSet;
 
-use schema::level::FeatureLevel;
 use schema::record::{Record, StoredSections};
 use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
@@ -35,15 +34,14 @@ impl HiddenRooms {
     }
 
     pub(super) async fn list(&self, user: UserId) -> Result<Vec<Entry>, store::Error> {
-        Ok(rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user)).await?.extra.hidden)
+        Ok(rows::load(&self.host, empty(user)).await?.extra.hidden)
     }
 
     /// Does nothing if the room has a message after the ordinal `seen`.
     ///
-    /// Errors: `not_found`, `bad_request`, `quota_exceeded`, and `unavailable` during a rolling upgrade.
+    /// Errors: `not_found`, `bad_request`, `quota_exceeded`.
     pub async fn hide(&self, user: UserId, room: RoomId, seen: Option<u64>) -> Result<(), Error> {
         let view = self.host.room_for(user, room).await?.view().await?;
-        self.host.require_no_older_nodes("rooms can be hidden")?;
         require(view.kind != RoomKind::Workspace, "a workspace is not in the inbox, so it cannot be hidden")?;
         let ordinal = seen.unwrap_or(view.ordinal);
         require(ordinal <= view.ordinal, "`ordinal` must not exceed the room's")?;
@@ -108,7 +106,7 @@ impl PersonalData for HiddenRooms {
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        Box::pin(rows::erase_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user).key()))
+        Box::pin(async move { Ok(self.host.records().delete(empty(user).key()).await?) })
     }
 }
 

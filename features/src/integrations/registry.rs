@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use schema::level::FeatureLevel;
 use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, StoredWebhook, WebhookRecord};
 use schema::{IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
@@ -52,11 +51,6 @@ impl Registry {
         self.snapshot.borrow().bots.contains(&user)
     }
 
-    /// Refuses what nodes of release 0.2.0 do not know. `what` is a plural.
-    pub(crate) fn require_level(&self, what: &str) -> Result<(), Error> {
-        self.host.require_level(FeatureLevel::APPLICATIONS, &format!("{what} are available"))
-    }
-
     pub(crate) fn current(&self) -> Arc<Snapshot> {
         self.snapshot.borrow().clone()
     }
@@ -96,7 +90,6 @@ impl Registry {
     /// Follows the changes that other nodes and the CLI make.
     pub async fn run(self) {
         let mut changes = self.host.subscribe(TOPIC);
-        self.host.until_level(FeatureLevel::WORKSPACES).await;
         loop {
             while let Err(error) = self.reload().await {
                 tracing::warn!(%error, "cannot load API keys and webhooks; retrying");

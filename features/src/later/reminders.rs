@@ -3,7 +3,6 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use schema::level::FeatureLevel;
 use schema::record::{Record, RemindersRow, StoredReminder};
 use schema::rest::{CurrentMessage, Reminder, ReminderList};
 use schema::{ErrorCode, RoomId, UserId};
@@ -41,7 +40,6 @@ impl Reminders {
 
     /// Fires due reminders until the future is dropped.
     pub async fn work(self) {
-        self.host.until_level(FeatureLevel::SCALABLE_FEATURES).await;
         jobs::run(self.queue.clone(), self).await;
     }
 
@@ -86,7 +84,7 @@ impl Reminders {
     }
 
     async fn load(&self, user: UserId) -> Result<Vec<StoredReminder>, Error> {
-        Ok(rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user)).await?.reminders)
+        Ok(rows::load(&self.host, empty(user)).await?.reminders)
     }
 
     async fn visible(&self, user: UserId, reminders: &[StoredReminder]) -> Result<HashMap<(RoomId, u64), CurrentMessage>, Error> {
@@ -139,6 +137,6 @@ impl PersonalData for Reminders {
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        Box::pin(rows::erase_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user).key()))
+        Box::pin(async move { Ok(self.host.records().delete(empty(user).key()).await?) })
     }
 }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use quick_cache::sync::Cache;
 use schema::authz::Action;
 use schema::id::ScheduledId;
-use schema::level::FeatureLevel;
 use schema::record::{Grant, Issuer, Record, ScheduledRow, StoredScheduled};
 use schema::refusal::Reason;
 use schema::rest::{ScheduleMessage, ScheduledMessage, ScheduledMessages, ScheduledState};
@@ -49,12 +48,11 @@ impl Scheduled {
 
     /// Sends due messages until the future is dropped.
     pub async fn work(self) {
-        self.host.until_level(FeatureLevel::SCALABLE_FEATURES).await;
         jobs::run(self.queue.clone(), self).await;
     }
 
     pub async fn list(&self, user: UserId) -> Result<ScheduledMessages, Error> {
-        let row = rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user).record).await?;
+        let row = rows::load(&self.host, empty(user).record).await?;
         Ok(ScheduledMessages { messages: row.messages })
     }
 
@@ -207,6 +205,6 @@ impl PersonalData for Scheduled {
     }
 
     fn erase(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<()>> {
-        Box::pin(rows::erase_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, empty(user).key()))
+        Box::pin(async move { Ok(self.host.records().delete(empty(user).key()).await?) })
     }
 }

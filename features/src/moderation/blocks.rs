@@ -104,7 +104,7 @@ impl Blocks {
 
     /// Whether `user` has blocked `other`.
     pub async fn has_blocked(&self, user: UserId, other: UserId) -> Result<bool, Error> {
-        Ok(self.host.is_upgraded() && self.lists.get(user.0).await?.blocks(other))
+        Ok(self.lists.get(user.0).await?.blocks(other))
     }
 
     /// Whether `author` must not notify or ring `user` from the room: the user has blocked the author, or not accepted the room.

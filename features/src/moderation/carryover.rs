@@ -6,7 +6,6 @@
 use std::collections::BTreeSet;
 
 use aws_lc_rs::hmac;
-use schema::level::FeatureLevel;
 use schema::record::{CarryoverKey, FormerAccount, ModerationItem, ModerationRow, Record, SanctionedIn};
 use schema::rest::{LinkedIdentity, Sanction, SanctionKind};
 use schema::{RoomId, RoomKind, UserId};
@@ -25,9 +24,6 @@ const ROOMS_MAX: usize = 10_000;
 impl Moderation {
     /// Must run before an erasure removes the identities, and can be repeated. `rooms` are those that the user has ever been in.
     pub async fn hold_sanctions(&self, user: UserId, identities: &[LinkedIdentity], rooms: &[RoomId]) -> Result<(), Error> {
-        if !self.host.has_level(FeatureLevel::APPLICATIONS) {
-            return Ok(());
-        }
         let index = SanctionedIn { user, scope: SERVER }.key();
         let sanctioned = if identities.is_empty() { Vec::new() } else { self.sanctioned_scopes(user, rooms).await? };
         if !sanctioned.is_empty() {
@@ -49,9 +45,6 @@ impl Moderation {
     ///
     /// Returns whether the account is now banned from the server, in which case the caller must disable it.
     pub async fn inherit_sanctions(&self, user: UserId, identity: &LinkedIdentity) -> Result<bool, Error> {
-        if !self.host.has_level(FeatureLevel::APPLICATIONS) {
-            return Ok(false);
-        }
         let Some(key) = rows::get::<CarryoverKey>(&self.host, CarryoverKey::key_of()).await? else { return Ok(false) };
         let row = FormerAccount::key_of(&hash(&key, identity));
         if let Some(former) = rows::get::<FormerAccount>(&self.host, row.clone()).await? {

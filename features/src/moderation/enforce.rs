@@ -37,7 +37,6 @@ enum Edited {
 }
 
 pub struct Enforcer {
-    pub(super) host: Host,
     pub(super) settings: Settings,
     pub(super) blocks: Blocks,
     pub(super) room_types: RoomTypes,
@@ -60,7 +59,7 @@ impl Policy for Enforcer {
 
     fn rule(&self, candidate: &Candidate<'_>) -> Ruling {
         let is_imported = matches!(&candidate.event.body, EventBody::Message(message) if message.origin.is_some());
-        if is_imported || candidate.event.user == UserId::SYSTEM || !self.host.is_upgraded() {
+        if is_imported || candidate.event.user == UserId::SYSTEM {
             return Ruling::Allow;
         }
         // An event's own time can run ahead of the clock in a busy room.
@@ -72,8 +71,7 @@ impl Enforcer {
     pub fn new(host: Host, settings: Settings, blocks: Blocks, audit: Audit, flags: Flags, tenants: Tenants) -> Self {
         let (admission, last_posts) = (Arc::new(Admission::new(blocks.clone(), tenants.clone())), Cache::new(SENDERS_TRACKED));
         Self {
-            room_types: RoomTypes::new(host.clone(), settings.clone()),
-            host,
+            room_types: RoomTypes::new(host, settings.clone()),
             settings,
             blocks,
             admission,
@@ -241,9 +239,8 @@ impl Enforcer {
         for (rules, history, sample) in histories {
             rules.floods.remember(sample, &mut history.lock());
         }
+        let Some(event) = flag_at else { return Ok(()) };
         for group in matched.chunk_by(|a, b| a.0 == b.0) {
-            // Nodes of 0.3.0 can show and resolve only the reports of messages.
-            let Some(event) = flag_at.filter(|_| post.seq > 0 || !self.host.has_older_nodes()) else { break };
             let rules = group.iter().filter_map(|(_, rule)| rule.id).collect();
             let text = (post.seq == 0).then(|| post.text.to_owned());
             let reported = Reported { scope: group[0].0, room: post.room, seq: post.seq, author: post.user, context_to: 0, text };

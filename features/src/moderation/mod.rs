@@ -4,7 +4,7 @@
 //! and `enforce` applies content rules and consent inside the room. Callers check permissions.
 //!
 //! A workspace's scope covers its channels, and its tenant's groups and direct rooms. A sanction or posting limit for a single room is
-//! stored in the channel's workspace, or in the server scope if the room is a group, where nodes of 0.3.0 look for it.
+//! stored in the channel's workspace, or in the server scope if the room is a group.
 
 mod admission;
 mod affiliations;

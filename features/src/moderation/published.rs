@@ -44,7 +44,7 @@ impl Moderation {
             let mut posts = texts.iter().map(|text| Post::other(SERVER, user, Cmid::default(), text));
             posts.try_for_each(|post| enforcer.check_rules(&post, &scopes, !is_accountable, Some(0)))
         };
-        if self.host.is_upgraded() { settle(check).await? } else { Ok(()) }
+        settle(check).await?
     }
 
     /// Whether no content rule would refuse the text. It has no side effects.

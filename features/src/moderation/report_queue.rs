@@ -5,7 +5,6 @@ use std::time::{SystemTime, UNIX_EPOCH};
 
 use futures_util::future::try_join_all;
 use schema::id::ReportId;
-use schema::level::FeatureLevel;
 use schema::record::ReportQueue;
 use schema::rest::MessageReport;
 use schema::{ErrorCode, RoomId};
@@ -32,7 +31,7 @@ pub(super) async fn load(host: &Host, scope: RoomId) -> Result<ReportQueue, Erro
     }
     for list in [&mut queue.open, &mut queue.resolved] {
         list.sort_unstable_by_key(|(position, _)| *position);
-        // While the feature level rises, two nodes can file one report in the base and in its shard.
+        // During the upgrade to feature level 2, one report could be filed both in the base and in its shard.
         let mut seen = HashSet::new();
         list.retain(|(_, id)| seen.insert(*id));
     }
@@ -42,7 +41,7 @@ pub(super) async fn load(host: &Host, scope: RoomId) -> Result<ReportQueue, Erro
 
 /// Rules can fill only half of a queue, so that users can still report.
 pub(super) async fn check_capacity(host: &Host, scope: RoomId, id: ReportId, by_user: bool) -> Result<(), Error> {
-    let (shard, _) = shards_of(host, scope, id);
+    let shard = Shard::of(scope, id.as_bytes());
     let capacity = if shard.is_base() { OPEN_MAX } else { SHARD_OPEN_MAX };
     if load_shard(host, shard).await?.open.len() >= if by_user { capacity } else { capacity / 2 } {
         return Err(Error::new(ErrorCode::Busy, "the report queue is full; retry after moderators have resolved reports"));
@@ -52,20 +51,15 @@ pub(super) async fn check_capacity(host: &Host, scope: RoomId, id: ReportId, by_
 
 /// Moves the report to the list that matches its state, in the shard that already has it. Returns whether it moved.
 pub(super) async fn requeue(host: &Host, scope: RoomId, id: ReportId) -> Result<bool, Error> {
-    let (current, other) = shards_of(host, scope, id);
-    if current == other || !contains(host, other, id).await? {
+    let current = Shard::of(scope, id.as_bytes());
+    let base = Shard::base(scope);
+    if current == base || !contains(host, base, id).await? {
         return requeue_in(host, current, id).await;
     }
     if contains(host, current, id).await? {
         requeue_in(host, current, id).await?;
     }
-    requeue_in(host, other, id).await
-}
-
-/// The shard that takes the report at this node's feature level, and the one that takes it at the other level.
-fn shards_of(host: &Host, scope: RoomId, id: ReportId) -> (Shard, Shard) {
-    let (sharded, base) = (Shard::of(scope, id.as_bytes()), Shard::base(scope));
-    if host.has_level(FeatureLevel::SCALABLE_FEATURES) { (sharded, base) } else { (base, sharded) }
+    requeue_in(host, base, id).await
 }
 
 async fn load_shard(host: &Host, shard: Shard) -> Result<ReportQueue, Error> {

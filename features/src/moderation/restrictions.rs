@@ -22,7 +22,7 @@ const LOADS_AT_ONCE: usize = 32;
 impl RestrictionSource for Enforcer {
     fn restrictions(&self, subject: &Subject<'_>) -> Result<Restrictions, Load> {
         let is_system = subject.user == UserId::SYSTEM;
-        if is_system && subject.added.is_empty() || !self.host.is_upgraded() {
+        if is_system && subject.added.is_empty() {
             return Ok(Restrictions::default());
         }
         let now = now_ms();
@@ -32,7 +32,7 @@ impl RestrictionSource for Enforcer {
 
     fn constraints(&self, subject: &Subject<'_>) -> Result<(Restrictions, Denials), Load> {
         let is_private = subject.action.impact() == Impact::Private;
-        if subject.user == UserId::SYSTEM || Right::of(subject.action).is_none() || !self.host.is_upgraded() {
+        if subject.user == UserId::SYSTEM || Right::of(subject.action).is_none() {
             let restrictions = if is_private { Restrictions::default() } else { self.restrictions(subject)? };
             return Ok((restrictions, Denials::default()));
         }
@@ -79,23 +79,20 @@ impl RestrictionSource for Enforcer {
     }
 
     fn concealed(&self, user: UserId, viewer: UserId) -> Option<Concealed> {
-        if !self.host.is_upgraded() {
-            return Some(Concealed::Rooms(Vec::new()));
-        }
         let lists = self.blocks.lists.peek_or_load(user.0)?;
         Some(if lists.blocks(viewer) { Concealed::Everything } else { Concealed::Rooms(lists.unaccepted().collect()) })
     }
 
     fn load_concealed(&self, users: &[UserId]) -> Option<Load> {
-        self.host.is_upgraded().then(|| self.lists_of(users, now_ms()).err())?
+        self.lists_of(users, now_ms()).err()
     }
 
     fn conceals_rooms(&self) -> bool {
-        self.host.is_upgraded() && self.settings.cache.peek_or_load(SERVER.0).is_none_or(|server| server.message_requests)
+        self.settings.cache.peek_or_load(SERVER.0).is_none_or(|server| server.message_requests)
     }
 
     fn hides_online_count(&self, room: RoomId) -> Option<bool> {
-        if !self.host.is_upgraded() || !self.settings.cache.peek_or_load(SERVER.0)?.message_requests {
+        if !self.settings.cache.peek_or_load(SERVER.0)?.message_requests {
             return Some(false);
         }
         self.blocks.hidden.peek_or_load(room.0).map(|is_hidden| *is_hidden)
@@ -112,9 +109,6 @@ impl RestrictionSource for Enforcer {
 
     fn declined_rooms(&self, user: UserId) -> BoxFuture<'_, Result<Vec<RoomId>, ErrorCode>> {
         Box::pin(async move {
-            if !self.host.is_upgraded() {
-                return Ok(Vec::new());
-            }
             let lists = self.blocks.lists.get(user.0).await.map_err(|error| error.code)?;
             let declined = lists.requests.iter().filter(|request| request.state == RequestState::Declined && request.room.is_direct());
             Ok(declined.map(|request| request.room).collect())

@@ -9,7 +9,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::authz::Denials;
-use schema::level::FeatureLevel;
 use schema::record::{RoomExtra, StoredRoomData};
 use schema::rest::{PutRoomType, RoomType};
 use schema::{ErrorCode, RoomId};
@@ -62,8 +61,6 @@ impl RoomTypes {
     /// Creates or replaces a type. It applies to every room that has this name.
     pub async fn put(&self, tenant: Option<RoomId>, name: String, request: PutRoomType) -> Result<RoomType, Error> {
         validate_name(&name)?;
-        // An older node would not enforce the type.
-        self.host.require_no_older_nodes("room types become available")?;
         let new = RoomType::new(name, request);
         let save = |types: &mut Vec<RoomType>| -> Result<(), Error> {
             types.retain(|other| other.name != new.name);
@@ -111,9 +108,6 @@ impl RoomTypes {
 
     /// The room's type, if it has one that exists. The name is read from the store, because a signal can overtake the cache's notice.
     pub async fn of_room(&self, room: RoomId) -> Result<Option<(String, Denials)>, Error> {
-        if !self.host.is_upgraded() {
-            return Ok(None);
-        }
         let tenant = Tenants::new(self.host.clone()).of_room(room).await?;
         let mut scopes = Vec::new();
         for id in tenant.into_iter().chain([SERVER]) {
@@ -149,7 +143,6 @@ pub(super) async fn load_scope(host: &Host, scope: RoomId) -> Result<HashMap<Str
 /// Checks that a room of this tenant can be given the type.
 pub(crate) async fn require_usable(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<(), Error> {
     validate_name(name)?;
-    host.require_no_older_nodes("room types become available")?;
     let unknown = format!("field `room_type`: neither the room's tenant nor the server has the type `{name}`; create it first");
     validate::require(find(host, tenant, name).await?.is_some(), unknown)
 }
@@ -172,7 +165,7 @@ async fn find(host: &Host, tenant: Option<RoomId>, name: &str) -> Result<Option<
 }
 
 async fn stored(host: &Host, room: RoomId) -> Result<RoomExtra, Error> {
-    Ok(rows::load_from_level(host, FeatureLevel::WORKSPACES, RoomExtra::empty_row(room)).await?.extra)
+    Ok(rows::load(host, RoomExtra::empty_row(room)).await?.extra)
 }
 
 fn validate_name(name: &str) -> Result<(), Error> {

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use schema::authz::Action;
 use schema::id::RuleId;
-use schema::level::FeatureLevel;
 use schema::limits::REASON_BYTES_MAX;
 use schema::record::{ModerationItem, ModerationRow, Record, SanctionedIn};
 use schema::rest::{
@@ -127,9 +126,6 @@ impl Settings {
         if moderator != UserId::SYSTEM && !self.host.room_access(room).await?.is_open() {
             return Err(invalid("a group must be open to viewers before it can have posting limits, timeouts or bans"));
         }
-        if !self.host.has_level(FeatureLevel::OPEN_ROOMS) {
-            return Err(Error::new(ErrorCode::Unavailable, "groups can be moderated once every node of the cluster is upgraded"));
-        }
         Ok(())
     }
 
@@ -171,7 +167,7 @@ impl Settings {
 
     /// Lets an erasure find the user's sanctions. It always checks the server scope.
     pub(super) async fn index_sanction(&self, user: UserId, scope: RoomId) -> Result<(), Error> {
-        if scope != SERVER && self.host.has_level(FeatureLevel::APPLICATIONS) {
+        if scope != SERVER {
             self.host.records().store(&SanctionedIn { user, scope }, Expect::Absent).await?;
         }
         Ok(())

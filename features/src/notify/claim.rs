@@ -102,7 +102,7 @@ mod tests {
     fn an_invitation_stays_queued_until_it_is_sent_or_refused() {
         let record = ImportedAuthor { user: UserId::SYSTEM, email: None, mailed: Some((crate::derive_cmid(&[b"code".as_slice()]), 7)) };
         let queued = StoredAuthor { record: record.clone(), extra: ClaimDelivery { queued: true, error: None } };
-        assert_eq!(ImportedAuthor::decode_row(&queued.encode_row()).unwrap(), record, "as an older node reads it");
+        assert_eq!(ImportedAuthor::decode_row(&queued.encode_row()).unwrap(), record, "as the released type reads it");
         let after = |failed: Option<SendError>| {
             let author = StoredAuthor::decode_row(&after_attempt(queued.clone(), failed.as_ref()).encode_row()).unwrap();
             (queued_expiry(&author), author.record.mailed.is_some(), author.extra.error.is_some(), author.extra.problem().is_some())

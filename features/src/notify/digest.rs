@@ -8,7 +8,7 @@ use super::Notifier;
 use super::decide::{Situation, Subject, interest};
 use super::outbox::GIVE_UP_MS;
 use super::tasks::Task;
-use crate::mail::{Block, Letter, Permit, Priority, SEND_TIMEOUT};
+use crate::mail::{Block, Letter, Permit, SEND_TIMEOUT};
 use crate::{Error, now_ms};
 
 const LISTED_MAX: usize = 20;
@@ -38,10 +38,6 @@ impl Notifier {
     pub(super) async fn queue_digest(&self, user: UserId, until: u64) -> anyhow::Result<()> {
         if self.digest(user, until).await?.is_none() {
             return Ok(());
-        }
-        if self.host.has_older_nodes() {
-            let permit = self.mailer()?.admit(Priority::Bulk).await;
-            return self.send_digest(permit, user, until).await;
         }
         Ok(self.outbox.push_digest(user, until).await?)
     }

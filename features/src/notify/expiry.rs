@@ -4,7 +4,6 @@
 
 use std::time::Duration;
 
-use schema::level::FeatureLevel;
 use schema::record::{InboxRow, NOTIFY_WEEK_MS, NotifiedUser, NotifyExpiryRow, NotifySweep, OutcomeRow, Record};
 use schema::{RoomId, UserId};
 use store::{Expect, Put, Range, RecordsExt, Write};
@@ -38,16 +37,12 @@ impl Notifier {
         if users.is_empty() {
             return Ok(());
         }
-        let is_sharded = self.host.has_level(FeatureLevel::SCALABLE_FEATURES);
-        if self.expiries.get(&(week, is_sharded)).is_none() {
+        if self.expiries.get(&week).is_none() {
             let due = (week + WEEKS_KEPT + 1) * NOTIFY_WEEK_MS + GRACE_MS + rand::random_range(0..STAGGER_MS);
-            self.schedule(due, if is_sharded { Task::ExpireShards { week, first: 0 } } else { Task::Expire { week } }).await?;
-            self.expiries.insert((week, is_sharded), ());
+            self.schedule(due, Task::ExpireShards { week, first: 0 }).await?;
+            self.expiries.insert(week, ());
         }
-        let index = |&user: &UserId| {
-            if is_sharded { Write::put(&NotifyExpiryRow { week, user }, 1) } else { Write::put(&NotifiedUser { week, user }, 1) }
-        };
-        let writes: Vec<Write> = users.iter().map(index).collect();
+        let writes: Vec<Write> = users.iter().map(|&user| Write::put(&NotifyExpiryRow { week, user }, 1)).collect();
         self.host.records().put_many(writes).await?;
         for user in users {
             self.indexed.insert((week, user), (), Instant::now());

@@ -39,7 +39,6 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use quick_cache::sync::Cache;
 use schema::future::boxed;
-use schema::level::FeatureLevel;
 use schema::record::{User, VapidKey};
 use schema::{ErrorCode, UserId};
 use store::{Expect, RecordsExt};
@@ -89,8 +88,8 @@ pub struct Notifier {
     keywords_checked: Cache<UserId, ()>,
     /// The digests that this node has scheduled, by user and interval.
     digests: Cache<(UserId, u64), ()>,
-    /// The weeks whose expiry this node has scheduled, and whether for the sharded index.
-    expiries: Cache<(u64, bool), ()>,
+    /// The weeks whose expiry this node has scheduled.
+    expiries: Cache<u64, ()>,
     /// The expiry rows that this node has stored, by week and user.
     indexed: Expiring<(u64, UserId), ()>,
     profiles: Expiring<UserId, Arc<profiles::Profile>>,
@@ -137,7 +136,6 @@ impl Notifier {
     }
 
     async fn consume(self: Arc<Self>) {
-        self.host.until_level(FeatureLevel::WORKSPACES).await;
         let since = loop {
             match self.ready().await {
                 Ok((_, since)) => break *since,

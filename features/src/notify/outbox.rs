@@ -95,15 +95,8 @@ impl Notifier {
         Ok(Mail { user, purpose, expires_at, created_at: now_ms(), sealed: self.mailer()?.seal(to, letter) })
     }
 
-    /// On success the mail is durable, or has had its last attempt.
+    /// On success the mail is durable.
     pub(super) async fn queue_mail(&self, mail: Mail) -> Result<(), Error> {
-        // An older node leaves the queues alone, so a job in its slot waits for its upgrade.
-        if self.host.has_older_nodes()
-            && let Some(permit) = self.admit_request(&mail).await?
-            && !self.attempt(permit, &mail).await?.is_err_and(|failed| failed.is_temporary())
-        {
-            return Ok(());
-        }
         self.outbox.push(mail.purpose.priority(), Item::Mail(mail)).await
     }
 

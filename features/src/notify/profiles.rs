@@ -7,7 +7,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::UserId;
-use schema::level::FeatureLevel;
 use schema::record::{Attention, Login, NotifyAccount, NotifyRevision, Record};
 use store::records::decode;
 use store::{Error, Range, Write};
@@ -32,8 +31,7 @@ pub struct Profile {
 impl Notifier {
     /// The user's current profile and last attention report.
     pub(super) async fn profile(&self, user: UserId) -> Result<(Arc<Profile>, Option<Attention>), Error> {
-        // Older nodes write no revisions.
-        let (may_cache, read_at) = (self.host.has_level(FeatureLevel::SCALABLE_FEATURES), Instant::now());
+        let read_at = Instant::now();
         let found = self.host.records().scan(Range::all(Attention::key_of(user), 2)).await?;
         let attention = found.iter().find(|row| row.key.sort.is_empty()).map(decode::<Attention>).transpose()?;
         let revision = found.iter().find(|row| !row.key.sort.is_empty()).map(|row| row.stamp);
@@ -44,11 +42,11 @@ impl Notifier {
         let keys = account.devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
         let profile = Arc::new(Profile { revision, account, logins });
-        if may_cache && revision.is_none() && !profile.account.devices.is_empty() {
+        if revision.is_none() && !profile.account.devices.is_empty() {
             // An account from an earlier release. Without a revision, its erasure would go unnoticed.
             // A read-only store refuses the write, which only leaves the profile uncached.
             let _ = self.host.records().put_many(vec![Write::put(&NotifyRevision { user }, FIRST_REVISION)]).await;
-        } else if may_cache {
+        } else {
             self.profiles.insert(user, profile.clone(), read_at);
         }
         Ok((profile, attention))
@@ -56,9 +54,6 @@ impl Notifier {
 
     /// Invalidates the user's profile on every node. The caller must store its change first.
     pub(super) async fn revise(&self, user: UserId) -> Result<(), Error> {
-        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            return Ok(());
-        }
         let stamp = self.next_revision(user).await?;
         self.host.records().put_many(vec![Write::put(&NotifyRevision { user }, stamp)]).await
     }
@@ -70,9 +65,6 @@ impl Notifier {
 
     /// Stops the pushes to the devices of ended logins. A sign-out must succeed regardless, so a failure is only logged.
     pub async fn signed_out(&self, user: UserId) {
-        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            return;
-        }
         let revised = match self.account(user).await {
             Ok(account) if account.devices.is_empty() => Ok(()),
             Ok(_) => self.revise(user).await,

@@ -26,7 +26,7 @@ pub enum Task {
 
 impl Notifier {
     pub(super) async fn schedule(&self, due: u64, task: Task) -> anyhow::Result<()> {
-        // An older node waits for the mail server in this job, so digests have a queue of their own.
+        // Digests have a queue of their own, which runs only on nodes that can send mail.
         let queue = if matches!(task, Task::Digest { .. }) { &self.mail_jobs } else { &self.jobs };
         queue.schedule(due, serde_json::to_vec(&task)?.into()).await?;
         Ok(())

@@ -5,7 +5,6 @@
 
 mod worker;
 
-use schema::level::FeatureLevel;
 use schema::record::{TenancyKind, TenantState};
 use schema::rest::{TenantErasure, TenantStatus};
 use schema::wire::to_msgpack;
@@ -50,7 +49,6 @@ impl Offboarding {
     /// A repeated call signs the users out again, which completes an interrupted one.
     pub async fn suspend(&self, workspace: RoomId) -> Result<TenantStatus, Error> {
         self.require_workspace(workspace).await?;
-        self.require_upgrade()?;
         self.start_suspension(workspace).await?;
         self.status(workspace).await
     }
@@ -74,7 +72,6 @@ impl Offboarding {
     /// A repeated call goes through the tenant's users and rooms again, and keeps the progress.
     pub async fn erase(&self, workspace: RoomId) -> Result<TenantStatus, Error> {
         self.require_workspace(workspace).await?;
-        self.require_upgrade()?;
         // The job marks the tenant too, so that a crash cannot leave a marked tenant without a job.
         self.schedule(0, Walk::start(workspace, Step::Keys)).await?;
         self.mark_erasure(workspace).await?;
@@ -83,7 +80,7 @@ impl Offboarding {
 
     /// Suspends the tenant of a deleted workspace. It does nothing for any other room, or for a workspace that owns nothing.
     pub async fn after_deletion(&self, room: RoomId) -> Result<(), Error> {
-        if !self.host.has_level(FeatureLevel::APPLICATIONS) || self.tenants.of_room(room).await? != Some(room) {
+        if self.tenants.of_room(room).await? != Some(room) {
             return Ok(());
         }
         for kind in [TenancyKind::User, TenancyKind::Room, TenancyKind::ApiKey] {
@@ -120,12 +117,6 @@ impl Offboarding {
             return Ok(());
         }
         Err(Error::new(ErrorCode::NotFound, "no workspace has this id"))
-    }
-
-    /// An older node would go on serving the tenant.
-    fn require_upgrade(&self) -> Result<(), Error> {
-        let what = "tenants can be suspended and erased";
-        self.host.require_level(FeatureLevel::APPLICATIONS, what).and(self.host.require_no_older_nodes(what))
     }
 }
 

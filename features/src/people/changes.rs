@@ -44,7 +44,7 @@ pub(crate) async fn run(host: Host) {
 /// A signal shows that the user is active, so it skips unaccepted rooms and direct rooms with blocked users.
 async fn signal(host: &Host, user: UserId) -> Result<(), store::Error> {
     host.signal_user(user, SIGNAL, user.to_string());
-    let stored = if host.is_upgraded() { host.records().fetch::<BlockList>(BlockList::key_of(user)).await? } else { None };
+    let stored = host.records().fetch::<BlockList>(BlockList::key_of(user)).await?;
     let blocked = stored.map(|(list, _)| list.blocked).unwrap_or_default();
     let mut rooms = Vec::new();
     for id in host.visible_rooms(user).await?.into_iter().take(ROOMS_READ_MAX) {

@@ -6,7 +6,6 @@ use std::time::Duration;
 use bytes::Bytes;
 use schema::ErrorCode;
 use schema::future::boxed;
-use schema::level::FeatureLevel;
 use schema::record::{Key, Record};
 use store::records::decode;
 use store::{Expect, Put, Range, Records, RecordsExt, Write};
@@ -36,19 +35,6 @@ pub async fn get_all<R: Record>(host: &Host, keys: Vec<Key>) -> Result<Vec<Optio
 /// The stored row with the key of `empty`, or else `empty`.
 pub async fn load<R: Record>(host: &Host, empty: R) -> Result<R, store::Error> {
     Ok(host.records().fetch::<R>(empty.key()).await?.map_or(empty, |(row, _)| row))
-}
-
-/// [`load`] for a table that may not exist below `level`.
-pub(crate) async fn load_from_level<R: Record>(host: &Host, level: FeatureLevel, empty: R) -> Result<R, store::Error> {
-    if host.has_level(level) { load(host, empty).await } else { Ok(empty) }
-}
-
-/// Deletes a row, if there is one, of a table that may not exist below `level`.
-pub(crate) async fn erase_from_level(host: &Host, level: FeatureLevel, key: Key) -> anyhow::Result<()> {
-    if host.has_level(level) {
-        host.records().delete(key).await?;
-    }
-    Ok(())
 }
 
 pub async fn list<R: Record>(host: &Host, partition: Key) -> Result<Vec<R>, Error> {

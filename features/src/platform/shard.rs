@@ -22,7 +22,7 @@ impl Shard {
         Self { scope, number: 0 }
     }
 
-    /// The shard of an item from feature level 2 on.
+    /// The shard that takes a new item.
     pub fn of(scope: RoomId, id: &[u8]) -> Self {
         if scope != SERVER {
             return Self::base(scope);
@@ -30,7 +30,7 @@ impl Shard {
         Self { scope, number: 1 + super::cmid::derive_cmid(&[id]).as_bytes()[15] % SHARDS }
     }
 
-    /// Readers use every shard at any feature level, because another node may learn of a new level first.
+    /// Every shard, including the base.
     pub fn all(scope: RoomId) -> Vec<Self> {
         (0..=if scope == SERVER { SHARDS } else { 0 }).map(|number| Self { scope, number }).collect()
     }

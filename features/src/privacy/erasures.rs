@@ -1,6 +1,5 @@
 //! Erasure requests and their receipts. The `Eraser` does the work.
 
-use schema::level::FeatureLevel;
 use schema::record::ErasureRow;
 use schema::rest::{ErasureReceipt, ErasureRequester, ErasureStage};
 use schema::wire::to_msgpack;
@@ -43,7 +42,6 @@ impl Erasures {
 
     /// Starts the erasure, or returns the existing one. The caller must have authorised it and checked that the user exists.
     pub async fn request(&self, user: UserId, requested_by: ErasureRequester) -> Result<ErasureReceipt, Error> {
-        self.host.require_level(FeatureLevel::WORKSPACES, "erasure is available")?;
         if self.load(user).await?.is_none() {
             let row = ErasureRow {
                 user,

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use schema::UserId;
-use schema::level::FeatureLevel;
 use schema::record::User;
 use schema::rest::{ErasureReceipt, ErasureRequester};
 use serde::{Deserialize, Serialize};
@@ -72,7 +71,6 @@ impl Ledger {
 
     /// Keeps the file complete until the future is dropped.
     pub async fn follow(self, erasures: Erasures) {
-        erasures.host.until_level(FeatureLevel::WORKSPACES).await;
         let (mut notices, mut ticks) = (erasures.host.subscribe(TOPIC), tokio::time::interval(RECONCILE_EVERY));
         loop {
             let entry = tokio::select! {

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use schema::RoomId;
-use schema::level::FeatureLevel;
 use schema::record::{FloorBackfill, Key, Record, Table};
 use store::Write;
 
@@ -18,7 +17,6 @@ const RETRY_DELAY: Duration = Duration::from_secs(60);
 impl Retention {
     /// Returns once some node has scheduled the sweeps.
     pub(super) async fn backfill(&self) {
-        self.host.until_level(FeatureLevel::SCALABLE_FEATURES).await;
         loop {
             match self.try_backfill().await {
                 Ok(true) => return,

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use anyhow::Context;
 use schema::client::RoomCommand;
 use schema::fate::Removal;
-use schema::level::FeatureLevel;
 use schema::record::{BackupHold, DroppedEvents, DroppedRequests, RetentionRow};
 use schema::{ErrorCode, Event, RoomId};
 use store::{RecordsExt, Write};
@@ -53,9 +52,6 @@ impl Retention {
 
     /// The room's floor, if `drop_deleted_prefix` has enough events to drop.
     pub(super) async fn raisable_floor(&self, room: RoomId) -> anyhow::Result<Option<u64>> {
-        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            return Ok(None);
-        }
         let floor = self.host.floor(room).await?.through;
         if self.host.room(room).await?.is_none_or(|view| view.head < floor + STEP_EVENTS_MIN) {
             return Ok(None);
@@ -74,9 +70,6 @@ impl Retention {
     /// Passes events without text, and any event up to the seq and the ordinal in `expired`. A step shorter than `step_min` is taken only
     /// if it removes a message.
     async fn raise_floor(&self, room: RoomId, expired: (u64, u64), step_min: u64) -> anyhow::Result<Raise> {
-        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            return Ok(Raise::Finished);
-        }
         if self.backup_hold().await?.is_some() {
             return Ok(Raise::HeldByBackup);
         }

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use schema::RoomId;
-use schema::level::FeatureLevel;
 use schema::wire::{from_msgpack, to_msgpack};
 use serde::{Deserialize, Serialize};
 
@@ -67,7 +66,6 @@ impl Handler for FloorJobs {
 
 impl Retention {
     pub(super) async fn run_floor_jobs(&self) {
-        self.host.until_level(FeatureLevel::SCALABLE_FEATURES).await;
         jobs::run(self.floor_queue(), FloorJobs(self.clone())).await;
     }
 

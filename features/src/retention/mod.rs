@@ -14,7 +14,6 @@ mod wake;
 
 pub use purge::Purger;
 use schema::authz::Action;
-use schema::level::FeatureLevel;
 use schema::record::{RetentionRow, TenantState};
 use schema::rest::{RetentionPolicy, UpdateRetention};
 use schema::wire::to_msgpack;
@@ -108,12 +107,9 @@ impl Retention {
         self.describe(&row, &view).await
     }
 
-    /// Extends the workspace's maximum age to its tenant's groups and direct rooms, unless an older node would ignore that.
+    /// Extends the workspace's maximum age to its tenant's groups and direct rooms.
     async fn cover_groups(&self, workspace: RoomId, max_age_s: Option<u32>) -> Result<(), store::Error> {
-        if self.host.has_level(FeatureLevel::APPLICATIONS) && !self.host.has_older_nodes() {
-            rows::edit(&self.host, TenantState::initial(workspace), move |state: &mut TenantState| state.groups_max_age_s = max_age_s)
-                .await?;
-        }
+        rows::edit(&self.host, TenantState::initial(workspace), move |state: &mut TenantState| state.groups_max_age_s = max_age_s).await?;
         Ok(())
     }
 

@@ -4,7 +4,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use schema::level::FeatureLevel;
 use schema::rest::SearchBackend;
 use schema::{Event, EventBody, RoomId};
 use search::{Change, Index};
@@ -19,8 +18,6 @@ use crate::platform::current::message_of;
 use crate::platform::host::now_ms;
 
 pub(super) const NAME: &str = "search";
-const REVISION_OF_0_3: &str = "=r2";
-const UPGRADE_POLL: Duration = Duration::from_millis(100);
 const CHECK_EVERY: Duration = Duration::from_secs(5);
 /// Soon after start-up, so that frequent restarts cannot postpone it forever.
 const FIRST_PURGE: Duration = Duration::from_secs(600);
@@ -112,37 +109,17 @@ impl Search {
     async fn follow_feed(&self, index: &Arc<Index>) {
         let mut generation = self.generation_after(index, "").await;
         loop {
-            let revision = self.cursor_revision();
-            let cursor_name = format!("search-{generation}{revision}");
+            // A new revision has new cursors, which index history again in place.
+            let cursor_name = format!("search-{generation}{}", search::REVISION);
             let indexer = Indexer { service: self.clone(), index: index.clone(), cursor_name, imported: Mutex::default() };
             let next = tokio::select! {
                 () = feed::run(self.0.host.clone(), indexer, feed::Limits::default()) => return,
-                () = self.until_revision_changes(revision), if revision != search::REVISION => {
-                    self.0.progress.restart();
-                    continue;
-                }
                 next = self.generation_after(index, &generation) => next,
             };
             generation = next;
             tracing::info!("search index was removed; rebuilding it from history");
             self.0.progress.restart();
             index.discard_pending().await;
-        }
-    }
-
-    /// New cursors index history again in place. That waits until no older node can overwrite the result, so a node shares the
-    /// cursors of the older ones until then.
-    fn cursor_revision(&self) -> &'static str {
-        match (self.0.host.has_level(FeatureLevel::SCALABLE_FEATURES), self.0.host.has_older_nodes()) {
-            (false, _) => "",
-            (true, true) => REVISION_OF_0_3,
-            (true, false) => search::REVISION,
-        }
-    }
-
-    async fn until_revision_changes(&self, known: &str) {
-        while self.cursor_revision() == known {
-            sleep(UPGRADE_POLL).await;
         }
     }
 
@@ -173,7 +150,7 @@ impl Search {
         }
     }
 
-    /// Runs on one node. Nodes of an earlier release would delete documents only from the newest index.
+    /// Runs on one node.
     async fn maintain_regularly(&self, index: &Index) {
         if self.0.backend != SearchBackend::Opensearch {
             return;
@@ -181,8 +158,7 @@ impl Search {
         let host = &self.0.host;
         loop {
             sleep(CHECK_EVERY).await;
-            if host.has_level(FeatureLevel::SCALABLE_FEATURES)
-                && host.owns(SERVER)
+            if host.owns(SERVER)
                 && let Err(error) = index.maintain(now_ms()).await
             {
                 tracing::warn!(error = format!("{error:#}"), "cannot roll over or purge the OpenSearch index; retrying");

@@ -56,17 +56,11 @@ impl AppData {
         self.update_room(room, |data| data.record.custom = Some(custom.clone())).await
     }
 
-    /// Errors: `bad_request` for invalid labels, and `unavailable` during a rolling upgrade.
+    /// Errors: `bad_request` for invalid labels.
     #[doc(hidden)]
     pub async fn set_labels(&self, room: RoomId, labels: Vec<String>) -> Result<(), Error> {
         let labels = normalize_labels(labels)?;
-        self.require_labels_supported()?;
         self.update_room(room, |data| data.extra.labels.clone_from(&labels)).await
-    }
-
-    /// An older node drops the labels when it writes the row.
-    pub(super) fn require_labels_supported(&self) -> Result<(), Error> {
-        self.host.require_no_older_nodes("labels become available")
     }
 
     async fn update_room(&self, room: RoomId, change: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {

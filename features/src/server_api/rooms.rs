@@ -78,9 +78,6 @@ impl ServerRooms {
             if let Some(name) = &room_type {
                 room_types::require_usable(&self.host, tenant.or(settings.workspace), name).await?;
             }
-            if !labels.is_empty() {
-                self.data.require_labels_supported()?;
-            }
             prepare_room(&self.host, tenant, room, kind).await?;
             // Stored first, so that the webhook for the room's first event can name it, and the room is never without its type.
             self.data.initialize_room(room, &external_id, |data| data.extra.room_type.clone_from(&room_type)).await?;

@@ -14,7 +14,6 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use schema::authz::Action;
 use schema::content::Custom;
-use schema::level::FeatureLevel;
 use schema::rest::{MessageStream, MessageStreams, OpenStream, StreamOutcome, StreamStatus};
 use schema::{ErrorCode, JobId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
@@ -125,7 +124,6 @@ impl Streams {
     /// Runs the request on the room's owner node.
     pub async fn call(&self, user: UserId, room: RoomId, request: Request) -> Result<Response, Error> {
         match request {
-            Request::List if !self.host.has_level(FeatureLevel::APPLICATIONS) => Ok(Response::List(MessageStreams { streams: Vec::new() })),
             Request::List => self.host.rpc::<Self>(user, room, &Request::List).await,
             request => {
                 self.require_bot(user)?;
@@ -140,7 +138,6 @@ impl Streams {
     }
 
     fn require_bot(&self, user: UserId) -> Result<(), Error> {
-        self.registry.require_level("streamed messages")?;
         if self.registry.is_bot(user) { Ok(()) } else { Err(Error::new(ErrorCode::Forbidden, "only bots can stream messages")) }
     }
 

@@ -16,7 +16,7 @@ impl Tenants {
     }
 
     pub(super) async fn is_customer(&self, user: UserId) -> Result<bool, Error> {
-        if !self.has_customers() || !self.host.is_upgraded() {
+        if !self.has_customers() {
             return Ok(false);
         }
         let cache = &self.host.tenancies.is_customer;

@@ -18,7 +18,6 @@ use std::sync::Arc;
 pub(crate) use additions::Entry;
 pub use names::{issuer_in, room_id_in, split_issuer};
 pub use policy::{Contacts, Permission, Policy};
-use schema::level::FeatureLevel;
 use schema::record::{Record, Tenancy, TenancyKind, TenantEntry};
 use schema::{ErrorCode, IntegrationId, RoomId, RoomKind, UserId};
 pub(crate) use state::{is_suspended, state_of, suspension_error};
@@ -89,9 +88,8 @@ impl Tenants {
         self.cached(TenancyKind::Room, room.0).await
     }
 
-    /// Finds a workspace by its external id or its id. Errors: `NotFound`; `Unavailable` during a rolling upgrade.
+    /// Finds a workspace by its external id or its id. Errors: `NotFound`.
     pub async fn find(&self, name: &str) -> Result<RoomId, Error> {
-        require_level(&self.host)?;
         for room in [Some(room_id_in(None, name)), name.parse().ok()].into_iter().flatten() {
             if self.of_room(room).await? == Some(room) && !self.host.is_deleted(room).await? {
                 return Ok(room);
@@ -144,10 +142,7 @@ impl Tenants {
         if let Some(workspace) = self.peek(kind, id) {
             return Ok(workspace);
         }
-        // Another node can raise the level first, and a limited key that it creates must not count as unlimited here.
-        let (records, level) = (self.host.records(), FeatureLevel::APPLICATIONS);
-        let has_tenants = self.host.has_level(level) || store::level::read(records).await? >= level;
-        let row = if has_tenants { records.fetch::<Tenancy>(Tenancy::key_of(kind, id)).await? } else { None };
+        let row = self.host.records().fetch::<Tenancy>(Tenancy::key_of(kind, id)).await?;
         let workspace = row.map(|(row, _)| row.workspace);
         self.host.tenancies.assigned.insert((kind, id), workspace);
         Ok(workspace)
@@ -163,7 +158,6 @@ pub(crate) async fn share_of(host: &Host, user: UserId) -> Option<RoomId> {
 ///
 /// Errors: `Forbidden` if the tenant is suspended.
 pub async fn assign(host: &Host, kind: TenancyKind, id: Uuid, workspace: RoomId) -> Result<(), Error> {
-    require_level(host)?;
     if is_suspended(host, workspace).await? {
         return Err(suspension_error());
     }
@@ -182,8 +176,4 @@ pub async fn prepare_room(host: &Host, workspace: Option<RoomId>, room: RoomId, 
         Some(_) if kind == RoomKind::Workspace => Err(Error::new(ErrorCode::Forbidden, "a tenant cannot create another workspace")),
         Some(workspace) => assign(host, TenancyKind::Room, room.0, workspace).await,
     }
-}
-
-fn require_level(host: &Host) -> Result<(), Error> {
-    host.require_level(FeatureLevel::APPLICATIONS, "tenants become available")
 }

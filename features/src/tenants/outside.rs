@@ -3,9 +3,8 @@
 //! Their contacts are the workspace's staff: the members who are neither guests nor customers.
 
 use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
 use schema::record::{Extended, Record, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
-use schema::{ErrorCode, Role, RoomId, UserId};
+use schema::{Role, RoomId, UserId};
 use store::{Range, RecordsExt};
 
 use super::Tenants;
@@ -22,19 +21,11 @@ fn entry(workspace: RoomId, user: UserId) -> StoredEntry {
 impl Tenants {
     /// Stores `is_member`, if given, and returns whether the user stays outside. `Some(false)` also removes a member.
     ///
-    /// `workspace` must be the user's tenant. Errors: `Unavailable` during a rolling upgrade, because an older node would add the user.
+    /// `workspace` must be the user's tenant.
     #[doc(hidden)]
     pub async fn place_outside(&self, workspace: RoomId, user: UserId, is_member: Option<bool>) -> Result<bool, Error> {
         let Some(is_member) = is_member else { return Ok(self.is_outside(workspace, user).await?) };
-        let may_exclude = !self.host.has_older_nodes();
-        let change = move |row: &mut StoredEntry| {
-            if !is_member && !row.extra.outside && !may_exclude {
-                return Err(Error::new(ErrorCode::Unavailable, "users can stay outside a workspace once every node is upgraded"));
-            }
-            row.extra.outside = !is_member;
-            Ok(())
-        };
-        rows::modify(&self.host, entry(workspace, user), change).await?;
+        rows::edit(&self.host, entry(workspace, user), move |row: &mut StoredEntry| row.extra.outside = !is_member).await?;
         if !is_member && self.host.role(workspace, user).await?.is_some() {
             self.host.submit_if_present(workspace, RoomCommand::Kick { user }).await?;
         }
@@ -48,7 +39,7 @@ impl Tenants {
     /// Whether the user may find and contact the workspace's outside users. For a tenant's user, only the tenant counts.
     #[doc(hidden)]
     pub async fn is_staff(&self, workspace: RoomId, user: UserId) -> Result<bool, Error> {
-        if !self.host.has_level(FeatureLevel::APPLICATIONS) || self.of_user(user).await?.is_some_and(|own| own != workspace) {
+        if self.of_user(user).await?.is_some_and(|own| own != workspace) {
             return Ok(false);
         }
         let role = self.host.role(workspace, user).await?;

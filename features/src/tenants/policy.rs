@@ -71,7 +71,7 @@ impl Tenants {
     }
 
     pub(super) async fn is_denied(&self, user: UserId, permission: Permission) -> Result<bool, store::Error> {
-        if !self.policy.ever_denies(permission) || !self.host.is_upgraded() {
+        if !self.policy.ever_denies(permission) {
             return Ok(false);
         }
         let account = self.host.records().fetch::<ManagedAccount>(ManagedAccount::key_of(user)).await?;

@@ -1,6 +1,5 @@
 //! A tenant's stored state. These reads bypass every cache, and do not depend on the node that owns the workspace.
 
-use schema::level::FeatureLevel;
 use schema::record::{RoomTombstone, TenancyKind, TenantState, User};
 use schema::refusal::Reason;
 use schema::{ErrorCode, RoomId, UserId};
@@ -11,7 +10,7 @@ use crate::platform::rows;
 use crate::{Error, Host};
 
 pub(crate) async fn state_of(host: &Host, workspace: RoomId) -> Result<TenantState, store::Error> {
-    rows::load_from_level(host, FeatureLevel::APPLICATIONS, TenantState::initial(workspace)).await
+    rows::load(host, TenantState::initial(workspace)).await
 }
 
 /// The tombstone covers a workspace that was deleted under an earlier release, which stored no state.

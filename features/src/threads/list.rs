@@ -3,8 +3,6 @@
 //! Readers apply the updates in memory. The user's own changes merge them into the row and then delete them. A deletion carries the
 //! stamp of the update that was read, so it never removes a later one.
 
-use futures_util::future::try_join_all;
-use schema::level::FeatureLevel;
 use schema::record::{Record, ThreadMarker, ThreadUpdate};
 use schema::{RoomId, UserId};
 use store::{Error, Range, Write};
@@ -13,7 +11,6 @@ use super::{markers, rows};
 use crate::Host;
 
 const PAGE: usize = 500;
-const LEGACY_USERS_AT_ONCE: usize = 16;
 /// Listing merges the updates once there are more than this.
 const UNMERGED_MAX: usize = 100;
 
@@ -35,7 +32,7 @@ pub async fn load(host: &Host, user: UserId) -> Result<Vec<ThreadMarker>, Error>
 /// The user's read marker in the thread, or 0.
 pub async fn read_seq(host: &Host, user: UserId, room: RoomId, root: u64) -> Result<u64, Error> {
     let key = |is_personal| ThreadUpdate::key_of(user, room, root, is_personal);
-    let updates = scan(host, Range::all(key(false), PAGE).from(key(false).sort).to(Range::one(key(true)).to)).await?;
+    let updates = rows::list_all(host, Range::all(key(false), PAGE).from(key(false).sort).to(Range::one(key(true)).to)).await?;
     let mut threads = rows::load(host, rows::followed(user)).await?.threads;
     markers::apply(&mut threads, &updates);
     Ok(markers::position(&threads, room, root).map_or(0, |index| threads[index].read))
@@ -64,25 +61,14 @@ pub async fn mark_room_read(
 
 /// Records new replies in their followers' lists.
 pub async fn record(host: &Host, updates: &[ThreadUpdate]) -> Result<(), Error> {
-    if host.has_level(FeatureLevel::SCALABLE_FEATURES) {
-        for page in updates.chunks(PAGE) {
-            host.records().put_many(page.iter().map(|update| Write::put(update, update.last)).collect()).await?;
-        }
-        return Ok(());
-    }
-    // Older nodes read only the row.
-    for chunk in updates.chunks(LEGACY_USERS_AT_ONCE) {
-        let mut edits = Vec::new();
-        for update in chunk {
-            edits.push(rows::update(host, rows::followed(update.user), move |list| markers::apply(&mut list.threads, &[*update])));
-        }
-        try_join_all(edits).await?;
+    for page in updates.chunks(PAGE) {
+        host.records().put_many(page.iter().map(|update| Write::put(update, update.last)).collect()).await?;
     }
     Ok(())
 }
 
 pub async fn updates(host: &Host, user: UserId) -> Result<Vec<ThreadUpdate>, Error> {
-    scan(host, Range::all(ThreadUpdate::key_of(user, RoomId::default(), 0, false), PAGE)).await
+    rows::list_all(host, Range::all(ThreadUpdate::key_of(user, RoomId::default(), 0, false), PAGE)).await
 }
 
 pub async fn delete_updates(host: &Host, updates: &[ThreadUpdate]) -> Result<(), Error> {
@@ -105,8 +91,4 @@ async fn merge(
     .await?;
     delete_updates(host, updates).await?;
     Ok(merged.threads)
-}
-
-async fn scan(host: &Host, range: Range) -> Result<Vec<ThreadUpdate>, Error> {
-    if host.has_level(FeatureLevel::SCALABLE_FEATURES) { rows::list_all(host, range).await } else { Ok(Vec::new()) }
 }

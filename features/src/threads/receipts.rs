@@ -4,7 +4,6 @@
 
 use futures_util::future::join_all;
 use schema::authz::Action;
-use schema::level::FeatureLevel;
 use schema::limits::RECEIPT_MEMBERS_MAX;
 use schema::record::{Record, ThreadReceiptRow};
 use schema::rest::ThreadReceipt;
@@ -18,7 +17,7 @@ use crate::Error;
 
 impl Threads {
     pub(super) async fn record_receipt(&self, user: UserId, room: RoomId, root: u64, seq: u64) -> Result<(), Error> {
-        if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) || self.host.is_concealed_in(user, room).await {
+        if self.host.is_concealed_in(user, room).await {
             return Ok(());
         }
         let receipt = ThreadReceiptRow { room, root, user, seq };

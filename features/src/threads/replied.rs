@@ -4,7 +4,6 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
-use schema::level::FeatureLevel;
 use schema::mention::Mentions;
 use schema::record::{ThreadFollowersRow, ThreadRow, ThreadUpdate};
 use schema::{Event, RoomId, UserId};
@@ -85,8 +84,7 @@ pub(super) async fn update_followers(host: &Host, room: RoomId, changes: &[Chang
         if row != stored {
             joins.push((change.before.root, involved));
         }
-        // Below that level, two updates for one user would compete for a row.
-        if updates.len() >= UPDATES_BUFFERED || !host.has_level(FeatureLevel::SCALABLE_FEATURES) {
+        if updates.len() >= UPDATES_BUFFERED {
             list::record(host, &std::mem::take(&mut updates)).await?;
         }
     }

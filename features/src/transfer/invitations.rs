@@ -10,7 +10,6 @@ use store::{Range, RecordsExt};
 use tokio::time::Instant;
 
 use super::Transfers;
-use super::running::require_level;
 use crate::notify::{ClaimDelivery, Notifier, StoredAuthor};
 use crate::personal::PersonalData;
 use crate::platform::rows;
@@ -59,7 +58,6 @@ impl Transfers {
 
     async fn queue_page(&self, by: UserId, request: &InviteAuthors, limit: usize) -> Result<AuthorInvitations, Error> {
         let host = &self.context.host;
-        require_level(host)?;
         if request.send {
             self.notifier()?.mailer()?;
         }
@@ -117,8 +115,7 @@ impl Transfers {
     }
 
     async fn imported_author(&self, user: UserId) -> Result<Option<ImportedAuthor>, Error> {
-        let host = &self.context.host;
-        if require_level(host).is_ok() { rows::get(host, ImportedAuthor::key_of(user)).await } else { Ok(None) }
+        rows::get(&self.context.host, ImportedAuthor::key_of(user)).await
     }
 
     fn notifier(&self) -> Result<&Notifier, Error> {

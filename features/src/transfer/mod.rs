@@ -120,9 +120,6 @@ impl Transfers {
     }
 
     fn admit(&self, running: &Arc<Semaphore>) -> Result<OwnedSemaphorePermit, Error> {
-        if !self.context.host.is_upgraded() {
-            return Err(Error::new(ErrorCode::Unavailable, "imports and exports resume once every node of the cluster is upgraded"));
-        }
         running.clone().try_acquire_owned().map_err(|_| Error::new(ErrorCode::Busy, "other imports or exports are running; retry later"))
     }
 }

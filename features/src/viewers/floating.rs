@@ -13,7 +13,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use serde_json::json;
 use tokio::time::Instant;
 
-use super::{Viewer, Viewers, explain_older_owner};
+use super::{Viewer, Viewers};
 use crate::moderation::Moderation;
 use crate::platform::cache::Expiring;
 use crate::platform::host::canonical_emoji;
@@ -49,7 +49,7 @@ impl ReactionRelay {
 
     /// Sends a backend's reactions. The caller must check that the room exists.
     pub async fn send(&self, room: RoomId, reactions: &FloatingReactions) -> Result<(), Error> {
-        self.viewers.host.rpc::<Self>(UserId::SYSTEM, room, reactions).await.map_err(explain_older_owner)
+        self.viewers.host.rpc::<Self>(UserId::SYSTEM, room, reactions).await
     }
 
     async fn admit(&self, user: UserId, room: RoomId, counts: &Counts) -> Result<(), Error> {

@@ -78,7 +78,7 @@ impl Viewers {
 
     /// The room's viewers on all nodes.
     pub async fn count(&self, room: RoomId) -> Result<u32, Error> {
-        self.host.rpc::<Self>(UserId::SYSTEM, room, &()).await.map_err(explain_older_owner)
+        self.host.rpc::<Self>(UserId::SYSTEM, room, &()).await
     }
 
     async fn permit(&self, viewer: Viewer, room: RoomId, open: &OpenRoom, action: Action) -> Result<(), Error> {
@@ -125,12 +125,4 @@ impl RoomService for Viewers {
 
 fn current_second() -> Second {
     now_ms() / 1000
-}
-
-/// A node of an earlier release answers `NotFound` for a service that it lacks.
-fn explain_older_owner(error: Error) -> Error {
-    if error.code == ErrorCode::NotFound {
-        return Error::new(ErrorCode::Unavailable, "the node that owns this room is not upgraded yet");
-    }
-    error
 }

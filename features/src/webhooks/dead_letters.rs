@@ -41,7 +41,6 @@ pub fn added() -> Counter {
 
 impl Webhooks {
     pub async fn set_dead_letter_policy(&self, id: IntegrationId, policy: DeadLetterPolicy) -> Result<(), Error> {
-        self.registry.require_level("dead letters")?;
         let is_valid = policy.after_attempts.is_none_or(|attempts| (1..=10_000).contains(&attempts));
         validate::require(is_valid, "field `after_attempts`: must be between 1 and 10000")?;
         rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<StoredWebhook>| {

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use schema::IntegrationId;
-use schema::level::FeatureLevel;
 use schema::record::{Key, WebhookLogShard};
 use schema::rest::WebhookDelivery;
 
@@ -42,7 +41,7 @@ impl DeliveryLog {
                 if !registry.current().webhooks.contains_key(&webhook) {
                     continue;
                 }
-                let shard = registry.host.has_level(FeatureLevel::SCALABLE_FEATURES).then(|| rand::random_range(0..SHARDS));
+                let shard = Some(rand::random_range(0..SHARDS));
                 let merge = |stored: Option<WebhookLogShard>| {
                     let mut deliveries = stored.map(|log| log.deliveries).unwrap_or_default();
                     deliveries.extend_from_slice(&recent);

@@ -1,6 +1,5 @@
 //! Creates, changes and deletes webhooks.
 
-use schema::level::FeatureLevel;
 use schema::record::{BeforeSendRecord, StoredWebhook, WebhookRecord};
 use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
 use schema::{ErrorCode, IntegrationId};
@@ -87,9 +86,6 @@ impl Webhooks {
     }
 
     fn check_filters(&self, webhook: &Webhook) -> Result<(), Error> {
-        if webhook.events.iter().any(|kind| kind.feature_level() >= FeatureLevel::APPLICATIONS) {
-            self.registry.require_level("these event types")?;
-        }
         validate::require(webhook.events.len() <= 32, "field `events`: must have at most 32 items")?;
         validate::require(webhook.rooms.len() <= 200, "field `rooms`: must have at most 200 items")
     }

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use schema::level::FeatureLevel;
 use schema::record::{DeadLetterList, ERASURE_STAMP, FeedCursor, Record, StoredWebhook, WebhookRecord};
 use schema::{IntegrationId, RoomId, SlotId};
 use store::{Range, Write};
@@ -29,19 +28,15 @@ impl Webhooks {
     /// Delivers the events of this node's rooms. It does nothing until the first webhook exists.
     pub async fn run(self) {
         let _ = self.registry.watch().wait_for(|snapshot| !snapshot.webhooks.is_empty()).await.is_ok();
+        let send_notices = |queue: &jobs::Queue| jobs::run(queue.clone(), NoticeSender(self.clone())).boxed();
         tokio::join!(
             self.supervise(),
             self.log.run(&self.registry),
             jobs::run(self.replays.clone(), self.clone()),
-            self.run_upgraded_queues()
+            jobs::run(self.dead_letter_replays.clone(), DeadLetterSender(self.clone())).boxed(),
+            send_notices(&self.notices.accounts),
+            send_notices(&self.notices.clicks)
         );
-    }
-
-    async fn run_upgraded_queues(&self) {
-        self.registry.host.until_level(FeatureLevel::APPLICATIONS).await;
-        let run = |queue: &jobs::Queue| jobs::run(queue.clone(), NoticeSender(self.clone())).boxed();
-        let dead_letters = jobs::run(self.dead_letter_replays.clone(), DeadLetterSender(self.clone())).boxed();
-        tokio::join!(run(&self.notices.accounts), run(&self.notices.clicks), dead_letters);
     }
 
     async fn supervise(&self) {

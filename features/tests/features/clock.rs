@@ -8,7 +8,6 @@ use features::privacy::Indexer;
 use features::retention::Retention;
 use features::{feed, now_ms};
 use schema::RoomId;
-use schema::level::FeatureLevel;
 use schema::record::RetentionRow;
 use schema::rest::UpdateRetention;
 use store::{RecordsExt, SimStore};
@@ -54,28 +53,22 @@ fn expired_through(node: &Process, room: RoomId) -> u64 {
 
 #[test]
 fn a_jump_holds_only_the_jobs_that_it_made_due() {
-    for level in [FeatureLevel::WORKSPACES, FeatureLevel::CURRENT] {
-        let cluster = single_node();
-        let (node, recorder) = (&cluster.nodes[0], Recorder::default());
-        node.ring.set_feature_level(level);
-        let queue = Queue::new(node.host.clone(), "timers");
-        node.runtime.block_on(queue.schedule(now_ms() + WEEK_MS, vec![1].into())).unwrap();
-        node.node.clock().shift(JUMP_MS);
-        node.runtime.spawn(jobs::run(queue.clone(), recorder.clone()));
-        // Each job needs another pass of the worker.
-        for job in [2, 3] {
-            node.runtime.block_on(queue.schedule(0, vec![job].into())).unwrap();
-            until("the immediate job has run", || recorder.jobs.lock().contains(&job));
-        }
-        assert!(node.host.is_clock_held());
-        assert!(!recorder.jobs.lock().contains(&1));
-
-        // The earlier level would read every 10 s of the jump.
-        if level == FeatureLevel::CURRENT {
-            node.node.clock().set_cluster_verdict(Verdict::Agrees);
-            until("the held job has run", || recorder.jobs.lock().contains(&1));
-        }
+    let cluster = single_node();
+    let (node, recorder) = (&cluster.nodes[0], Recorder::default());
+    let queue = Queue::new(node.host.clone(), "timers");
+    node.runtime.block_on(queue.schedule(now_ms() + WEEK_MS, vec![1].into())).unwrap();
+    node.node.clock().shift(JUMP_MS);
+    node.runtime.spawn(jobs::run(queue.clone(), recorder.clone()));
+    // Each job needs another pass of the worker.
+    for job in [2, 3] {
+        node.runtime.block_on(queue.schedule(0, vec![job].into())).unwrap();
+        until("the immediate job has run", || recorder.jobs.lock().contains(&job));
     }
+    assert!(node.host.is_clock_held());
+    assert!(!recorder.jobs.lock().contains(&1));
+
+    node.node.clock().set_cluster_verdict(Verdict::Agrees);
+    until("the held job has run", || recorder.jobs.lock().contains(&1));
 }
 
 #[test]

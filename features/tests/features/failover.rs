@@ -1,4 +1,4 @@
-//! The scenario that every store backend must pass: no event and no job is lost when the feature level rises, slots move and a node is
+//! The scenario that every store backend must pass: no event and no job is lost when jobs are migrated, slots move and a node is
 //! killed.
 
 use std::collections::BTreeMap;
@@ -8,11 +8,13 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use features::feed::{self, Consumer, Limits};
 use features::jobs::{self, Handler, Job, Queue};
 use parking_lot::Mutex;
-use schema::level::FeatureLevel;
-use schema::{Event, RoomId};
+use schema::record::{JobCursor, JobRow};
+use schema::{Event, JobId, RoomId, SlotId};
+use store::{Expect, RecordsExt};
 use tokio::sync::watch;
+use uuid::Uuid;
 
-use crate::fixture::{Cluster, Store, until};
+use crate::fixture::{Cluster, Process, Store, until};
 
 /// Records what it receives, unless it is paused.
 #[derive(Clone, Default)]
@@ -73,11 +75,26 @@ pub fn advance_until(clock: &AtomicU64, what: &str, mut condition: impl FnMut() 
     });
 }
 
+/// Stores a job in the layout of feature level 1, which has a cursor instead of an index.
+pub fn store_unindexed_job(node: &Process, queue: &str, due: u64, job: u8) {
+    let slot = SlotId(u16::from(job) % 4);
+    let cursor = JobCursor { queue: queue.into(), slot, open: 0, bucket: 0, from: Default::default() };
+    let id = JobId(Uuid::new_v4());
+    let row = JobRow { queue: queue.into(), slot, bucket: due / 10_000, due, id, attempt: 0, payload: vec![job].into() };
+    node.runtime.block_on(node.host.records().store(&cursor, Expect::Any)).unwrap();
+    node.runtime.block_on(node.host.records().store(&row, Expect::Absent)).unwrap();
+}
+
 pub fn run(connect: impl Fn() -> Store) {
     let (mut cluster, clock) = (Cluster::start(3, connect), Arc::new(AtomicU64::new(0)));
     let (healthy, stuck) = (Recorder::new("healthy", false), Recorder::new("stuck", true));
+    let mut jobs = 16;
+    for job in 0..jobs {
+        for name in [healthy.name, stuck.name] {
+            store_unindexed_job(&cluster.nodes[0], name, u64::from(job) * 3_000, job);
+        }
+    }
     for node in &cluster.nodes {
-        node.ring.set_feature_level(FeatureLevel::WORKSPACES);
         // The stuck consumer tracks fewer rooms than there are, so its backlog overflows.
         for (recorder, limits) in [(&healthy, Limits::default()), (&stuck, Limits { concurrency: 2, rooms: 8 })] {
             node.runtime.spawn(feed::run(node.host.clone(), recorder.clone(), limits));
@@ -85,7 +102,7 @@ pub fn run(connect: impl Fn() -> Store) {
         }
     }
     let rooms: Vec<RoomId> = (1..=16).map(|number| cluster.create_room(number)).collect();
-    let (mut heads, mut jobs) = (BTreeMap::new(), 0);
+    let mut heads = BTreeMap::new();
     let mut traffic = |cluster: &Cluster, rooms: &[RoomId]| {
         for room in rooms {
             heads.insert(*room, cluster.post(*room));
@@ -100,8 +117,6 @@ pub fn run(connect: impl Fn() -> Store) {
     // From here on some rooms are quiet, and only their stored heads show that they are behind.
     cluster.project();
     cluster.assign([0, 0, 1, 2]);
-    // The first node, which schedules the jobs, dies before it hears of the new level.
-    cluster.nodes[1..].iter().for_each(|node| node.ring.set_feature_level(FeatureLevel::CURRENT));
     traffic(&cluster, &rooms[..12]);
     cluster.kill(0);
     cluster.assign([1, 2, 1, 2]);

@@ -5,10 +5,8 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use cluster::Kind;
 use features::feed::{self, Consumer, Limits};
-use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
-use schema::{Cmid, ErrorCode, Event, RoomId, UserId};
+use schema::{Event, RoomId};
 use store::{RecordsExt, SimStore};
 use tokio::sync::Semaphore;
 
@@ -76,22 +74,6 @@ fn wanted_events_are_delivered_again_after_an_error_or_a_panic() {
     cluster.post(room);
     until("the message arrives", || !recorder.events.lock().is_empty());
     assert_eq!(recorder.events.lock()[&room], [2]);
-}
-
-#[test]
-fn new_commands_and_the_feed_wait_for_the_feature_level() {
-    let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
-    let (node, recorder) = (&cluster.nodes[0], Recorder::default());
-    node.ring.set_feature_level(FeatureLevel::BASE);
-    node.runtime.spawn(feed::run(node.host.clone(), recorder.clone(), Limits::default()));
-    let room = cluster.create_room(1);
-    while cluster.post(room) < 20 {}
-    let delete = || node.runtime.block_on(node.host.submit(UserId::SYSTEM, room, Cmid::default(), RoomCommand::DeleteRoom));
-    assert_eq!((delete().unwrap_err().0.code, recorder.head(room)), (ErrorCode::Unavailable, 0));
-
-    node.ring.set_feature_level(FeatureLevel::WORKSPACES);
-    until("the feed catches up", || recorder.head(room) == 20);
-    assert_eq!(delete().unwrap().seq, 21);
 }
 
 /// Offers to skip every message, and is stuck on its first batch until the gate opens.

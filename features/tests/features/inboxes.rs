@@ -2,7 +2,6 @@
 
 use features::e2ee::{KeyServer, OwnDevice};
 use futures_util::future::join_all;
-use schema::level::FeatureLevel;
 use schema::record::{KeyAccount, KeyDevice};
 use schema::rest::{DeviceAddress, DeviceMessage, SendToDevices};
 use schema::{DeviceId, LoginId, RoomId, UserId};
@@ -35,10 +34,7 @@ fn ten_senders_cost_at_most_one_conditional_write_per_message() {
         let devices = vec![KeyDevice { id: OWN.device, login: OWN.login, keys: String::new() }];
         node.host.records().store(&KeyAccount { user: OWN.user, devices, ..KeyAccount::default() }, Expect::Any).await.unwrap();
         let keys = KeyServer::start(node.host.clone(), &mut tasks);
-        // Before the upgrade, the sender's node writes the same rows itself.
-        node.ring.set_feature_level(FeatureLevel::WORKSPACES);
         send(&keys, senders[0], room, 0..1).await;
-        node.ring.set_feature_level(FeatureLevel::CURRENT);
 
         counting.take();
         join_all(senders.iter().map(|sender| send(&keys, *sender, room, 1..9))).await;

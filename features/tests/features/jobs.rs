@@ -6,11 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use features::jobs::{self, Handler, Job, PAYLOAD_BYTES_MAX};
 use parking_lot::Mutex;
 use schema::SlotId;
-use schema::level::FeatureLevel;
-use schema::record::{JobIndex, JobMigration, Key, Record, Table};
+use schema::record::{JobIndex, Key, Record, Table};
 use store::{RecordsExt, SimStore};
 
-use crate::failover::{Recorder, advance_until, queue};
+use crate::failover::{Recorder, queue, store_unindexed_job};
 use crate::fixture::{Cluster, Process, store, until};
 
 /// No test could read every 10 s of it.
@@ -112,15 +111,13 @@ fn every_node_runs_the_jobs_of_its_slots_after_a_power_cut() {
 }
 
 /// Schedules jobs that are due now, in a minute, and in one and two millennia, and starts the worker after the first millennium.
-fn skips_empty_time(scheduled_at: FeatureLevel) {
+fn skips_empty_time(schedule: impl Fn(&Process, &jobs::Queue, u64, u8)) {
     let cluster = Cluster::start(1, || store(Arc::<SimStore>::default()));
     let (node, recorder, clock) = (&cluster.nodes[0], Recorder::default(), Arc::new(AtomicU64::new(0)));
     let timers = queue(&node.host, "timers", &clock);
-    node.ring.set_feature_level(scheduled_at);
     for (job, due) in (0..).zip([0, 60_000, MILLENNIUM_MS, 2 * MILLENNIUM_MS]) {
-        node.runtime.block_on(timers.schedule(due, vec![job].into())).unwrap();
+        schedule(node, &timers, due, job);
     }
-    node.ring.set_feature_level(FeatureLevel::CURRENT);
     clock.store(MILLENNIUM_MS, Ordering::Relaxed);
     node.runtime.spawn(jobs::run(timers, recorder.clone()));
     until("the due jobs have run", || sorted(&recorder).len() >= 3);
@@ -132,32 +129,12 @@ fn skips_empty_time(scheduled_at: FeatureLevel) {
 
 #[test]
 fn empty_time_is_not_read() {
-    skips_empty_time(FeatureLevel::CURRENT);
+    skips_empty_time(|node, timers, due, job| _ = node.runtime.block_on(timers.schedule(due, vec![job].into())).unwrap());
 }
 
 #[test]
-fn jobs_of_the_previous_level_are_migrated_without_reading_empty_time() {
-    skips_empty_time(FeatureLevel::WORKSPACES);
-}
-
-#[test]
-fn jobs_run_at_the_previous_level_and_from_a_node_that_missed_the_migration() {
-    let shared = Arc::<SimStore>::default();
-    let (cluster, recorder, clock) = (Cluster::start(2, || store(shared.clone())), Recorder::default(), Arc::new(AtomicU64::new(0)));
-    let (owner, late) = (&cluster.nodes[0], &cluster.nodes[1]);
-    let schedule = |job| late.runtime.block_on(queue(&late.host, "timers", &clock).schedule(0, vec![job].into())).unwrap();
-    let migration = || owner.runtime.block_on(owner.host.records().fetch::<JobMigration>(JobMigration::key_of())).unwrap();
-    cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(FeatureLevel::WORKSPACES));
-    schedule(0);
-    owner.runtime.spawn(jobs::run(queue(&owner.host, "timers", &clock), recorder.clone()));
-    until("the first job has run", || sorted(&recorder).contains(&0));
-    assert!(shared.with(|core| core.partitions(&Key::new(Table::JobIndexes, &[], &[]), 1)).is_empty());
-
-    owner.ring.set_feature_level(FeatureLevel::CURRENT);
-    until("the migration is done", || migration().is_some_and(|(state, _)| state.is_done));
-    // These nodes have no link, so the hint is lost and the owner has to find the job in the index.
-    schedule(1);
-    advance_until(&clock, "the second job has run", || sorted(&recorder).contains(&1));
+fn jobs_of_feature_level_1_are_migrated_without_reading_empty_time() {
+    skips_empty_time(|node, _, due, job| store_unindexed_job(node, "timers", due, job));
 }
 
 #[test]

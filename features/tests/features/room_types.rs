@@ -184,21 +184,6 @@ fn names_and_the_number_of_types_are_limited_and_an_unknown_type_changes_nothing
 }
 
 #[test]
-fn types_are_refused_while_an_older_node_would_ignore_them() {
-    let folder = tempfile::tempdir().unwrap();
-    let store = crate::embedded(&folder);
-    let cluster = Cluster::start(1, || crate::fixture::store(store.clone()));
-    let node = &cluster.nodes[0];
-    node.runtime.block_on(async {
-        let (moderation, member) = (Moderation::start(&node.host), user(&node.host).await);
-        define(&moderation, None, "ticket", json!({})).await.unwrap();
-        node.ring.set_older_nodes(vec![::cluster::NodeId(7)]);
-        assert_eq!(define(&moderation, None, "other", json!({})).await.unwrap_err().code, ErrorCode::Unavailable);
-        assert_eq!(ensure(&node.host, None, "ticket", member).await.unwrap_err().code, ErrorCode::Unavailable);
-    });
-}
-
-#[test]
 fn the_next_owner_of_a_room_enforces_its_type() {
     let folder = tempfile::tempdir().unwrap();
     let store = crate::embedded(&folder);

@@ -5,14 +5,12 @@ use std::sync::Arc;
 use features::Host;
 use features::feed::Consumer;
 use features::server_api::{AppData, RoomFilter, ServerRooms};
-use features::tenants::{self, Tenants};
+use features::tenants::Tenants;
 use features::workspaces::Cascade;
 use schema::client::RoomCommand;
 use schema::content::Custom;
-use schema::level::FeatureLevel;
-use schema::record::TenancyKind;
 use schema::rest::UpdateRoom;
-use schema::{ErrorCode, EventBody, IntegrationId, RoomId, RoomKind, RoomSettings, UserId};
+use schema::{ErrorCode, EventBody, RoomId, RoomKind, RoomSettings, UserId};
 use serde_json::json;
 use store::SimStore;
 use uuid::Uuid;
@@ -108,40 +106,20 @@ fn only_the_author_and_the_system_user_edit_a_message() {
 }
 
 #[test]
-fn names_are_limited_in_characters_once_no_older_node_remains() {
+fn names_are_limited_in_characters() {
     let store = Arc::new(SimStore::default());
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let (node, host) = (&cluster.nodes[0], &cluster.nodes[0].host);
-    node.ring.set_feature_level(FeatureLevel::WORKSPACES);
     node.runtime.block_on(async {
         let owner = user(host).await;
         let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
-        let target = submit(host, owner, room, post("hello")).await.unwrap();
         let attempt = async |act: RoomCommand| submit(host, owner, room, act).await.err().map(|rejected| rejected.0.code);
         let set = |name: String, topic: String| RoomCommand::Settings { settings: RoomSettings { name, topic, ..RoomSettings::default() } };
         assert_eq!(attempt(set("x".repeat(80), "x".repeat(500))).await, None);
         assert_eq!(attempt(set("x".repeat(81), String::new())).await, Some(ErrorCode::TooLong));
-        assert_eq!(attempt(set("語".repeat(32), String::new())).await, Some(ErrorCode::Unavailable));
-        assert_eq!(attempt(RoomCommand::EditCustom { target, custom: offer("open") }).await, Some(ErrorCode::Unavailable));
-
-        node.ring.set_feature_level(FeatureLevel::APPLICATIONS);
         assert_eq!(attempt(set("語".repeat(80), "😀".repeat(500))).await, None);
         assert_eq!(attempt(set("語".repeat(81), String::new())).await, Some(ErrorCode::TooLong));
         assert_eq!(attempt(set(String::new(), "語".repeat(501))).await, Some(ErrorCode::TooLong));
-    });
-}
-
-#[test]
-fn a_key_is_limited_also_on_a_node_that_has_not_heard_of_the_new_level() {
-    let store = Arc::new(SimStore::default());
-    let cluster = Cluster::start(1, || fixture::store(store.clone()));
-    let (node, host) = (&cluster.nodes[0], &cluster.nodes[0].host);
-    node.runtime.block_on(async {
-        let (key, workspace) = (IntegrationId(Uuid::now_v7()), RoomId(Uuid::now_v7()));
-        store::level::raise(host.records(), FeatureLevel::APPLICATIONS).await.unwrap();
-        tenants::assign(host, TenancyKind::ApiKey, key.0, workspace).await.unwrap();
-        node.ring.set_feature_level(FeatureLevel::WORKSPACES);
-        assert_eq!(Tenants::new(host.clone()).of_key(key).await.unwrap(), Some(workspace));
     });
 }
 

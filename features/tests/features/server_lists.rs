@@ -7,10 +7,9 @@ use features::moderation::{Moderation, SERVER};
 use schema::RoomKind;
 use schema::client::RoomCommand;
 use schema::id::ReportId;
-use schema::level::FeatureLevel;
-use schema::record::{AuditDay, AuditRow, ReportQueue};
+use schema::record::{AuditDay, AuditRow, Key, Record, ReportQueue};
 use schema::rest::{AuditActor, AuditEntry, CreateReport, ReportCategory, ReportOutcome};
-use store::{RecordsExt, SimStore, Write};
+use store::{Expect, Records, RecordsExt, SimStore, Write};
 
 use crate::fixture::{self, Cluster, Process};
 use crate::moderation::{create, submit, user};
@@ -19,7 +18,6 @@ fn run(test: impl AsyncFnOnce(&Process)) {
     let store = Arc::new(SimStore::default());
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let node = &cluster.nodes[0];
-    node.ring.set_feature_level(FeatureLevel::WORKSPACES);
     node.runtime.block_on(test(node));
 }
 
@@ -41,15 +39,14 @@ fn the_audit_log_pages_in_order_through_old_days_and_new_shards() {
             let bucket = AuditDay { scope: SERVER, day: (entry.at / 86_400_000) as u32 };
             node.host.records().put_many(vec![Write::put(&bucket, 1), Write::put(&AuditRow { bucket, entry }, 1)]).await.unwrap();
         };
-        for day in 0..250 {
-            let at = (day + 1) * 86_400_000;
-            let (id, action) = (format!("{at:014}-0"), format!("[{day}]"));
+        let now = features::now_ms();
+        // One entry on each of many old days, then many on the day that also has shards.
+        for number in 0..350 {
+            let at = if number < 250 { (number + 1) * 86_400_000 } else { now - 1_000 + number };
+            let (id, action) = (format!("{at:014}-0"), format!("[{number}]"));
             store_unsharded(AuditEntry { id, at, actor: AuditActor::Cli, action, targets: [].into(), status: None }).await;
         }
-        for number in 250..500 {
-            if number == 350 {
-                node.ring.set_feature_level(FeatureLevel::CURRENT);
-            }
+        for number in 350..500 {
             audit.record(AuditActor::Cli, &format!("[{number}]"), &[]).await;
         }
         store_unsharded(entries(&audit, "[400]", 1).await.remove(0)).await;
@@ -75,8 +72,22 @@ async fn queued(moderation: &Moderation, resolved: bool) -> Vec<ReportId> {
     }
 }
 
+/// Moves the open reports into the one row that the server's queue had before feature level 2.
+async fn unshard_reports(records: &dyn Records) {
+    let mut unsharded = ReportQueue { scope: SERVER, ..ReportQueue::default() };
+    for shard in 1..=32 {
+        let key = Key::new(ReportQueue::TABLE, &[SERVER.as_bytes(), &[shard]], &[]);
+        let Some((part, _)) = records.fetch::<ReportQueue>(key.clone()).await.unwrap() else { continue };
+        unsharded.position = unsharded.position.max(part.position);
+        unsharded.open.extend(part.open);
+        records.delete(key).await.unwrap();
+    }
+    unsharded.open.sort_unstable_by_key(|(position, _)| *position);
+    records.store(&unsharded, Expect::Absent).await.unwrap();
+}
+
 #[test]
-fn reports_keep_their_order_when_the_feature_level_rises() {
+fn reports_keep_their_order_through_the_old_row_and_new_shards() {
     run(async |node| {
         let (host, moderation) = (&node.host, Moderation::start(&node.host));
         let (author, reporter) = (user(host).await, user(host).await);
@@ -91,7 +102,7 @@ fn reports_keep_their_order_when_the_feature_level_rises() {
         let (mut ids, mut seqs) = (Vec::new(), Vec::new());
         for number in 0..40 {
             if number == 10 {
-                node.ring.set_feature_level(FeatureLevel::CURRENT);
+                unshard_reports(host.records()).await;
             }
             let post = RoomCommand::Post { text: format!("message {number}"), reply: None, origin: None };
             seqs.push(submit(host, author, room, post).await.unwrap());
@@ -104,11 +115,8 @@ fn reports_keep_their_order_when_the_feature_level_rises() {
 
         resolve(ids[39]).await;
         resolve(ids[0]).await;
-        // Like a node that has not yet learnt of the new level.
-        node.ring.set_feature_level(FeatureLevel::WORKSPACES);
         resolve(ids[38]).await;
         assert_eq!(queued(&moderation, true).await, [ids[38], ids[0], ids[39]]);
-        node.ring.set_feature_level(FeatureLevel::CURRENT);
         report(seqs[0]).await;
         assert_eq!(queued(&moderation, false).await, [&ids[1..38], &ids[..1]].concat());
     });

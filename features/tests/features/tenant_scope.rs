@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use cluster::NodeId;
 use features::moderation::{Moderation, SERVER};
 use features::offboarding::Offboarding;
 use features::retention::Retention;
@@ -12,7 +11,7 @@ use schema::client::RoomCommand;
 use schema::record::{RetentionRow, RoomTombstone, Table, TenancyKind};
 use schema::refusal::Reason;
 use schema::rest::{PostingLimits, PutSanction, SanctionKind, UpdateRetention};
-use schema::{ErrorCode, RoomId, RoomKind, UserId};
+use schema::{RoomId, RoomKind, UserId};
 use store::{Expect, RecordsExt, SimStore, Write};
 
 use crate::counting::Counting;
@@ -71,7 +70,7 @@ fn a_tenants_group_keeps_its_own_limits_and_sanctions() {
 }
 
 #[test]
-fn an_existing_maximum_age_reaches_groups_only_when_an_upgraded_cluster_saves_it() {
+fn an_existing_maximum_age_reaches_groups_only_when_it_is_saved_again() {
     let store = Arc::new(SimStore::default());
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let (node, host) = (&cluster.nodes[0], &cluster.nodes[0].host);
@@ -88,20 +87,16 @@ fn an_existing_maximum_age_reaches_groups_only_when_an_upgraded_cluster_saves_it
         assert_eq!(inherited().await, 0);
         save(None).await;
         assert_eq!(inherited().await, 0);
-        node.ring.set_older_nodes(vec![NodeId(9)]);
-        save(Some(60)).await;
-        assert_eq!(inherited().await, 0);
-        node.ring.set_older_nodes(Vec::new());
         save(Some(60)).await;
         assert_eq!(inherited().await, 60);
-        // After a rollback, 0.3.0 shortens the age of the channels.
+        // After a rollback, 0.3.0 has shortened the age of the channels.
         host.records().store(&RetentionRow { max_age_s: Some(30), ..existing }, Expect::Any).await.unwrap();
         assert_eq!(inherited().await, 0);
     });
 }
 
 #[test]
-fn a_tenant_is_suspended_only_once_every_node_would_enforce_it() {
+fn a_suspended_tenant_can_neither_post_nor_create_rooms_until_it_is_resumed() {
     let store = Arc::new(SimStore::default());
     let cluster = Cluster::start(1, || fixture::store(store.clone()));
     let (node, host) = (&cluster.nodes[0], &cluster.nodes[0].host);
@@ -109,12 +104,8 @@ fn a_tenant_is_suspended_only_once_every_node_would_enforce_it() {
         let moderation = Moderation::start(host);
         let offboarding = Offboarding::new(host.clone(), &moderation);
         let (workspace, customer, group) = tenant(host).await;
-        node.ring.set_older_nodes(vec![NodeId(9)]);
-        assert_eq!(offboarding.suspend(workspace).await.unwrap_err().code, ErrorCode::Unavailable);
-        assert_eq!(offboarding.erase(workspace).await.unwrap_err().code, ErrorCode::Unavailable);
         post(host, customer, group).await.unwrap();
 
-        node.ring.set_older_nodes(Vec::new());
         offboarding.suspend(workspace).await.unwrap();
         assert_eq!(reason(post(host, customer, group).await), Some(Reason::Suspended));
         assert_eq!(reason(create(host, customer, RoomKind::Group, &[]).await), Some(Reason::Suspended));

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use features::feed;
 use features::personal::PersonalData;
 use features::threads::Threads;
-use schema::level::FeatureLevel;
 use schema::record::{Table, ThreadRow, ThreadUpdate};
 use schema::{RoomId, UserId};
 use store::{Range, RecordsExt};
@@ -82,19 +81,18 @@ fn a_reply_costs_one_plain_write_per_follower() {
 }
 
 #[test]
-fn lists_from_before_an_upgrade_keep_their_order_and_markers() {
+fn merged_lists_keep_their_order_and_markers() {
     let world = World::start();
     let room = chat::group(world.node(), ANN, vec![BOB]);
     let [first, second, third] = ["a", "b", "c"].map(|text| chat::post(world.node(), BOB, room, text));
-    world.node().ring.set_feature_level(FeatureLevel::WORKSPACES);
     let seen = world.reply(ANN, room, first);
     world.reply(ANN, room, first);
     world.reply(ANN, room, second);
     world.run(world.threads.mark_read(BOB, room, first, seen));
     assert_eq!(world.listed(BOB), [(second, 1), (first, 1)]);
-    assert!(!world.counting.take().writes.contains(&Table::ThreadUpdates));
+    // The whole list is now in its row, as it was before feature level 2.
+    assert_eq!(world.unmerged(BOB), 0);
 
-    world.node().ring.set_feature_level(FeatureLevel::CURRENT);
     (0..3).for_each(|_| _ = world.reply(ANN, room, third));
     let last = world.reply(ANN, room, first);
     assert_eq!(world.listed(BOB), [(first, 2), (third, 3), (second, 1)]);

@@ -1,23 +1,18 @@
 //! Moderation of signed-in viewers, who post in an open room without being members.
 
-use std::sync::Arc;
-
 use features::Host;
 use features::moderation::{Moderation, SERVER};
 use features::personal::RoomData;
 use features::server_api::{AppData, ServerRooms};
 use schema::access::{RoomAccess, ViewerBudget, ViewerPolicy, ViewerSettings};
-use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::content::Custom;
-use schema::level::FeatureLevel;
 use schema::record::ViewerSettingsRow;
 use schema::rest::{BulkDelete, PostingLimits, PutSanction, RoomAccessSettings, Sanction, SanctionKind};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
-use store::{Range, SimStore};
+use store::Range;
 use uuid::Uuid;
 
-use crate::fixture::{self, Cluster};
 use crate::moderation::{create, run, submit, user};
 
 const OPEN: RoomAccess = RoomAccess { viewers: ViewerPolicy::SignedIn, post: true, react: true };
@@ -204,23 +199,5 @@ fn purging_a_group_removes_only_its_own_sanctions_from_the_server_scope() {
         submit(host, deleted.owner, deleted.id, RoomCommand::DeleteRoom).await.unwrap();
         moderation.purge(deleted.id).await.unwrap();
         assert_eq!(moderation.settings.sanctions(SERVER).await.unwrap(), [remaining]);
-    });
-}
-
-#[test]
-fn during_an_upgrade_from_level_1_moderation_stays_on_and_open_rooms_wait() {
-    let store = Arc::new(SimStore::default());
-    let cluster = Cluster::start(1, || fixture::store(store.clone()));
-    let (node, host) = (&cluster.nodes[0], &cluster.nodes[0].host);
-    node.ring.set_feature_level(FeatureLevel::WORKSPACES);
-    node.runtime.block_on(async {
-        let (moderation, owner) = (Moderation::start(host), user(host).await);
-        let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
-        assert!(submit(host, UserId::SYSTEM, room, RoomCommand::SetAccess(OPEN)).await.unwrap_err().0.code.is_temporary());
-        assert_eq!(moderation.settings.check_restrictable(room, UserId::SYSTEM).await.unwrap_err().code, ErrorCode::Unavailable);
-
-        let timeout = PutSanction { kind: SanctionKind::Timeout, seconds: Some(600), reason: String::new() };
-        moderation.settings.impose(SERVER, None, owner, UserId::SYSTEM, timeout).await.unwrap();
-        assert_eq!(host.authorize(owner, room, Action::Post).await, Err(ErrorCode::Forbidden));
     });
 }

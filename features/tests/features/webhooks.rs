@@ -12,7 +12,6 @@ use features::outbound::{Outbound, Policy};
 use features::server_api::AppData;
 use features::webhooks::{AccountChange, Notices, Webhooks};
 use parking_lot::Mutex;
-use schema::level::FeatureLevel;
 use schema::record::{DisabledAccount, FeedCursor, WebhookLog, WebhookLogShard};
 use schema::rest::{WebhookDelivery, WebhookEventType};
 use schema::{ErrorCode, IntegrationId, RoomId, UserId};
@@ -120,9 +119,6 @@ fn an_account_event_survives_its_node_and_waits_for_its_change() {
     let mut cluster = Cluster::start(2, || store(shared.clone()));
     let ((url, bodies), (webhooks, registry), first) = (endpoint(), service(&cluster.nodes[0]), &cluster.nodes[0]);
     let request = json!({ "url": url, "events": ["user.created", "user.disabled"] });
-    first.ring.set_feature_level(FeatureLevel::WORKSPACES);
-    assert_eq!(create(first, &webhooks, request.clone()), Err(ErrorCode::Unavailable));
-    first.ring.set_feature_level(FeatureLevel::CURRENT);
     create(first, &webhooks, request).unwrap();
     let ann = first.runtime.block_on(async {
         let (ann, notices) = (user(&first.host).await, Notices::new(registry));

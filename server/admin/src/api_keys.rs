@@ -5,8 +5,8 @@ use features::Host;
 use features::integrations::Registry;
 use features::server_api::ApiKeys;
 use hubbub_auth::Auth;
+use schema::IntegrationId;
 use schema::rest::{CreateApiKey, NewApiKey};
-use schema::{ErrorCode, IntegrationId};
 use serde::{Deserialize, Serialize};
 
 use super::{AdminResponse, Refused};
@@ -27,8 +27,6 @@ pub async fn execute(auth: &Auth, node: &Node, command: ApiKeyAdminCommand) -> R
     let keys = ApiKeys::new(Registry::new(Host::new(node.clone())));
     let refused = |error: features::Error| Refused::new(error.code, error.detail);
     match command {
-        ApiKeyAdminCommand::List if !auth.is_upgraded() => Ok(AdminResponse::ApiKeys { keys: Vec::new() }),
-        _ if !auth.is_upgraded() => Err(Refused::new(ErrorCode::Unavailable, "API keys become available once every node is upgraded")),
         ApiKeyAdminCommand::Create(request) => {
             ApiKeys::validate(&request).map_err(refused)?;
             auth.close_setup().await?;

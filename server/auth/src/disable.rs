@@ -60,7 +60,7 @@ impl Auth {
 
     pub async fn is_banned(&self, user: UserId) -> Result<bool, Error> {
         let key = ModerationRow::sanction_key(SERVER, user, None);
-        let row = if self.is_upgraded() { self.records().fetch::<ModerationRow>(key).await? } else { None };
+        let row = self.records().fetch::<ModerationRow>(key).await?;
         // A lifted ban has an end time.
         Ok(matches!(row.map(|(row, _)| row.item), Some(ModerationItem::Sanction(Sanction { kind: SanctionKind::Ban, until: None, .. }))))
     }

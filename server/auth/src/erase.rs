@@ -78,9 +78,7 @@ impl Auth {
 
     /// Must run before the user's name changes.
     pub(super) async fn remember_name(&self, user: &User) -> Result<(), Error> {
-        if self.is_upgraded() {
-            self.put(&FormerName { user: user.id, name: user.name.clone() }, Expect::Any).await?;
-        }
+        self.put(&FormerName { user: user.id, name: user.name.clone() }, Expect::Any).await?;
         Ok(())
     }
 
@@ -94,7 +92,7 @@ impl Auth {
     }
 
     pub(super) async fn is_erased(&self, user: UserId) -> Result<bool, Error> {
-        Ok(self.is_upgraded() && self.records().get(ErasureRow::key_of(user)).await?.is_some())
+        Ok(self.records().get(ErasureRow::key_of(user)).await?.is_some())
     }
 
     /// Errors: `Forbidden`.

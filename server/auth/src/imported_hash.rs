@@ -22,7 +22,6 @@ pub fn check_password_hash(hash: &str) -> Result<(), Error> {
 impl Auth {
     /// Returns false if the user already has an Argon2id hash, which is kept. Errors: `Rule`, `NotFound`.
     pub async fn import_password_hash(&self, user: UserId, hash: &str) -> Result<bool, Error> {
-        self.require_upgrade()?;
         check_password_hash(hash)?;
         self.user(user).await?.ok_or(Error::NotFound)?;
         self.settle_origin(user).await?;

@@ -127,10 +127,8 @@ impl Auth {
         signed_out
     }
 
-    /// Nodes below the upgraded level verify only the form that was typed.
     pub(super) async fn hash_password(&self, password: &str) -> Result<String, Error> {
-        let password = if self.is_upgraded() { unicode::nfc(password) } else { password.into() };
-        self.0.passwords.hash(&password).await
+        self.0.passwords.hash(&unicode::nfc(password)).await
     }
 
     /// `changed_at` becomes part of the security epoch.

@@ -107,6 +107,17 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn a_password_that_an_earlier_release_hashed_as_typed_verifies_in_either_normal_form() {
+        let passwords = Passwords::new(1, 4).unwrap();
+        let (nfc, nfd, mixed) = ("ma\u{f1}ana caf\u{e9}", "man\u{303}ana cafe\u{301}", "ma\u{f1}ana cafe\u{301}");
+        for (hashed, typed) in [(nfc, nfd), (nfd, nfc), (mixed, mixed)] {
+            let phc = hash(hashed.as_bytes()).unwrap();
+            assert!(passwords.verify(typed, Some(phc.clone())).await.unwrap(), "{hashed:?} {typed:?}");
+            assert!(!passwords.verify("manana cafe", Some(phc)).await.unwrap());
+        }
+    }
+
+    #[tokio::test]
     async fn hashes_beyond_the_queue_limit_are_rejected_as_busy() {
         let passwords = Passwords::new(1, 1).unwrap();
         let run_permit = passwords.running.clone().acquire_owned().await.unwrap();

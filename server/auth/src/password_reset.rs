@@ -57,7 +57,7 @@ impl Auth {
         name::check_password(&user.name, password)?;
         // Before any write, so that a busy node leaves a placeholder unclaimed.
         let password_hash = self.hash_password(password).await?;
-        if unchanged == Expect::Absent && self.is_upgraded() {
+        if unchanged == Expect::Absent {
             // Shuts out a claim by an identity, unless that came first and has invalidated the code.
             self.mark_managed(id).await?;
             if self.bind_to_password(id, code).await?.0 != code_hash {

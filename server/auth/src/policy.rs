@@ -1,8 +1,8 @@
 //! Installation-wide sign-in rules: whether passwords are accepted, and whether the first sign-up becomes the administrator.
 
+use schema::UserId;
 use schema::record::Username;
 use schema::rest::SingleSignOn;
-use schema::{ErrorCode, UserId};
 
 use super::{Auth, Error};
 
@@ -61,12 +61,5 @@ impl Auth {
 
     pub(super) async fn set_marker(&self, name: &str) -> Result<(), Error> {
         self.update(Username::key_of(name), |_: Option<Username>| Ok(marker(name))).await.map(drop)
-    }
-
-    pub(super) fn require_upgrade(&self) -> Result<(), Error> {
-        if self.is_upgraded() {
-            return Ok(());
-        }
-        Err(Error::Refused(ErrorCode::Unavailable, "this feature becomes available once every node of the cluster is upgraded".into()))
     }
 }

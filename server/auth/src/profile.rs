@@ -113,7 +113,7 @@ impl Auth {
     }
 
     pub(super) async fn stored_settings(&self, user: UserId) -> Result<StoredUserSettings, Error> {
-        let stored = if self.is_upgraded() { self.records().fetch(UserSettings::key_of(user)).await? } else { None };
+        let stored = self.records().fetch(UserSettings::key_of(user)).await?;
         Ok(stored.map_or_else(|| default_settings(user), |(settings, _)| settings))
     }
 }

@@ -3,14 +3,12 @@
 //! Rows are partitioned by expiry time (the bucket) and by login (the shard), so a node reads only partitions in which nothing has been
 //! deleted yet. A bucket's root partition holds a marker once the bucket is in use. Without it, a node does not read the shards.
 //!
-//! Nodes of feature level 1 keep their rows in the root partition, and those of the base level in one legacy partition. Both are always
-//! read, and are written until the cluster is upgraded.
+//! Feature level 1 stored its rows in the root partition, and the base level in one legacy partition. Both are still read.
 
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use schema::level::FeatureLevel;
 use schema::record::{Key, Record, Revocation, Table};
 use serde::{Deserialize, Serialize};
 use store::records::decode;
@@ -60,17 +58,11 @@ impl Auth {
     /// A conditional write, which survives a power cut on every backend.
     pub(super) async fn store_revocation(&self, revocation: Revocation) -> Result<(), Error> {
         let bucket = revocation.until / BUCKET_MS;
-        let partition = if self.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            let marker = Marker { bucket, sweeping_until: 0 };
-            if self.records().get(marker.key()).await?.is_none() {
-                self.put(&marker, Expect::Absent).await?;
-            }
-            shard(bucket, revocation.login.as_bytes()[15] % SHARDS)
-        } else if self.is_upgraded() {
-            root(bucket)
-        } else {
-            Revocation::partition()
-        };
+        let marker = Marker { bucket, sweeping_until: 0 };
+        if self.records().get(marker.key()).await?.is_none() {
+            self.put(&marker, Expect::Absent).await?;
+        }
+        let partition = shard(bucket, revocation.login.as_bytes()[15] % SHARDS);
         let key = Key { sort: revocation.key().sort, ..partition };
         features::platform::rows::put(self.records(), key, revocation.encode_row(), Expect::Any).await?;
         Ok(())

@@ -5,7 +5,6 @@ use axum::extract::State;
 use features::moderation::Moderation;
 use hubbub_admin::observe::ClusterView;
 use schema::UserId;
-use schema::level::FeatureLevel;
 use schema::rest::{AdminUser, AdminUsers, ClusterStatus, PasswordResetCode, ServerSettings, SignUpMode, UpdateServerSettings, UpdateUser};
 use serde::Deserialize;
 
@@ -49,7 +48,6 @@ pub async fn create_password_reset(
     Params(user): Params<UserId>,
     QueryParams(revocation): QueryParams<Revocation>,
 ) -> Result<Json<PasswordResetCode>, Problem> {
-    http.require_upgrade()?;
     let code = http.0.auth.create_password_reset(admin, user).await?;
     revocation.apply(&http, user).await?;
     Ok(Json(code))
@@ -82,7 +80,6 @@ pub async fn update_settings(
         }
     }
     if let Some(signup) = update.signup {
-        http.require_level(FeatureLevel::APPLICATIONS)?;
         if http.0.auth.locked_signup_mode().is_some_and(|locked| locked != signup) {
             return Err(Problem::new(
                 schema::ErrorCode::Forbidden,

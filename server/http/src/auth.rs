@@ -135,7 +135,6 @@ pub async fn reauthenticate(
 }
 
 pub async fn reset_password(State(http): State<Http>, Body(body): Body<ResetPassword>) -> Result<Json<PasswordResetDone>, Problem> {
-    http.require_upgrade()?;
     let placeholder = Box::pin(http.0.auth.account_to_claim(&body.code)).await.ok();
     match http.0.auth.reset_password(&body.code, &body.password).await {
         Err(Error::NotFound) => Err(Problem::new(ErrorCode::NotFound, "this reset link is invalid, expired or used; ask for a new one")),

@@ -2,12 +2,11 @@
 
 use std::collections::HashSet;
 
-use features::tenants::Permission;
+use features::tenants::{Permission, Tenants};
 use hubbub_auth::{Identity, UserOrder, UserQuery};
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, RoomKind, UserId, limits};
 
-use super::tenants::tenants_of;
 use super::{Http, Problem};
 
 const MEMBERS_PAGE: usize = 1_000;
@@ -19,7 +18,7 @@ pub async fn visible_users(http: &Http, who: Identity, workspace: Option<RoomId>
     let caller = who.user;
     let mut users = HashSet::from([caller]);
     let mut is_confined = http.0.directory == DirectoryScope::Workspace;
-    if let Some(tenants) = tenants_of(http) {
+    if let Some(tenants) = http.enabled::<Tenants>() {
         if !tenants.permits(caller, Permission::SearchDirectory).await? {
             return Ok(Some(users));
         }
@@ -47,7 +46,7 @@ pub async fn visible_users(http: &Http, who: Identity, workspace: Option<RoomId>
 
 /// The tenant's users outside the workspace who may match `text`, if the caller is staff. The reads are limited however many there are.
 async fn outside_users(http: &Http, caller: UserId, workspace: RoomId, text: &str) -> Result<Vec<UserId>, Problem> {
-    let Some(tenants) = tenants_of(http) else { return Ok(Vec::new()) };
+    let Some(tenants) = http.enabled::<Tenants>() else { return Ok(Vec::new()) };
     if !tenants.is_staff(workspace, caller).await? {
         return Ok(Vec::new());
     }

@@ -18,7 +18,6 @@ use serde::Deserialize;
 
 use super::integration::ServerKey;
 use super::integration::acting::Acting;
-use super::messages::require_applications;
 use super::request::{Body, Caller, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem, ServerApi};
@@ -47,7 +46,6 @@ pub async fn list(
     acting: Option<Extension<Acting>>,
     QueryParams(params): QueryParams<InboxParams>,
 ) -> Result<Json<FullInboxPage>, Problem> {
-    http.require_upgrade()?;
     let InboxParams { cursor, limit, kind, workspace, archived, unread, labels, hidden } = params;
     if kind == Some(RoomKind::Workspace) {
         return Err(Problem::new(ErrorCode::BadRequest, "`kind` must be `direct`, `group` or `channel`"));
@@ -99,24 +97,16 @@ pub struct HideParams {
 }
 
 pub async fn hide(
-    State(http): State<Http>,
     Caller(who): Caller,
     Service(api): Api,
     Params(room): Params<RoomId>,
     QueryParams(params): QueryParams<HideParams>,
 ) -> Result<StatusCode, Problem> {
-    require_applications(&http)?;
     HiddenRooms::new(api.host.clone()).hide(who.user, room, params.ordinal).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub async fn unhide(
-    State(http): State<Http>,
-    Caller(who): Caller,
-    Service(api): Api,
-    Params(room): Params<RoomId>,
-) -> Result<StatusCode, Problem> {
-    require_applications(&http)?;
+pub async fn unhide(Caller(who): Caller, Service(api): Api, Params(room): Params<RoomId>) -> Result<StatusCode, Problem> {
     HiddenRooms::new(api.host.clone()).unhide(who.user, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -190,7 +180,6 @@ async fn read_transcript(
     member: Option<UserId>,
     viewer: Viewer,
 ) -> Result<Transcript, Problem> {
-    http.require_upgrade()?;
     let start = match (params.before, params.after) {
         (None, None) => PageStart::NEWEST,
         (Some(before), None) => PageStart::Before(before),

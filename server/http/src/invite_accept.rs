@@ -10,7 +10,6 @@ use features::moderation::{Blocks, waive_request};
 use hubbub_auth::{self as auth, Origin, SignedIn};
 use schema::authz::Action;
 use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
 use schema::record::InviteLink;
 use schema::refusal::{Reason, RequestError};
 use schema::rest::{AcceptedInvite, InviteCode, InvitePreview, SignUp};
@@ -82,7 +81,6 @@ pub async fn sign_up(http: Http, request: SignUp, origin: Origin) -> Result<Sign
 
 /// Returns the link, which may be used up, and the name of its workspace.
 async fn resolve(http: &Http, code: &str) -> Result<(InviteLink, String), Problem> {
-    http.require_upgrade()?;
     let link = http.0.auth.link_by_code(code).await.map_err(link_problem)?;
     if !retain_if_authorized(http, &link).await? {
         return Err(Problem::new(ErrorCode::NotFound, INVALID));
@@ -123,8 +121,8 @@ async fn add_member(http: &Http, link: &InviteLink, room: RoomId, user: UserId, 
     let act = if role == Role::Member { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
     let (host, creator) = (Host::new(http.0.node.clone()), link.created_by);
     let mut cmid = Key::internal(format!("invite {} {user}", link.id)).cmid(creator, room, None);
-    // Release 0.2.0 uses the unmarked id, and a second id for the same join would undo a removal.
-    if host.has_level(FeatureLevel::APPLICATIONS) && !host.has_committed(creator, room, cmid).await? {
+    // Release 0.2.0 used the unmarked id, and a second id for the same join would undo a removal.
+    if !host.has_committed(creator, room, cmid).await? {
         cmid = cmid.into_link_join();
     }
     host.submit(creator, room, cmid, act).await.map(drop).map_err(|rejected| rejected.0.into())

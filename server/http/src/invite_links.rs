@@ -86,7 +86,7 @@ async fn require_manager(http: &Http, user: UserId, workspace: RoomId) -> Result
     if http.view(workspace).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
     }
-    http.require_upgrade()
+    Ok(())
 }
 
 async fn check_channel(http: &Http, user: UserId, workspace: RoomId, channel: RoomId) -> Result<(), Problem> {

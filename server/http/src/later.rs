@@ -10,7 +10,6 @@ use schema::rest::{ReminderList, ScheduleMessage, ScheduledFailure, ScheduledMes
 use schema::{ErrorCode, RoomId};
 
 use super::identity::recovery::suspended_messages;
-use super::messages::require_applications;
 use super::request::{Body, Caller, Params};
 use super::service::Service;
 use super::{Http, Problem};
@@ -36,19 +35,16 @@ pub async fn schedule(
     Params(id): Params<ScheduledId>,
     Body(body): Body<ScheduleMessage>,
 ) -> Result<Json<ScheduledMessage>, Problem> {
-    require_applications(&http)?;
     let grant = http.0.auth.item_grant(who).await?;
     Ok(Json(Box::pin(http.service::<Scheduled>()?.put_with(grant, who.user, id, body)).await?))
 }
 
 pub async fn cancel(State(http): State<Http>, Caller(who): Caller, Params(id): Params<ScheduledId>) -> Result<StatusCode, Problem> {
-    require_applications(&http)?;
     http.service::<Scheduled>()?.cancel(who.user, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 pub async fn send_now(State(http): State<Http>, Caller(who): Caller, Params(id): Params<ScheduledId>) -> Result<StatusCode, Problem> {
-    require_applications(&http)?;
     http.service::<Scheduled>()?.send_now(who.user, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -63,7 +59,6 @@ pub async fn set_reminder(
     Params((room, seq)): Params<(RoomId, u64)>,
     Body(body): Body<SetReminder>,
 ) -> Result<StatusCode, Problem> {
-    require_applications(&http)?;
     http.service::<Reminders>()?.set(who.user, room, seq, body.at).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -73,7 +68,6 @@ pub async fn delete_reminder(
     Caller(who): Caller,
     Params((room, seq)): Params<(RoomId, u64)>,
 ) -> Result<StatusCode, Problem> {
-    require_applications(&http)?;
     http.service::<Reminders>()?.delete(who.user, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }

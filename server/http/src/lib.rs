@@ -219,17 +219,6 @@ impl Http {
         self.0.node.reader().view(room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)
     }
 
-    fn require_upgrade(&self) -> Result<(), Problem> {
-        self.require_level(schema::level::FeatureLevel::WORKSPACES)
-    }
-
-    fn require_level(&self, level: schema::level::FeatureLevel) -> Result<(), Problem> {
-        if self.0.auth.has_level(level) {
-            return Ok(());
-        }
-        Err(Problem::new(ErrorCode::Unavailable, "this feature becomes available once every node of the cluster is upgraded"))
-    }
-
     /// Submits a room command as the caller and waits until it commits. Errors: the room's refusal, `unavailable`.
     async fn commit(&self, who: Identity, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<Ack, Problem> {
         self.submit(who.user, room, key, after, act).await

@@ -4,7 +4,6 @@ use axum::Extension;
 use axum::extract::State;
 use schema::client::RoomCommand;
 use schema::event::Message;
-use schema::level::FeatureLevel;
 use schema::rest::{PostMessage, UpdateMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
@@ -33,20 +32,20 @@ pub async fn edit(
     Body(body): Body<UpdateMessage>,
 ) -> Result<Ack, Problem> {
     let key = if acting.is_some() { redacting(&http, who.user, room, key, &body).await? } else { key };
-    let (first, (last_key, last)) = edit_commands(&http, target, key, body)?;
+    let (first, (last_key, last)) = edit_commands(target, key, body)?;
     if let Some((key, act)) = first {
         let _ = http.commit(who, room, key, None, act).await?;
     }
     http.commit(who, room, last_key, None, last).await
 }
 
-/// Marks an API key's edit of text as a redaction. The mark changes the cmid, so it is left out wherever another attempt of the request may
-/// lack it: while the cluster has older nodes, and for a request that such a node has committed.
+/// Marks an API key's edit of text as a redaction. The mark changes the cmid, so it is left out for a request that release 0.3.0 or
+/// earlier has committed without it.
 pub(super) async fn redacting(http: &Http, user: UserId, room: RoomId, key: Key, update: &UpdateMessage) -> Result<Key, Problem> {
-    let reader = http.0.node.reader();
-    if update.text.is_none() || reader.has_older_nodes() {
+    if update.text.is_none() {
         return Ok(key);
     }
+    let reader = http.0.node.reader();
     let is_committed = key.is_given() && reader.has_edit(room, user, key.cmid(user, room, None)).await?;
     Ok(if is_committed { key } else { key.into_redaction() })
 }
@@ -54,10 +53,7 @@ pub(super) async fn redacting(http: &Http, user: UserId, room: RoomId, key: Key,
 type Step = (Key, RoomCommand);
 
 /// The one or two commands of an update, in order. Each has a key of its own, so a retry completes an interrupted request.
-pub(super) fn edit_commands(http: &Http, target: u64, key: Key, update: UpdateMessage) -> Result<(Option<Step>, Step), Problem> {
-    if update.custom.is_some() {
-        require_applications(http)?;
-    }
+pub(super) fn edit_commands(target: u64, key: Key, update: UpdateMessage) -> Result<(Option<Step>, Step), Problem> {
     let text = update.text.map(|text| RoomCommand::Edit { target, text });
     match (text, update.custom.map(|custom| RoomCommand::EditCustom { target, custom })) {
         (Some(text), Some(custom)) => {
@@ -67,13 +63,6 @@ pub(super) fn edit_commands(http: &Http, target: u64, key: Key, update: UpdateMe
         (Some(act), None) | (None, Some(act)) => Ok((None, (key, act))),
         (None, None) => Err(Problem::new(ErrorCode::BadRequest, "fields `text`, `custom`: at least one is required")),
     }
-}
-
-pub(super) fn require_applications(http: &Http) -> Result<(), Problem> {
-    if http.0.node.feature_level() >= FeatureLevel::APPLICATIONS {
-        return Ok(());
-    }
-    Err(Problem::new(ErrorCode::Unavailable, "this feature becomes available once every node of the cluster is upgraded"))
 }
 
 #[derive(Deserialize)]

@@ -5,7 +5,6 @@ use axum::extract::State;
 use features::sections::Sections;
 use schema::rest::{SetSidebarSections, SidebarSections};
 
-use super::messages::require_applications;
 use super::request::{Body, Caller};
 use super::service::Service;
 use super::{Http, Problem};
@@ -19,6 +18,5 @@ pub async fn set(
     Caller(who): Caller,
     Body(body): Body<SetSidebarSections>,
 ) -> Result<Json<SidebarSections>, Problem> {
-    require_applications(&http)?;
     Ok(Json(http.service::<Sections>()?.set(who.user, body).await?))
 }

@@ -151,13 +151,12 @@ impl Http {
         self
     }
 
-    /// Errors: `unavailable` during a rolling upgrade, `not_found` if the feature is off.
+    /// Errors: `not_found` if the feature is off.
     pub(crate) fn service<T: Field>(&self) -> Result<T, Problem> {
-        self.require_upgrade()?;
         self.enabled().cloned().ok_or_else(|| Problem::new(ErrorCode::NotFound, "this feature is not enabled on this server"))
     }
 
-    /// Unlike [`Self::service`], it also answers during a rolling upgrade.
+    /// `None` if the feature is off.
     pub(crate) fn enabled<T: Field>(&self) -> Option<&T> {
         T::of(self.0.services.get()?)
     }

@@ -3,9 +3,8 @@
 use axum::Json;
 use axum::extract::State;
 use features::moderation::Moderation;
-use features::tenants::Permission;
+use features::tenants::{Permission, Tenants};
 use hubbub_auth::{Identity, UserOrder, UserQuery, profile_of};
-use schema::level::FeatureLevel;
 use schema::record::Extended;
 use schema::rest::{Affiliations, FullProfile, FullProfiles, Profile, ProfileChanges, UserProfile};
 use schema::{ErrorCode, RoomId, UserId, limits};
@@ -28,12 +27,6 @@ pub async fn change_me(
     Caller(who): Caller,
     Body(body): Body<ProfileChanges>,
 ) -> Result<Json<FullProfile>, Problem> {
-    if body.name.is_some() || body.status_text.is_some() || body.hide_last_seen.is_some() {
-        http.require_upgrade()?;
-    }
-    if body.status_until.is_some() {
-        http.require_level(FeatureLevel::APPLICATIONS)?;
-    }
     let texts = http.0.auth.published_by(who.user, &body).await?;
     if !texts.is_empty() {
         profiles::permit(&http, who.user, &texts).await?;
@@ -61,7 +54,7 @@ pub async fn users(
         (Some(ids), None) => http.0.auth.profiles(&visible_ids(&http, who, &ids).await?).await?,
         (None, Some(text)) if text.trim().is_empty() && query.workspace.is_none() => Vec::new(),
         (None, Some(text)) => {
-            if let Some(tenants) = tenants::tenants_of(&http) {
+            if let Some(tenants) = http.enabled::<Tenants>() {
                 tenants.require(who.user, Permission::SearchDirectory).await?;
             }
             let among = directory::visible_users(&http, who, query.workspace, &text).await?;

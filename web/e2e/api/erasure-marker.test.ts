@@ -19,7 +19,7 @@ const MARKERS: Record<Removal, Markers> = {
   Retention: { gone: 'zq7aged', kept: 'zq8aged' },
 };
 /** Tables with text that no request can put a marker into, each with the reason. */
-const EXEMPT: Record<string, string> = { UserSearch: 'written only while the cluster has nodes of feature level 1' };
+const EXEMPT: Record<string, string> = { UserSearch: 'written only by earlier releases' };
 const SCANNING = { interval: 2000 };
 
 const fates = declaredFates();

@@ -6,7 +6,6 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use metrics::{Histogram, counter, histogram};
-use schema::level::FeatureLevel;
 use schema::record::FeedCursor;
 use schema::{Event, RoomId, SlotId};
 use store::RecordsExt;
@@ -38,7 +37,6 @@ pub(super) struct Feed<C> {
 
 /// Delivers the events of this node's slots to the consumer until the future is dropped. Every node must run the same consumers.
 pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
-    host.until_level(FeatureLevel::WORKSPACES).await;
     let backlog = NodeMutex::new(Backlog::new(host.slots(), limits.rooms));
     let delivery_seconds = histogram!(
         description: "Time from a commit until a feed consumer has processed it.",

@@ -5,8 +5,6 @@ use actors::{Destination, Submission};
 use anyhow::{Context, ensure};
 use schema::client::{RequestHeader, RoomCommand};
 use schema::content::Attachment;
-use schema::level::FeatureLevel;
-use schema::record::EXPIRED_REASON;
 use schema::refusal::RequestError;
 use schema::rest::Committed;
 use schema::{Cmid, ErrorCode, RoomId, UserId};
@@ -62,9 +60,6 @@ impl Host {
     /// Like `delete_messages` for expiry, but saves the room a read per message. The caller must have read the head `as_of`, and after that
     /// found each target to be a message.
     pub(crate) async fn expire_messages(&self, room: RoomId, targets: &[u64], as_of: u64) -> anyhow::Result<()> {
-        if !self.has_level(FeatureLevel::SCALABLE_FEATURES) {
-            return self.delete_messages(room, targets, Some(EXPIRED_REASON)).await;
-        }
         self.submit_deletions(room, targets, |target| RoomCommand::ExpireMessage { target, as_of }).await
     }
 

@@ -39,7 +39,7 @@ use tokio::sync::{RwLock, RwLockReadGuard};
 /// A request reads messages and members through `room_for`, which takes the caller. The reads named `_unchecked` are for background work.
 #[derive(Clone)]
 pub struct Host {
-    node: Node,
+    pub(crate) node: Node,
     views: Arc<views::Views>,
     labels: Arc<labels::Labels>,
     import_pauses: Arc<RwLock<()>>,

@@ -104,6 +104,6 @@ impl Host {
 
     /// Whether the user's erasure has been requested, finished or not.
     pub(crate) async fn is_erased(&self, user: UserId) -> Result<bool, Error> {
-        Ok(self.is_upgraded() && self.records().get(ErasureRow::key_of(user)).await?.is_some())
+        Ok(self.records().get(ErasureRow::key_of(user)).await?.is_some())
     }
 }

@@ -6,7 +6,7 @@
 
 mod agenda;
 mod bucket;
-mod legacy;
+mod migration;
 mod queue;
 mod runner;
 mod worker;
@@ -14,7 +14,6 @@ mod worker;
 use std::time::Duration;
 
 use bytes::Bytes;
-use schema::level::FeatureLevel;
 use schema::{Cmid, JobId};
 
 pub(crate) use agenda::Agenda;
@@ -62,12 +61,5 @@ pub trait Handler: Send + Sync + 'static {
 /// Runs the queue's jobs until the future is dropped. Every node must run the same queues.
 pub async fn run<H: Handler>(queue: Queue, handler: H) {
     let runner = Runner::new(queue, handler);
-    let host = &runner.queue.host;
-    host.until_level(FeatureLevel::WORKSPACES).await;
-    tokio::select! {
-        biased;
-        () = host.until_level(FeatureLevel::SCALABLE_FEATURES) => {}
-        () = legacy::run(&runner) => {}
-    }
     tokio::join!(agenda::watch(&runner.queue), worker::run(&runner));
 }

@@ -5,15 +5,14 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use schema::future::boxed;
-use schema::level::FeatureLevel;
 use schema::record::{JobIndex, JobRow, Record};
 use schema::{JobId, SlotId};
 use store::{Error, Expect, RecordsExt};
 use uuid::Uuid;
 
+use super::Job;
 use super::agenda::{self, SlotBucket};
 use super::bucket::{self, Bucket};
-use super::{Job, legacy};
 use crate::platform::host::Host;
 use crate::platform::rows;
 
@@ -48,7 +47,7 @@ impl Queue {
     /// Deletes the jobs of a pinned queue whose payload matches. A job that is running is not stopped, and may be retried.
     pub(crate) async fn cancel(&self, matches: &(dyn Fn(&[u8]) -> bool + Sync)) -> Result<(), Error> {
         debug_assert!(self.is_pinned);
-        let index = rows::load_from_level(&self.host, FeatureLevel::SCALABLE_FEATURES, JobIndex::empty(PINNED_SLOT)).await?;
+        let index = rows::load(&self.host, JobIndex::empty(PINNED_SLOT)).await?;
         for listed in index.buckets {
             if listed.queue == self.name {
                 let partition = JobRow::partition(self.name, PINNED_SLOT, listed.bucket);
@@ -97,9 +96,6 @@ impl Queue {
     /// Chooses the row's slot and bucket. The row must be written before its bucket is listed; see the worker's `retire`.
     pub(super) async fn insert(&self, mut row: JobRow) -> Result<(), Error> {
         boxed(async move {
-            if !self.host.has_level(FeatureLevel::SCALABLE_FEATURES) && legacy::insert(self, row.clone()).await? {
-                return Ok(());
-            }
             let (records, now, [high, low, ..]) = (self.host.records(), self.now(), *row.id.as_bytes());
             let (slot, mut bucket) = (SlotId(u16::from_be_bytes([high, low]) % self.host.slots()), Bucket::of(row.due, now));
             loop {

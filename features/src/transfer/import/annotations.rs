@@ -1,7 +1,6 @@
 //! Queues the reactions, pins and edit marks of messages until the messages have their seqs.
 
 use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
 use schema::{Cmid, UserId};
 
 use super::ids;
@@ -64,16 +63,15 @@ impl Annotations {
     }
 
     pub async fn flush(&mut self, run: &mut Run<'_>, room: &mut Target) -> anyhow::Result<()> {
-        let (mut commands, is_upgraded) = (Vec::new(), run.cx.host.has_level(FeatureLevel::APPLICATIONS));
+        let mut commands = Vec::new();
         // Edits go first, while the room still remembers every event since `as_of`.
         self.0.sort_by_key(|(.., kind)| !matches!(kind, Kind::Edited(_)));
         for (message, user, id, kind) in self.0.drain(..) {
             let target = room.seq(message)?;
             let act = match kind {
-                Kind::Reaction { emoji, on } if is_upgraded => RoomCommand::ImportReaction { target, emoji, on },
-                Kind::Reaction { emoji, on } => RoomCommand::React { target, emoji, on },
+                Kind::Reaction { emoji, on } => RoomCommand::ImportReaction { target, emoji, on },
                 Kind::Pin => RoomCommand::Pin { target, on: true },
-                Kind::Edited(_) if !is_upgraded || room.live.changed.contains(&target) => continue,
+                Kind::Edited(_) if room.live.changed.contains(&target) => continue,
                 Kind::Edited(text) => RoomCommand::ImportEdit { target, text, as_of: room.head },
             };
             commands.push((user, id, act));
@@ -81,7 +79,7 @@ impl Annotations {
         for (result, (.., act)) in room.submit(commands.clone()).await?.into_iter().zip(commands) {
             match (result, act) {
                 (Ok(()), RoomCommand::Pin { .. }) => run.report.pins += 1,
-                (Ok(()), RoomCommand::ImportReaction { on, .. } | RoomCommand::React { on, .. }) => run.report.reactions += u64::from(on),
+                (Ok(()), RoomCommand::ImportReaction { on, .. }) => run.report.reactions += u64::from(on),
                 (Ok(()), _) => {}
                 (Err(refused), act) => {
                     let what = if matches!(act, RoomCommand::ImportEdit { .. }) { "edit mark" } else { "reaction or pin" };

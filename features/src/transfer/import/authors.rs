@@ -4,7 +4,6 @@ use std::collections::{HashMap, HashSet};
 
 use anyhow::{Context as _, bail, ensure};
 use schema::UserId;
-use schema::level::FeatureLevel;
 use schema::record::{ImportedAuthor, MappedAuthor, PasswordReset, User};
 use store::{Expect, RecordsExt};
 use unicode_normalization::UnicodeNormalization;
@@ -57,15 +56,11 @@ impl<'a> Authors<'a> {
     }
 
     pub async fn declare(&mut self, author: Author) -> anyhow::Result<()> {
-        if author.deactivated && !self.declared.contains_key(&author.key) && self.records_invitees() {
+        if author.deactivated && !self.declared.contains_key(&author.key) && !self.dry_run {
             Box::pin(self.remove_invitee(self.own_id(&author.key))).await?;
         }
         self.declared.entry(author.key.clone()).or_insert(author);
         Ok(())
-    }
-
-    fn records_invitees(&self) -> bool {
-        !self.dry_run && self.cx.host.has_level(FeatureLevel::APPLICATIONS)
     }
 
     /// An earlier export may have listed the author as active. Their unused link stops working too.
@@ -122,7 +117,7 @@ impl<'a> Authors<'a> {
         let placeholder = !is_mapped && user.is_some() && self.cx.accounts.is_unclaimed(id).await?;
         // A remembered mapping can point to another author's placeholder. Plain names share theirs, but have no address.
         let is_own = self.namespace.is_none() || id == self.own_id(key);
-        if placeholder && is_own && author.invitable && self.records_invitees() {
+        if placeholder && is_own && author.invitable && !self.dry_run {
             self.record_invitee(id, &author).await?;
         }
         self.reports.push(AuthorReport {

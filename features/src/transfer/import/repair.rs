@@ -6,7 +6,6 @@ use anyhow::Context as _;
 use schema::client::RoomCommand;
 use schema::content::{Attachment, Thread};
 use schema::event::{self, Origin};
-use schema::level::FeatureLevel;
 use schema::{Cmid, EventBody, UserId};
 
 use super::content::with_reference;
@@ -155,10 +154,6 @@ async fn plan<'m>(run: &mut Run<'_>, room: &mut Target, id: Cmid, message: &'m M
             let own = ids::edit(part.id, part.edit.as_ref().map_or(0, |(seq, _)| *seq));
             plan.edits.push((UserId::SYSTEM, own, RoomCommand::ImportEdit { target: part.seq, text, as_of: room.head }));
         }
-    }
-    if !plan.edits.is_empty() && !run.cx.host.has_level(FeatureLevel::APPLICATIONS) {
-        run.report.skip("correction: not every node of the cluster is upgraded", &describe(message));
-        return Ok(Plan { edits: Vec::new(), changes_text: false, ..plan });
     }
     plan.overflow = (parts.len()..).map(|index| ids::part(id, index)).zip(pieces).collect();
     Ok(plan)

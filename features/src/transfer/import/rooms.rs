@@ -2,8 +2,7 @@
 
 use anyhow::Context as _;
 use schema::client::RoomCommand;
-use schema::level::FeatureLevel;
-use schema::limits::{NAME_BYTES_MAX, NAME_CHARS_MAX, TOPIC_BYTES_MAX, TOPIC_CHARS_MAX};
+use schema::limits::{NAME_CHARS_MAX, TOPIC_CHARS_MAX};
 use schema::{Role, RoomId, RoomKind, RoomSettings, UserId};
 
 use super::ids;
@@ -96,11 +95,8 @@ impl Run<'_> {
         };
         let workspace = self.workspace.as_ref().filter(|_| room.kind == RoomKind::Channel).map(|workspace| workspace.id);
         let public = workspace.is_some() && room.public && !self.options.private;
-        let (mut name, mut topic) = (label(&name, NAME_CHARS_MAX), label(&room.topic, TOPIC_CHARS_MAX));
-        if !self.cx.host.has_level(FeatureLevel::APPLICATIONS) {
-            name.truncate(name.floor_char_boundary(NAME_BYTES_MAX));
-            topic.truncate(topic.floor_char_boundary(TOPIC_BYTES_MAX));
-        }
+        let name = label(&name, NAME_CHARS_MAX);
+        let topic = label(&room.topic, TOPIC_CHARS_MAX);
         if room.topic.chars().count() > TOPIC_CHARS_MAX {
             self.report.skip("end of a long topic", &room.topic);
         }

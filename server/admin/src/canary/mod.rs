@@ -4,12 +4,10 @@
 //! sends two signals, whatever the cluster's size.
 
 mod connection;
-mod core;
 mod probe;
 mod responder;
 mod schedule;
 mod series;
-mod shared_room;
 
 use std::sync::{Arc, Weak};
 use std::time::Duration;
@@ -19,7 +17,6 @@ use anyhow::Context;
 use hubbub_auth::{Auth, Identity};
 use hubbub_edge::IoWorkers;
 use schema::client::{Create, Hello, Post, Signal};
-use schema::level::FeatureLevel;
 use schema::{ClientEvent, Cmid, DeviceId, InstallationId, LoginId, RoomId, RoomKind, RoomSettings, UserId};
 use sha2::{Digest, Sha256};
 use uuid::Uuid;
@@ -29,8 +26,6 @@ use self::schedule::Peer;
 
 /// Interval between reconnects, and between pings.
 const RECONNECT_INTERVAL: Duration = Duration::from_secs(5);
-/// Well below the time after which a node that still uses the shared room counts a loss.
-const LEVEL_POLL_INTERVAL: Duration = Duration::from_secs(1);
 const KIND: &str = "canary";
 
 pub struct Canary {
@@ -56,16 +51,6 @@ fn has_zero_timestamp(id: Uuid) -> bool {
 impl Canary {
     /// Runs for the life of the node. A single node sends nothing.
     pub async fn run(self) {
-        let upgraded = async {
-            while self.member.ring().feature_level() < FeatureLevel::WORKSPACES {
-                tokio::time::sleep(LEVEL_POLL_INTERVAL).await;
-            }
-        };
-        tokio::select! {
-            biased;
-            () = upgraded => {}
-            () = self.run_shared_room() => {}
-        }
         tokio::join!(self.answer_probes(), self.probe_peers());
     }
 
@@ -121,9 +106,9 @@ fn create(room: RoomId, name: String) -> ClientEvent {
     ClientEvent::Create(Create { id: 1, room, cmid, after: 0, prev: None, kind: RoomKind::Group, settings, members: Vec::new() })
 }
 
-fn post(id: u32, room: RoomId, after: u64, text: String) -> ClientEvent {
+fn post(room: RoomId, after: u64, text: String) -> ClientEvent {
     let cmid = Cmid(Uuid::now_v7());
-    ClientEvent::Post(Post { id, room, cmid, after, prev: None, text, reply: None, attachments: Vec::new(), thread: None, custom: None })
+    ClientEvent::Post(Post { id: 1, room, cmid, after, prev: None, text, reply: None, attachments: Vec::new(), thread: None, custom: None })
 }
 
 fn reply(room: RoomId, data: String) -> ClientEvent {

@@ -9,11 +9,12 @@ use tokio::time::{Instant, MissedTickBehavior, sleep, timeout};
 use uuid::Uuid;
 
 use super::connection::Connection;
-use super::core::LOSS_TIMEOUT_US;
 use super::responder::room_name;
 use super::schedule::{Outcome, Peer, Schedule};
 use super::{Canary, KIND, RECONNECT_INTERVAL, post, series};
 
+/// A probe without a reply after this long counts as lost.
+const LOSS_TIMEOUT: Duration = Duration::from_secs(10);
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 impl Canary {
@@ -47,7 +48,7 @@ impl Canary {
             }
         };
         // After a timeout, `outcome` says how far the probe got.
-        _ = timeout(Duration::from_micros(LOSS_TIMEOUT_US), attempts).await;
+        _ = timeout(LOSS_TIMEOUT, attempts).await;
         outcome
     }
 
@@ -64,7 +65,7 @@ impl Canary {
             Some(state) => {
                 *outcome = Outcome::Unanswered;
                 let (nonce, sent_at) = (Uuid::now_v7().to_string(), Instant::now());
-                connection.send(&post(1, room, state.head, nonce.clone())).await?;
+                connection.send(&post(room, state.head, nonce.clone())).await?;
                 let is_reply = |event| matches!(event, ServerEvent::Signal(signal) if signal.kind == KIND && signal.data == nonce);
                 connection.wait_for(|event| is_reply(event).then_some(())).await?;
                 *outcome = Outcome::Answered(sent_at.elapsed());

@@ -23,7 +23,7 @@ impl Auth {
     /// Runs `build_user_index` in the background, unless it is running or has nothing to do.
     pub(crate) fn start_backfill(&self) {
         let directory = &self.0.directory;
-        if !self.has_index() || (directory.is_complete.load(Ordering::Relaxed) && directory.deferred.lock().is_empty()) {
+        if directory.is_complete.load(Ordering::Relaxed) {
             return;
         }
         let Ok(running) = directory.backfill.clone().try_lock_owned() else { return };
@@ -39,7 +39,7 @@ impl Auth {
     /// Whether the index has every user.
     pub(super) async fn is_index_complete(&self) -> Result<bool, Error> {
         let is_complete = &self.0.directory.is_complete;
-        if !is_complete.load(Ordering::Relaxed) && self.has_index() {
+        if !is_complete.load(Ordering::Relaxed) {
             let state = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?;
             is_complete.fetch_or(state.is_some_and(|(state, _)| state.is_complete), Ordering::Relaxed);
         }
@@ -47,10 +47,6 @@ impl Auth {
     }
 
     async fn backfill(&self) -> Result<(), Error> {
-        if !self.has_index() {
-            return Ok(());
-        }
-        self.index_deferred_users().await?;
         let (terms, mut indexed) = (self.terms().await?, 0);
         while !self.is_index_complete().await? {
             let (mut state, version) = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?.ok_or(Error::Again)?;
@@ -63,14 +59,6 @@ impl Auth {
             }
         }
         Ok(())
-    }
-
-    async fn index_deferred_users(&self) -> Result<(), Error> {
-        loop {
-            let Some(user) = self.0.directory.deferred.lock().front().copied() else { return Ok(()) };
-            self.reindex_user(user).await?;
-            self.0.directory.deferred.lock().pop_front();
-        }
     }
 
     /// Durably indexes the users after the cursor, advances it in `state`, and returns their number.

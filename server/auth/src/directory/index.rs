@@ -4,7 +4,6 @@
 
 use schema::UserId;
 use schema::future::boxed;
-use schema::level::FeatureLevel;
 use schema::record::{DirectoryEntry, ERASURE_STAMP, Key, User, UserIndexState, UserTerm};
 use store::{RecordsExt, Write};
 
@@ -12,35 +11,20 @@ use super::terms::Terms;
 use crate::erase::is_anonymous;
 use crate::{Auth, Error, secret};
 
-/// Far more users than a node writes between the cluster's upgrade and its learning of it.
-const DEFERRED_MAX: usize = 10_000;
-
 impl Auth {
     /// Must run before the `User` row is written, so that a crash cannot leave a user who cannot be found.
     pub(crate) async fn index_new_user(&self, user: &User) -> Result<(), Error> {
-        boxed(async move {
-            if self.defers_indexing(user.id) {
-                return self.add_legacy_entry(user).await;
-            }
-            Ok(self.records().put_many(insertions(self.terms().await?, user, 1)).await?)
-        })
-        .await
+        boxed(async move { Ok(self.records().put_many(insertions(self.terms().await?, user, 1)).await?) }).await
     }
 
     /// Indexes the user's current names.
     pub(crate) async fn reindex_user(&self, id: UserId) -> Result<(), Error> {
-        if self.defers_indexing(id) {
-            return self.update_legacy_entry(id).await;
-        }
         let Some((user, version)) = self.records().fetch::<User>(User::key_of(id)).await? else { return Ok(()) };
         Ok(self.records().put_many(insertions(self.terms().await?, &user, version)).await?)
     }
 
     /// Removes the rows that only the previous names had. `version` is that of the `User` row with the new names.
     pub(crate) async fn unindex_previous_names(&self, previous: &User, current: &User, version: u64) -> Result<(), Error> {
-        if !self.has_index() {
-            return Ok(());
-        }
         let terms = self.terms().await?;
         let (previous, current) = (terms.keys(previous), terms.keys(current));
         let deletions: Vec<Write> = previous.difference(&current).map(|key| Write::delete(key.clone(), version)).collect();
@@ -53,31 +37,10 @@ impl Auth {
     /// Removes the user for good. It must run while the `User` row still has the names from which the keys derive.
     pub(crate) async fn unindex_user(&self, id: UserId) -> Result<(), Error> {
         let mut keys: Vec<Key> = vec![DirectoryEntry::key_of(id)];
-        if self.has_index()
-            && let Some(user) = self.user(id).await?.filter(|user| !is_anonymous(user))
-        {
+        if let Some(user) = self.user(id).await?.filter(|user| !is_anonymous(user)) {
             keys.extend(self.terms().await?.keys(&user));
         }
-        self.records().put_many(keys.into_iter().map(|key| Write::delete(key, ERASURE_STAMP)).collect()).await?;
-        self.raise_legacy_version(id).await
-    }
-
-    /// Whether every node maintains the index.
-    pub(super) fn has_index(&self) -> bool {
-        self.has_level(FeatureLevel::SCALABLE_FEATURES)
-    }
-
-    /// Another node may already have upgraded and passed this user in its backfill, so this node indexes the user later.
-    fn defers_indexing(&self, user: UserId) -> bool {
-        if self.has_index() {
-            return false;
-        }
-        let mut deferred = self.0.directory.deferred.lock();
-        if deferred.len() == DEFERRED_MAX {
-            deferred.pop_front();
-        }
-        deferred.push_back(user);
-        true
+        Ok(self.records().put_many(keys.into_iter().map(|key| Write::delete(key, ERASURE_STAMP)).collect()).await?)
     }
 
     /// The first call in an installation creates the secret.

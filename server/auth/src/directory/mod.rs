@@ -6,11 +6,10 @@
 mod backfill;
 mod candidates;
 mod index;
-mod legacy;
 mod list;
 mod terms;
 
-use std::collections::{HashSet, VecDeque};
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
@@ -37,8 +36,6 @@ pub(super) struct Directory {
     is_complete: AtomicBool,
     /// Held while a backfill runs.
     backfill: Arc<Mutex<()>>,
-    /// The latest users that this node wrote before it learnt that the cluster has the index.
-    deferred: parking_lot::Mutex<VecDeque<UserId>>,
 }
 
 #[derive(Clone, Debug)]

@@ -6,7 +6,6 @@
 use features::platform::credentials::code_grant;
 use features::tenants::Tenants;
 use schema::UserId;
-use schema::level::FeatureLevel;
 use schema::record::{Credential, Issuer, ManagedAccount, PasswordReset, StoredIdentities, User};
 use schema::refusal::Reason;
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
@@ -44,7 +43,7 @@ impl Auth {
     #[doc(hidden)]
     pub async fn claim_with_address(&self, provider: &str, address: &str, identity: &LinkedIdentity) -> Result<Option<User>, Error> {
         let is_permitted = self.0.linking.get().is_some_and(|policy| has_issuer(&policy.claiming, provider));
-        if !is_permitted || !self.has_level(FeatureLevel::APPLICATIONS) {
+        if !is_permitted {
             return Ok(None);
         }
         let matching = self.placeholders_with(address).await?;
@@ -74,7 +73,7 @@ impl Auth {
     }
 
     pub(crate) async fn is_claimed_by_identity(&self, user: UserId) -> Result<bool, Error> {
-        Ok(self.is_upgraded() && self.stored_identities(user).await?.extra.is_claimed)
+        Ok(self.stored_identities(user).await?.extra.is_claimed)
     }
 
     /// Errors: `NotFound` if another claim came first, `Rule`, `Forbidden`.

@@ -184,7 +184,6 @@ impl Auth {
     }
 
     pub(super) async fn stored_identities(&self, user: UserId) -> Result<StoredIdentities, Error> {
-        self.require_upgrade()?;
         let stored = self.records().fetch::<StoredIdentities>(ManagedAccount::key_of(user)).await?;
         Ok(stored.map_or_else(|| super::no_identities(user), |(row, _)| row))
     }

@@ -85,7 +85,6 @@ impl Auth {
     }
 
     pub async fn external_user(&self, issuer: &str, subject: &str) -> Result<Option<User>, Error> {
-        self.require_upgrade()?;
         match self.records().fetch::<ExternalIdentity>(ExternalIdentity::key_of(&digest(issuer, subject))).await? {
             Some((row, _)) => self.user(row.user).await,
             None => Ok(None),
@@ -155,7 +154,6 @@ impl Auth {
     }
 
     async fn change_identities(&self, user: UserId, change: impl Fn(&mut StoredIdentities)) -> Result<(), Error> {
-        self.require_upgrade()?;
         let apply = |stored: Option<StoredIdentities>| {
             let mut row = stored.unwrap_or_else(|| no_identities(user));
             change(&mut row);
@@ -180,9 +178,6 @@ impl Auth {
     }
 
     pub(super) async fn managed_account(&self, user: UserId) -> Result<Option<ManagedAccount>, Error> {
-        if !self.is_upgraded() {
-            return Ok(None);
-        }
         Ok(self.records().fetch::<ManagedAccount>(ManagedAccount::key_of(user)).await?.map(|(account, _)| account))
     }
 

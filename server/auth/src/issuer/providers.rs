@@ -43,7 +43,7 @@ impl OidcProviders {
         provider.ok_or_else(|| Error::Rule("`issuer` is none of those in `GET /v1/auth/providers`".to_owned()))
     }
 
-    /// The provider that started the grant's flow. A verifier from a 0.2.0 node has no tag.
+    /// The provider that started the grant's flow. A verifier from release 0.2.0 has no tag.
     pub fn of(&self, grant: &OidcGrant) -> Result<&OidcProvider, Error> {
         let first = self.named(None)?;
         let Some((_, tag)) = grant.verifier.rsplit_once('.') else { return Ok(first) };

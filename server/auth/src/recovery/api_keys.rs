@@ -32,7 +32,7 @@ impl Auth {
     /// The active keys that the user created.
     #[doc(hidden)]
     pub async fn api_keys_of(&self, user: UserId, keys: &ApiKeys) -> Result<Vec<ApiKey>, Error> {
-        let mut creators = if self.is_upgraded() { self.api_key_creators().await? } else { BTreeMap::new() };
+        let mut creators = self.api_key_creators().await?;
         creators.retain(|_, creator| *creator == user);
         if creators.is_empty() {
             return Ok(Vec::new());

@@ -19,9 +19,6 @@ use super::{Auth, Error, Identity};
 impl Auth {
     #[doc(hidden)]
     pub async fn recovery(&self, user: UserId) -> Result<AccountRecovery, Error> {
-        if !self.is_upgraded() {
-            return Ok(AccountRecovery { user, ..AccountRecovery::default() });
-        }
         Ok(credentials::recovery(self.records(), user).await?)
     }
 
@@ -38,7 +35,7 @@ impl Auth {
 
     /// Must precede the write that raises the account's security epoch to `epoch`, so that no crash leaves a reset incomplete.
     pub(super) async fn suspend_items(&self, user: UserId, epoch: u64) -> Result<(), Error> {
-        if !self.is_upgraded() || self.is_erased(user).await? {
+        if self.is_erased(user).await? {
             return Ok(());
         }
         self.settle_origin(user).await?;
@@ -90,7 +87,6 @@ impl Auth {
     }
 
     async fn change_recovery(&self, user: UserId, change: impl Fn(&mut AccountRecovery)) -> Result<(), Error> {
-        self.require_upgrade()?;
         let apply = |stored: Option<AccountRecovery>| {
             let mut row = stored.unwrap_or_else(|| AccountRecovery { user, ..AccountRecovery::default() });
             change(&mut row);

@@ -48,7 +48,7 @@ impl Auth {
     }
 
     async fn try_notify(&self, user: UserId, change: CredentialChange, former: Option<String>) -> Result<(), Error> {
-        if !self.is_upgraded() || self.is_erased(user).await? {
+        if self.is_erased(user).await? {
             return Ok(());
         }
         if let Some(queue) = self.0.notice_queue.get() {

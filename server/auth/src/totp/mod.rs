@@ -21,7 +21,6 @@ const RECOVERY_CODES: usize = 10;
 impl Auth {
     /// Generates a secret, which takes effect with `confirm_totp`.
     pub async fn begin_totp(&self, who: Identity, proof: &Reauthentication) -> Result<TotpEnrollment, Error> {
-        self.require_upgrade()?;
         if self.usable_password(who.user).await?.is_none() {
             return Err(Error::Forbidden("two-factor authentication requires an account that signs in with a password"));
         }
@@ -51,7 +50,6 @@ impl Auth {
 
     /// Without a session, the code is not spent, because the user still has to sign in.
     async fn enable_totp(&self, user: UserId, session: Option<LoginId>, code: &str) -> Result<RecoveryCodes, Error> {
-        self.require_upgrade()?;
         let stored = self.records().fetch::<TotpFactor>(TotpFactor::key_of(user)).await?;
         let (factor, version) = stored.filter(|(factor, _)| !factor.enabled).ok_or(Error::Forbidden("no two-factor set-up is pending"))?;
         self.count(ATTEMPTS, user.as_bytes()).await?;
@@ -88,7 +86,6 @@ impl Auth {
 
     /// The caller must have authorised this.
     pub async fn remove_totp(&self, user: UserId) -> Result<(), Error> {
-        self.require_upgrade()?;
         let was_enabled = self.has_totp(user).await?;
         self.records().delete(TotpFactor::key_of(user)).await?;
         if was_enabled {
@@ -102,9 +99,6 @@ impl Auth {
     }
 
     pub(super) async fn enabled_totp(&self, user: UserId) -> Result<Option<(TotpFactor, u64)>, Error> {
-        if !self.is_upgraded() {
-            return Ok(None);
-        }
         Ok(self.records().fetch::<TotpFactor>(TotpFactor::key_of(user)).await?.filter(|(factor, _)| factor.enabled))
     }
 

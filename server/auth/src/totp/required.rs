@@ -66,7 +66,7 @@ impl Auth {
 
     async fn requires_totp(&self) -> Result<bool, Error> {
         let settings = self.records().fetch::<ServerSettings>(ServerSettings::default().key()).await?;
-        let is_required = self.is_upgraded() && settings.is_some_and(|(settings, _)| settings.require_two_factor);
+        let is_required = settings.is_some_and(|(settings, _)| settings.require_two_factor);
         *self.0.requires_totp.lock() = Some((self.now(), is_required));
         Ok(is_required)
     }

@@ -19,7 +19,6 @@ pub async fn create(
     client: ClientInfo,
     Body(proof): Body<Reauthentication>,
 ) -> Result<Json<DeviceToken>, Problem> {
-    http.require_upgrade()?;
     let security = http.0.auth.account_security(who).await?;
     let providers = http.enabled::<Arc<OidcProviders>>();
     let has_sso =

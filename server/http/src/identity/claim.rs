@@ -20,13 +20,11 @@ use crate::transfer::note_claim;
 use crate::{Http, Problem};
 
 pub async fn preview(State(http): State<Http>, Body(body): Body<PreviewClaim>) -> Result<Json<ClaimPreview>, Problem> {
-    http.require_upgrade()?;
     let user = Box::pin(http.0.auth.account_to_claim(&body.code)).await.map_err(explain)?;
     Ok(Json(ClaimPreview { name: user.name, display: user.display }))
 }
 
 pub async fn claim(State(http): State<Http>, client: ClientInfo, Body(body): Body<ClaimAccount>) -> Result<Response, Problem> {
-    http.require_upgrade()?;
     let ClaimAccount { code, grant, token, device, label } = body;
     match (grant, token) {
         (Some(grant), None) => {

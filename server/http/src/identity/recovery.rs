@@ -11,7 +11,6 @@ use features::notify::Notifier;
 use features::platform::credentials::code_grant;
 use features::privacy::Exports;
 use schema::id::ScheduledId;
-use schema::level::FeatureLevel;
 use schema::record::{Ceiling, Grant, Issuer, Record, ScheduledRow, StoredScheduled};
 use schema::rest::{
     AccountCredential, AccountCredentials, CredentialChangeKind, CredentialKind, ExportState, LinkedIdentity, Reauthentication,
@@ -81,9 +80,6 @@ async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> 
 }
 
 async fn stored_messages(http: &Http, user: UserId) -> Result<StoredScheduled, Problem> {
-    if !http.0.auth.has_level(FeatureLevel::SCALABLE_FEATURES) {
-        return Ok(StoredScheduled::default());
-    }
     let (api, key) = (http.service::<Arc<ServerApi>>()?, ScheduledRow { user, messages: Vec::new() }.key());
     Ok(api.host.records().fetch::<StoredScheduled>(key).await?.map(|(row, _)| row).unwrap_or_default())
 }

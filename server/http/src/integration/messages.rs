@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
 use super::{Api, ServerApi};
-use crate::messages::{edit_commands, redacting, require_applications};
+use crate::messages::{edit_commands, redacting};
 use crate::request::{Body, Key, Params, QueryParams, page_limit};
 use crate::service::Service;
 use crate::{Ack, Http, Problem, json};
@@ -60,10 +60,8 @@ pub async fn edit(
     header: Key,
     Body(body): Body<UpdateMessage>,
 ) -> Result<Json<Committed>, Problem> {
-    // An older owner of the room would refuse the system user's edit for good.
-    require_applications(&http)?;
     let header = redacting(&http, UserId::SYSTEM, room, header, &body).await?;
-    let (first, (last_key, last)) = edit_commands(&http, target, header, body)?;
+    let (first, (last_key, last)) = edit_commands(target, header, body)?;
     if let Some((key, act)) = first {
         let _ = submit_as_system(&api, room, &key, act).await?;
     }

@@ -48,12 +48,6 @@ pub(super) async fn file(
     body: ReportUser,
 ) -> Result<CreatedReport, Problem> {
     let (moderation, host) = (http.service::<Moderation>()?, Host::new(http.0.node.clone()));
-    if host.has_older_nodes() {
-        return Err(Problem::new(
-            ErrorCode::Unavailable,
-            "profiles and requests can be reported once every node of the cluster is upgraded",
-        ));
-    }
     let account = http.0.auth.user(author).await?.ok_or_else(tenants::no_user)?;
     let mut lines = vec![format!("{} (@{})", account.display, account.name)];
     lines.extend(http.0.auth.settings_of(vec![author]).await?.into_iter().map(|settings| settings.status_text));

@@ -32,7 +32,7 @@ pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Req
         "createWorkspaceInvite" | "emailInvitation" => Some(Permission::Invite),
         _ => None,
     };
-    if let (Some(permission), Some(who), Some(tenants)) = (permission, who, tenants_of(http)) {
+    if let (Some(permission), Some(who), Some(tenants)) = (permission, who, http.enabled::<Tenants>()) {
         Box::pin(require(tenants, who.user, permission, is_key)).await?;
     }
     if is_key { Box::pin(keys::confine(http, route, request)).await } else { Ok(request) }
@@ -46,15 +46,10 @@ async fn require(tenants: &Tenants, user: UserId, permission: Permission, is_key
     if is_key { Ok(()) } else { Ok(tenants.require(user, permission).await?) }
 }
 
-/// Unlike `Http::service`, it also answers during a rolling upgrade.
-pub(super) fn tenants_of(http: &Http) -> Option<&Tenants> {
-    http.enabled()
-}
-
 /// Those of `users` that the caller may look up. An administrator sees all.
 pub(super) async fn visible(http: &Http, who: Identity, users: &[UserId]) -> Result<HashSet<UserId>, Problem> {
     let all: HashSet<UserId> = users.iter().copied().collect();
-    let Some(tenants) = tenants_of(http) else { return Ok(all) };
+    let Some(tenants) = http.enabled::<Tenants>() else { return Ok(all) };
     let visible = Box::pin(tenants.visible(who.user, users)).await?;
     Ok(if visible.len() < all.len() && http.0.auth.is_admin_session(who).await? { all } else { visible })
 }

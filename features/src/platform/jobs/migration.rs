@@ -1,5 +1,7 @@
 //! Moves the jobs of feature level 1 into indexed buckets, once per installation. It lists the table's partitions, so empty time costs
 //! nothing.
+//!
+//! That layout has no index. A cursor per queue and slot names the first 10-second bucket that may still have jobs.
 
 use std::collections::HashMap;
 use std::time::Duration;
@@ -10,11 +12,11 @@ use schema::record::{JobCursor, JobMigration, JobRow, Key, Record, Table};
 use schema::timing::Backoff;
 use store::{Error, Expect, Range, RecordsExt};
 
+use super::bucket::Bucket;
+use super::runner::next_page;
+use super::{POLL, Queue};
 use crate::platform::batches::in_batches;
 use crate::platform::host::tick;
-use crate::platform::jobs::bucket::Bucket;
-use crate::platform::jobs::runner::next_page;
-use crate::platform::jobs::{POLL, Queue};
 
 const PARTITIONS_PER_PAGE: usize = 500;
 const CONCURRENT_BUCKETS: usize = 16;
@@ -38,7 +40,6 @@ async fn move_all(queue: &Queue) -> Result<(), Error> {
     if records.fetch::<JobMigration>(JobMigration::key_of()).await?.is_some_and(|(state, _)| state.is_done) {
         return Ok(());
     }
-    records.store(&JobMigration { is_done: false }, Expect::Absent).await?;
     let (mut after, mut moved) = (Key::new(Table::Jobs, &[], &[]), 0);
     let mut first_buckets: HashMap<Key, u64> = HashMap::new();
     loop {
