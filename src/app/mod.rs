@@ -88,24 +88,12 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     if stored < level {
         store::level::raise(&*records, level).await?;
     }
-    let auth = Auth::open(records.clone(), config.auth.settings()).await?;
-    signup::restrict_for_issuers(config, &auth).await?;
     let (local_id, grant) = (NodeId(1), data::highest_grant(&*journal, slots).await? + 1);
     let ring = Arc::new(Ring::new(local_id, Table::single_node(local_id, grant, slots)));
     ring.set_feature_level(level);
     let cx = ClusterContext { ring, peers: Arc::default() };
     let node = Node::start_in_cluster(cx, configured::actors(config, installation, slots), journal, records.clone(), Vec::new()).await?;
-    if auth.is_upgraded() {
-        // Webhooks receive the account changes of an offline command once a node runs.
-        let registry = features::integrations::Registry::with_issuer(features::Host::new(node.clone()), config.jwt.issuer.clone());
-        if let Err(error) = registry.reload().await {
-            tracing::warn!(%error, "cannot load webhooks; they will not receive this command's account changes");
-        }
-        auth.announce_to(features::webhooks::Notices::new(registry));
-        if !config.mail.smtp_url.is_empty() {
-            auth.mail_notices_through(crate::auth::notice_queue(features::Host::new(node.clone())));
-        }
-    }
+    let auth = wiring::auth::offline(config, features::Host::new(node.clone()), records.clone()).await?;
     let observer = Observer::new(node.clone(), None);
     let backup = file_transfer::with_files(backup, config);
     Ok(AdminHandler { auth, records, node, backup, group: None, observer, watch: None, transfers: None, slots })

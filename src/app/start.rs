@@ -24,7 +24,6 @@ use super::cluster::{ClusterHandle, Invites, clock, exclusions, fitness, placeme
 use super::configured::{self, certificates, limit_calls, origins, standalone_reason, worker_count};
 use super::data::{self, Opened};
 use super::memory::{Memory, limit_bytes};
-use super::signup::{self, SignUpWarning};
 use super::wiring::{self, Wiring};
 use super::{Running, cluster, dispatch, feature_level, file_transfer, operators, router, usage};
 use crate::admin::canary::Canary;
@@ -81,23 +80,13 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let cluster = Box::pin(join_cluster(config, &health, &store, peers.clone())).await?;
     let ephemeral = data::ephemeral(config, store.installation, &health)?;
     let startup = Startup { config, health, store, records, ephemeral, cluster };
-    let auth = startup.open_auth().await?;
-    let providers = config.oidc.all().into_iter().map(|provider| provider.issuer).collect();
-    let (permitted, claiming) = (additions.auth.linking_issuers.clone(), additions.auth.claiming_issuers.clone());
-    auth.set_linking_policy(crate::auth::LinkingPolicy { providers, permitted, claiming });
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
     let actors = startup.start_actors(peers, prepared.queues(), additions).await?;
-    let (mut features, services) = startup.start_features(&actors, &auth, prepared.queues(), additions).await?;
-    if additions.is_signup_unset {
-        auth.use_default_signup();
-        let warning = SignUpWarning::start(auth.clone(), startup.health.clone()).boxed().await;
-        features.spawn(warning.run().boxed());
-    }
+    let (features, services, auth) = startup.start_features(&actors, prepared.queues(), additions).await?;
     let Actors { node, active, engagement, .. } = actors;
 
     let (sink, hellos) = dispatch::event_sink(node.clone(), &services, auth.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
-    propagate_revocations(&auth, &node);
     features::task::spawn(auth.clone().run_maintenance());
     startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
 
@@ -166,21 +155,6 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
 }
 
 impl Startup<'_> {
-    async fn open_auth(&self) -> anyhow::Result<Auth> {
-        let auth = Auth::open_with_ephemeral(self.records.clone(), self.ephemeral.clone(), self.config.auth.settings()).await?;
-        let ring = self.cluster.member.ring();
-        auth.set_feature_level_source(move || ring.feature_level());
-        signup::restrict_for_issuers(self.config, &auth).await?;
-        if self.config.is_trial() {
-            // The live installation accepts tokens that are signed with the backup's key. `Busy` follows many restarts.
-            match auth.rotate_keys().await {
-                Ok(_) | Err(crate::auth::Error::Busy) => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok(auth)
-    }
-
     /// Returns once this node serves its slots.
     async fn start_actors(&self, peers: Arc<Peers>, queues: Vec<WorkerQueue>, additions: &Additions) -> anyhow::Result<Actors> {
         let Self { config, store, cluster: ClusterHandle { member, alone, .. }, .. } = self;
@@ -217,17 +191,15 @@ impl Startup<'_> {
     async fn start_features(
         &self,
         actors: &Actors,
-        auth: &Auth,
         queues: Vec<WorkerQueue>,
         additions: &Additions,
-    ) -> anyhow::Result<(JoinSet<()>, Services)> {
+    ) -> anyhow::Result<(JoinSet<()>, Services, Auth)> {
         let (config, host) = (self.config, features::Host::new(actors.node.clone()));
         let mut cx = Wiring {
             config,
             additions,
             tasks: features::start(&host),
             host,
-            auth: auth.clone(),
             health: self.health.clone(),
             outbound: config.outbound.client(&config.outbound.allow)?,
             ephemeral: self.ephemeral.clone(),
@@ -238,16 +210,18 @@ impl Startup<'_> {
         };
         let reporter = Reporter::new(admin::metrics::install()?, self.health.clone());
         let core = wiring::Core {
+            node: actors.node.clone(),
+            records: self.records.clone(),
             queues,
             cluster: ClusterView::start(actors.node.clone(), self.cluster.member.clone(), self.records.clone(), reporter.clone()),
             moderation: actors.moderation.clone(),
             engagement: actors.engagement.clone(),
         };
-        let services = wiring::start(&mut cx, core).await?;
+        let (services, auth) = wiring::start(&mut cx, core).await?;
         cx.tasks.spawn(reporter.run().boxed());
         cx.tasks.spawn(crate::backup::status::publish(self.records.clone()).boxed());
         features::task::spawn(actors.active.clone().run(actors.node.clone()));
-        Ok((cx.tasks, services))
+        Ok((cx.tasks, services, auth))
     }
 
     /// Connects the admin port to the node and opens the admin socket.
@@ -282,12 +256,4 @@ impl Startup<'_> {
         let (member, installation) = (self.cluster.member.clone(), self.store.installation);
         features::task::spawn(Canary { auth: auth.clone(), workers: Arc::downgrade(workers), member, installation, interval }.run());
     }
-}
-
-/// When a login is revoked, locally or on another node, closes its connections and rejects its tokens.
-fn propagate_revocations(auth: &Auth, node: &Node) {
-    let closing = node.clone();
-    auth.on_revoked(move |user, login| closing.close_login(user, login));
-    let refusing = auth.clone();
-    node.on_revoked(move |login| refusing.apply_remote_revocation(login));
 }

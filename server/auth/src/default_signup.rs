@@ -3,8 +3,6 @@
 //! Sign-up is then open. However, an API key or an issuer skips the first-run setup that would have restricted it, so a new installation
 //! that is set up in this way admits only requests from the node's own machine. The facts are stored, and so hold on every node.
 
-use std::sync::atomic::Ordering;
-
 use features::platform::rows;
 use schema::future::boxed;
 use schema::record::Record;
@@ -33,12 +31,6 @@ pub(super) async fn mark_new_installation(records: &dyn Records) -> Result<(), E
 }
 
 impl Auth {
-    /// Declares that the configuration lacks `auth.signup`. Otherwise `Open` counts as the operator's choice.
-    #[doc(hidden)]
-    pub fn use_default_signup(&self) {
-        self.0.is_signup_unset.store(true, Ordering::Relaxed);
-    }
-
     /// Limits the default to local requests, if the installation is new and its setup has not ended.
     #[doc(hidden)]
     pub async fn restrict_default_signup(&self) -> Result<(), Error> {
@@ -83,9 +75,5 @@ impl Auth {
             return Ok(false);
         }
         Ok(!self.has_marker(LOCAL_ONLY).await? && self.stored_signup_mode().await?.is_none())
-    }
-
-    fn is_signup_unset(&self) -> bool {
-        self.0.is_signup_unset.load(Ordering::Relaxed)
     }
 }

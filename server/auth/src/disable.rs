@@ -94,7 +94,7 @@ impl Auth {
     }
 
     pub(super) async fn is_suspended(&self, user: UserId) -> Result<bool, Error> {
-        let Some(host) = self.0.host.get() else { return Ok(false) };
+        let Some(host) = self.host() else { return Ok(false) };
         let tenants = Tenants::new(host.clone());
         Ok(Box::pin(tenants.locks_out(user)).await?)
     }

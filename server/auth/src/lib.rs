@@ -9,6 +9,7 @@ mod announce;
 mod claims;
 mod compat;
 mod default_signup;
+mod dependencies;
 mod directory;
 mod disable;
 mod erase;
@@ -51,25 +52,25 @@ mod verified;
 mod viewer_token;
 
 use std::net::IpAddr;
-use std::sync::atomic::{AtomicBool, AtomicU64};
-use std::sync::{Arc, OnceLock};
+use std::sync::Arc;
+use std::sync::atomic::AtomicU64;
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
-use features::platform::attempts::SharedAttempts;
-use schema::level::FeatureLevel;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use serde::{Deserialize, Serialize};
 use store::Records;
-use store::ephemeral::{Budget, Clock, Ephemeral, Memory};
+use store::ephemeral::{Budget, Clock, Ephemeral};
 use store::locks::NodeMutex;
 
 pub use account_data::{DeviceData, ProfileData};
+#[doc(hidden)]
+pub use dependencies::{Dependencies, Serving};
 pub use directory::{UserOrder, UserPage, UserQuery};
 pub use error::Error;
 pub use external::ExternalUser;
 #[doc(hidden)]
-pub use external::{IdentityState, LinkingPolicy};
+pub use external::{IdentityState, LinkingPolicy, OnNewIdentity};
 pub use grants::{Delegation, SERVER_API_LABEL};
 pub use imported_hash::check_password_hash;
 pub use invite_links::{LinkData, is_link_code};
@@ -83,6 +84,7 @@ pub use token::LIFE_S as ACCESS_S;
 #[doc(hidden)]
 pub use users::profile as profile_of;
 
+use compat::construction::LateDependencies;
 use password::Passwords;
 use revoked::{Revoked, TokenStatus};
 use token::{Claims, Keyring};
@@ -196,42 +198,36 @@ struct Inner {
     revoked: NodeMutex<Revoked>,
     /// When the latest successful reload began. The load at start-up does not count, because the node receives no notifications yet.
     revocations_loaded_at: AtomicU64,
-    on_revoked: OnceLock<OnRevoked>,
-    on_signed_out: OnceLock<OnSignedOut>,
-    on_new_identity: OnceLock<external::OnNewIdentity>,
-    notices: OnceLock<features::webhooks::Notices>,
-    notice_queue: OnceLock<features::jobs::Queue>,
-    linking: OnceLock<LinkingPolicy>,
+    /// `None` only after a released constructor, whose caller fills `late` instead.
+    dependencies: Option<Dependencies>,
+    late: LateDependencies,
     author_addresses: external::AuthorAddresses,
-    host: OnceLock<features::Host>,
-    moderation: OnceLock<features::moderation::Moderation>,
     directory: directory::Directory,
     creations: rows::StripedLock,
-    shared_attempts: OnceLock<Arc<SharedAttempts>>,
-    policy: OnceLock<SignInPolicy>,
-    is_signup_unset: AtomicBool,
     /// When `require_two_factor` was last read, and its value.
     requires_totp: NodeMutex<Option<(u64, bool)>>,
-    feature_level: OnceLock<Box<dyn Fn() -> FeatureLevel + Send + Sync>>,
 }
 
 impl Auth {
-    /// Loads the signing keys, creating the first if needed, and the revocations. Only the records are shared with other nodes.
-    pub async fn open(records: Arc<dyn Records>, config: Config) -> Result<Self, Error> {
-        Self::open_at(records, config, Arc::new(wall_ms)).await
+    /// Loads the signing keys, creating the first if needed, and the revocations. `ephemeral` holds tickets and attempt counters.
+    #[doc(hidden)]
+    pub async fn start(
+        records: Arc<dyn Records>,
+        ephemeral: Arc<dyn Ephemeral>,
+        config: Config,
+        dependencies: Dependencies,
+    ) -> Result<Self, Error> {
+        dependencies.linking.warn_of_unknown_issuers();
+        Self::load(records, ephemeral, config, Arc::new(wall_ms), Some(dependencies)).await
     }
 
-    /// Like `open`, with a custom clock that returns milliseconds since the Unix epoch.
-    pub async fn open_at(records: Arc<dyn Records>, config: Config, clock: Clock) -> Result<Self, Error> {
-        Self::start(records, Arc::new(Memory::with_clock(clock.clone())), config, clock).await
-    }
-
-    /// Like `open`, but keeps tickets and attempt counters in `ephemeral`, which other nodes may share.
-    pub async fn open_with_ephemeral(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config) -> Result<Self, Error> {
-        Self::start(records, ephemeral, config, Arc::new(wall_ms)).await
-    }
-
-    async fn start(records: Arc<dyn Records>, ephemeral: Arc<dyn Ephemeral>, config: Config, clock: Clock) -> Result<Self, Error> {
+    async fn load(
+        records: Arc<dyn Records>,
+        ephemeral: Arc<dyn Ephemeral>,
+        config: Config,
+        clock: Clock,
+        dependencies: Option<Dependencies>,
+    ) -> Result<Self, Error> {
         let keyring = keys::load_or_create(&*records, &config.issuer, clock()).await?;
         let auth = Self(Arc::new(Inner {
             passwords: Passwords::new(config.passwords_parallel, config.passwords_waiting_max)?,
@@ -242,22 +238,12 @@ impl Auth {
             verified: VerifiedTokens::new()?,
             revoked: NodeMutex::default(),
             revocations_loaded_at: AtomicU64::new(0),
-            on_revoked: OnceLock::new(),
-            on_signed_out: OnceLock::new(),
-            on_new_identity: OnceLock::new(),
-            notices: OnceLock::new(),
-            notice_queue: OnceLock::new(),
-            linking: OnceLock::new(),
+            dependencies,
+            late: LateDependencies::default(),
             author_addresses: external::AuthorAddresses::default(),
-            host: OnceLock::new(),
-            moderation: OnceLock::new(),
             directory: directory::Directory::default(),
             creations: rows::StripedLock::default(),
-            shared_attempts: OnceLock::new(),
-            policy: OnceLock::new(),
-            is_signup_unset: AtomicBool::new(false),
             requires_totp: NodeMutex::default(),
-            feature_level: OnceLock::new(),
             records,
             ephemeral,
             config,
@@ -265,35 +251,6 @@ impl Auth {
         }));
         auth.load_revocations().await?;
         Ok(auth)
-    }
-
-    /// Sets the callback, once, for logins revoked on this node or loaded from the records. Earlier revocations are not replayed.
-    pub fn on_revoked(&self, callback: impl Fn(UserId, LoginId) + Send + Sync + 'static) {
-        let _ = self.0.on_revoked.set(Box::new(callback));
-    }
-
-    pub fn on_signed_out(&self, hook: OnSignedOut) {
-        let _ = self.0.on_signed_out.set(hook);
-    }
-
-    /// Makes limits on attempts hold across a cluster whose `Ephemeral` is not shared. Only the first call has an effect.
-    pub fn share_attempts(&self, attempts: Arc<SharedAttempts>) {
-        let _ = self.0.shared_attempts.set(attempts);
-    }
-
-    /// Sets the source of the cluster's feature level, once. Without one, every node is assumed to run this release.
-    pub fn set_feature_level_source(&self, level: impl Fn() -> FeatureLevel + Send + Sync + 'static) {
-        let _ = self.0.feature_level.set(Box::new(level));
-    }
-
-    /// Whether every node supports renames, user settings, invitation links and password resets. Callers must check it before use.
-    pub fn is_upgraded(&self) -> bool {
-        self.has_level(FeatureLevel::WORKSPACES)
-    }
-
-    /// Whether every node supports the level.
-    pub fn has_level(&self, level: FeatureLevel) -> bool {
-        self.0.feature_level.get().is_none_or(|current| current() >= level)
     }
 
     /// The configured policy. [`Self::signup_mode`] gives the one in force.
@@ -366,7 +323,7 @@ impl Auth {
 
     /// Counts an attempt against a rate limit. Errors: `Limited`, in which case the attempt is not counted.
     async fn count(&self, budget: Budget, key: &[u8]) -> Result<(), Error> {
-        let counted = if let Some(shared) = self.0.shared_attempts.get()
+        let counted = if let Some(shared) = self.shared_attempts()
             && let Some(counted) = shared.count(budget, secret::hash(key)).await
         {
             counted
@@ -378,7 +335,7 @@ impl Auth {
 
     /// Refunds an attempt that turned out to be valid. Errors are ignored: a lost refund only counts for one interval.
     async fn refund(&self, budget: Budget, key: &[u8]) {
-        if let Some(shared) = self.0.shared_attempts.get()
+        if let Some(shared) = self.shared_attempts()
             && shared.give_back(budget, secret::hash(key)).await.is_some()
         {
             return;
@@ -394,7 +351,7 @@ impl Auth {
     fn expiry_time(&self) -> u64 {
         // Read first, so that the check covers it.
         let now = self.now();
-        if self.0.host.get().is_some_and(features::Host::is_clock_held) { 0 } else { now }
+        if self.host().is_some_and(features::Host::is_clock_held) { 0 } else { now }
     }
 
     fn records(&self) -> &dyn Records {

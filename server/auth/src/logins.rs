@@ -196,7 +196,7 @@ impl Auth {
             }
             self.revoke_until(id, until);
             self.notify_revoked(user, id);
-            if let Some(hook) = self.0.on_signed_out.get() {
+            if let Some(hook) = self.signed_out_hook() {
                 hook(user).await;
             }
             Ok(true)
@@ -221,7 +221,7 @@ impl Auth {
     }
 
     pub(super) fn notify_revoked(&self, user: UserId, login: LoginId) {
-        if let Some(callback) = self.0.on_revoked.get() {
+        if let Some(callback) = self.revoked_hook() {
             callback(user, login);
         }
     }

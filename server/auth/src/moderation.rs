@@ -1,20 +1,13 @@
 //! Applies content rules to the names of new accounts and to names from issuers, and lets moderators clear a profile.
 
-use features::moderation::Moderation;
 use features::personal::RoomData;
 use schema::refusal::RequestError;
 use schema::rest::ProfileChanges;
 use schema::{ErrorCode, RoomId, UserId};
 
-use super::{Auth, Error, name};
+use super::{Auth, Error, Serving, name};
 
 impl Auth {
-    /// Only the first call has an effect.
-    #[doc(hidden)]
-    pub fn moderate_with(&self, moderation: Moderation) {
-        let _ = self.0.moderation.set(moderation);
-    }
-
     /// The texts that these changes would publish. Clearing or repeating a name publishes nothing. Errors: `Rule`, `NotFound`.
     #[doc(hidden)]
     pub async fn published_by(&self, user: UserId, changes: &ProfileChanges) -> Result<Vec<String>, Error> {
@@ -56,12 +49,12 @@ impl Auth {
 
     /// Removes the user's names and statuses from open reports, which store them under the user's id.
     pub(super) async fn erase_reported_profile(&self, user: UserId) -> anyhow::Result<()> {
-        let Some(moderation) = self.0.moderation.get() else { return Ok(()) };
+        let Some(Serving { moderation, .. }) = self.serving() else { return Ok(()) };
         moderation.erase_author(RoomId(user.0), user).await
     }
 
     async fn moderate(&self, user: UserId, texts: &[String], is_accountable: bool) -> Result<(), Error> {
-        let Some(moderation) = self.0.moderation.get() else { return Ok(()) };
+        let Some(Serving { moderation, .. }) = self.serving() else { return Ok(()) };
         let checked = Box::pin(moderation.check_profile(user, texts, is_accountable)).await;
         checked.map_err(|RequestError { code, message, .. }| Error::Refused(code, message))
     }

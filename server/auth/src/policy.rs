@@ -21,13 +21,8 @@ pub struct SignInPolicy {
 }
 
 impl Auth {
-    /// Must be called at most once, before the node serves requests.
-    pub fn set_policy(&self, policy: SignInPolicy) {
-        let _ = self.0.policy.set(policy);
-    }
-
     pub fn sso(&self) -> Option<&SingleSignOn> {
-        self.0.policy.get()?.sso.as_ref()
+        self.policy()?.sso.as_ref()
     }
 
     pub(super) fn check_passwords_allowed(&self) -> Result<(), Error> {
@@ -48,7 +43,7 @@ impl Auth {
     }
 
     pub(super) fn has_issuer(&self) -> bool {
-        self.0.policy.get().is_some_and(|policy| policy.has_jwt_issuer || policy.sso.is_some())
+        self.policy().is_some_and(|policy| policy.has_jwt_issuer || policy.sso.is_some())
     }
 
     pub(super) async fn is_setup_closed(&self) -> Result<bool, Error> {

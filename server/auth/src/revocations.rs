@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use schema::record::{Key, Record, Revocation, Table};
+use schema::{LoginId, UserId};
 use serde::{Deserialize, Serialize};
 use store::records::decode;
 use store::{Expect, Put, Range, Row};
@@ -68,7 +69,8 @@ impl Auth {
         Ok(())
     }
 
-    pub(super) async fn load_revocations(&self) -> Result<(), Error> {
+    /// Returns the logins whose revocation is new to this node.
+    pub(super) async fn load_revocations(&self) -> Result<Vec<(UserId, LoginId)>, Error> {
         let now = self.now();
         let mut rows = self.revocation_rows(Revocation::partition()).await?;
         // One bucket more, for nodes whose clocks are ahead.
@@ -80,20 +82,19 @@ impl Auth {
                 rows.extend(try_join_all(reads).await?.into_iter().flatten());
             }
         }
-        for row in &rows {
-            let Revocation { login, user, until } = decode(row)?;
-            if until >= now && self.revoke_until(login, until) {
-                self.notify_revoked(user, login);
-            }
-        }
-        Ok(())
+        let revocations = rows.iter().map(decode::<Revocation>).collect::<Result<Vec<_>, _>>()?;
+        let new =
+            revocations.into_iter().filter(|revocation| revocation.until >= now && self.revoke_until(revocation.login, revocation.until));
+        Ok(new.map(|revocation| (revocation.user, revocation.login)).collect())
     }
 
     pub(super) async fn refresh_revocations(&self) -> Result<(), Error> {
         let now = self.expiry_time();
         self.0.revoked.lock().remove_expired(now);
         let started = self.now();
-        self.load_revocations().await?;
+        for (user, login) in self.load_revocations().await? {
+            self.notify_revoked(user, login);
+        }
         self.0.revocations_loaded_at.store(started, Ordering::Release);
         tokio::time::timeout(SWEEP_TIME_MAX, self.sweep_revocations(now)).await.unwrap_or(Ok(()))
     }

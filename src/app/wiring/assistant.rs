@@ -17,7 +17,14 @@ use crate::auth::Auth;
 
 const RETRY_DELAY: Duration = Duration::from_secs(1);
 
-pub fn start(cx: &mut Wiring<'_>, search: &Search, moderation: &Moderation, commands: &Commands, bots: &Bots) -> Option<Arc<Assistant>> {
+pub fn start(
+    cx: &mut Wiring<'_>,
+    auth: &Auth,
+    search: &Search,
+    moderation: &Moderation,
+    commands: &Commands,
+    bots: &Bots,
+) -> Option<Arc<Assistant>> {
     register_metrics();
     cx.personal_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
     cx.room_data.push(Arc::new(PersonalInstructions(cx.host.clone())));
@@ -35,7 +42,7 @@ pub fn start(cx: &mut Wiring<'_>, search: &Search, moderation: &Moderation, comm
         Assistant::with_reasoning(cx.host.clone(), settings, model, reasoning, search.clone(), moderation.clone(), cx.ephemeral.clone());
     cx.health.note_while("assistant", assistant.health_check());
     commands.register(Arc::new(Summarize(assistant.clone())));
-    cx.tasks.spawn(ensure_account(cx.host.clone(), cx.auth.clone(), bots.clone()).boxed());
+    cx.tasks.spawn(ensure_account(cx.host.clone(), auth.clone(), bots.clone()).boxed());
     cx.tasks.spawn(assistant.clone().run().boxed());
     Some(assistant)
 }

@@ -10,7 +10,6 @@ use store::Ephemeral;
 use store::encryption::Keys;
 use tokio::task::JoinSet;
 
-use crate::auth::Auth;
 use crate::config::{Additions, Config};
 use crate::telemetry::health::Health;
 
@@ -18,7 +17,6 @@ pub struct Wiring<'a> {
     pub config: &'a Config,
     pub additions: &'a Additions,
     pub host: Host,
-    pub auth: Auth,
     pub health: Health,
     pub outbound: Outbound,
     pub ephemeral: Arc<dyn Ephemeral>,

@@ -23,6 +23,7 @@ const STREAM_IDLE_TIMEOUT: Duration = Duration::from_secs(60);
 pub struct Integration {
     pub server_api: Arc<ServerApi>,
     pub webhooks: Webhooks,
+    pub notices: Notices,
     pub before_send: BeforeSend,
     pub audit_names: AuditNames,
     pub streams: Arc<Streams>,
@@ -51,7 +52,7 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
     let webhooks = Webhooks::new(registry.clone(), cx.outbound.clone(), data.clone())
         .without(|event| is_canary_room(event.room) && is_canary(event.user));
     cx.tasks.spawn(webhooks.clone().run().boxed());
-    cx.auth.announce_to(Notices::new(registry.clone()));
+    let notices = Notices::new(registry.clone());
     let before_send = BeforeSend::new(registry.clone(), cx.outbound.clone(), data.clone());
 
     let settings = streams::Settings { idle_timeout: STREAM_IDLE_TIMEOUT, secret: cx.secret("streams") };
@@ -65,7 +66,7 @@ pub async fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Resu
     commands.register(Arc::new(Invite(cx.host.clone())));
     commands.register(Arc::new(Me));
     commands.register(Arc::new(Shrug));
-    Ok(Integration { server_api, webhooks, before_send, audit_names, streams, bots, commands })
+    Ok(Integration { server_api, webhooks, notices, before_send, audit_names, streams, bots, commands })
 }
 
 /// The node must not accept messages before it knows whether there is a before-send hook.

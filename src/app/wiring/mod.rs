@@ -1,6 +1,7 @@
 //! Builds each feature from the configuration and starts its background work.
 
 mod assistant;
+pub mod auth;
 mod calls;
 mod context;
 mod documents;
@@ -12,7 +13,6 @@ mod later;
 mod moderation;
 pub mod notify;
 mod offboarding;
-mod people;
 mod previews;
 mod privacy;
 mod search;
@@ -23,6 +23,7 @@ use std::sync::Arc;
 
 use features::engagement::Engagement;
 use features::moderation::Moderation;
+use features::people::Groups;
 use features::sharing::Sharing;
 use features::webhooks::Gate;
 use hubbub_http::Services;
@@ -30,11 +31,14 @@ use hubbub_http::Services;
 use self::integration::Integration;
 use self::privacy::Privacy;
 use crate::admin::observe::ClusterView;
+use crate::auth::Auth;
 
 pub use context::Wiring;
 
 /// What runs before the features start.
 pub struct Core {
+    pub node: actors::Node,
+    pub records: Arc<dyn store::Records>,
     pub queues: Vec<actors::worker_queue::WorkerQueue>,
     pub cluster: ClusterView,
     pub moderation: Moderation,
@@ -42,12 +46,12 @@ pub struct Core {
 }
 
 /// Each feature takes the services that it uses as arguments. Privacy is last, because it collects the personal data of all others.
-pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> {
-    let Core { queues, cluster, moderation, engagement } = core;
+pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<(Services, Auth)> {
+    let Core { node, records, queues, cluster, moderation, engagement } = core;
     let audit = moderation::start(cx, &moderation, &engagement);
-    let groups = people::start(cx);
-    let (oidc_providers, jwt_issuers) = identity::start(cx, &moderation)?;
-    let Integration { server_api, webhooks, before_send, audit_names, streams, bots, commands } =
+    let groups = Groups::new(cx.host.clone(), cx.secret("groups"));
+    let (oidc_providers, jwt_issuers) = identity::start(cx)?;
+    let Integration { server_api, webhooks, notices, before_send, audit_names, streams, bots, commands } =
         Box::pin(integration::start(cx, &moderation)).await?;
     let files = Box::pin(files::start(cx)).await?;
     let previews = previews::start(cx)?;
@@ -56,14 +60,25 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> 
     let notifier = notify::start(cx, &moderation)?;
     let (scheduled, reminders, sections) = later::start(cx, &before_send, &files, &notifier);
     let calls = calls::start(cx, &moderation, &notifier);
-    let assistant = assistant::start(cx, &search, &moderation, &commands, &bots);
     let documents = documents::start(cx, &moderation);
-    let key_server = e2ee::start(cx, &notifier);
-    let transfers = transfer::start(cx, &files, &notifier)?;
-    let offboarding = offboarding::start(cx, &moderation, &server_api.keys);
+    let key_server = e2ee::start(cx);
+    let parts = auth::Parts {
+        node,
+        records,
+        moderation: &moderation,
+        providers: &oidc_providers,
+        notices,
+        notifier: &notifier,
+        key_server: &key_server,
+    };
+    let auth = Box::pin(auth::start(cx, parts)).await?;
+    identity::register_data(cx, &auth, &moderation);
+    let assistant = assistant::start(cx, &auth, &search, &moderation, &commands, &bots);
+    let transfers = transfer::start(cx, auth.clone(), &files, &notifier)?;
+    let offboarding = offboarding::start(cx, auth.clone(), &moderation, &server_api.keys);
     let (viewers, reaction_relay) = viewers::start(cx, &moderation, &server_api.keys, &files, queues);
-    let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &files)).await?;
-    Ok(Services {
+    let Privacy { retention, exports, erasures } = Box::pin(privacy::start(cx, &auth, &files)).await?;
+    let services = Services {
         gate: Arc::new(Gate::new(cx.host.clone(), before_send.clone())),
         blocks: moderation.blocks.clone(),
         tenants: moderation.tenants.clone(),
@@ -101,5 +116,6 @@ pub async fn start(cx: &mut Wiring<'_>, core: Core) -> anyhow::Result<Services> 
         transfers,
         viewers,
         webhooks,
-    })
+    };
+    Ok((services, auth))
 }

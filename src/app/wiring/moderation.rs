@@ -12,7 +12,6 @@ use super::context::Wiring;
 
 /// `Moderation` and `Engagement` already exist, because they must see the node's first event.
 pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, engagement: &Arc<Engagement>) -> Audit {
-    cx.auth.moderate_with(moderation.clone());
     cx.personal_data.push(Arc::new(moderation.blocks.clone()));
     cx.room_data.push(Arc::new(moderation.clone()));
 

@@ -12,7 +12,6 @@ use features::push::{Apns, ApnsConfig, Fcm, Mobile};
 use futures_util::FutureExt;
 
 use super::context::Wiring;
-use crate::auth::{NoticeMailer, notice_queue};
 use crate::config::Push;
 
 /// Some push services refuse a VAPID token without a contact, so an unconfigured server names a reserved domain.
@@ -26,9 +25,7 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc
         contact => contact,
     };
     let mailer = mailer(cx.config, &cx.outbound)?.map(|mailer| mailer.with_secret(&cx.secret("queued mail")));
-    let notices = notice_queue(cx.host.clone());
     if let Some(mailer) = mailer.clone() {
-        cx.auth.mail_notices_through(notices.clone());
         cx.tasks.spawn(mailer.clone().watch().boxed());
         cx.health.note_while("mail", move || mailer.check());
     }
@@ -41,7 +38,6 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc
         digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,
     };
     let notifier = Notifier::start(cx.host.clone(), moderation.blocks.clone(), config, &mut cx.tasks);
-    cx.tasks.spawn(features::jobs::run(notices, NoticeMailer { auth: cx.auth.clone(), notifier: notifier.clone() }).boxed());
     let pusher = notifier.clone();
     moderation.reports.on_alert(Box::new(move |scope, users| {
         let notifier = pusher.clone();

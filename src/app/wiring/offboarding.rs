@@ -11,9 +11,8 @@ use schema::UserId;
 use super::context::Wiring;
 use crate::auth::Auth;
 
-pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation, keys: &ApiKeys) -> Offboarding {
+pub fn start(cx: &mut Wiring<'_>, auth: Auth, moderation: &Moderation, keys: &ApiKeys) -> Offboarding {
     let offboarding = Offboarding::new(cx.host.clone(), moderation);
-    let auth = cx.auth.clone();
     let sign_out: SignOut = Arc::new(move |user| log_out(auth.clone(), user).boxed());
     cx.room_data.push(Arc::new(offboarding.clone()));
     cx.tasks.spawn(Worker::new(offboarding.clone(), keys.clone(), sign_out).work().boxed());

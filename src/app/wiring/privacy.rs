@@ -12,7 +12,7 @@ use futures_util::FutureExt;
 use schema::rest::ErasureStage;
 
 use super::context::Wiring;
-use crate::auth::{DeviceData, ProfileData};
+use crate::auth::{Auth, DeviceData, ProfileData};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 const POLLS_PER_LOG: u64 = 20;
@@ -25,16 +25,16 @@ pub struct Privacy {
     pub erasures: Erasures,
 }
 
-pub async fn start(cx: &mut Wiring<'_>, files: &Files) -> anyhow::Result<Privacy> {
+pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files) -> anyhow::Result<Privacy> {
     let (host, data_dir) = (cx.host.clone(), cx.config.node.data_dir.clone());
     let ledger = cx.config.privacy.ledger(&data_dir);
     ledger.add(Vec::new()).await.context("privacy.ledger")?;
 
-    let accounts = Arc::new(ProfileData(cx.auth.clone()));
+    let accounts = Arc::new(ProfileData(auth.clone()));
     let mut personal_data = cx.personal_data.clone();
     personal_data.push(Arc::new(Contributions { host: host.clone(), room_data: cx.room_data.clone() }));
     personal_data.push(accounts.clone());
-    personal_data.push(Arc::new(DeviceData(cx.auth.clone())));
+    personal_data.push(Arc::new(DeviceData(auth.clone())));
     let exports = Exports::new(host.clone(), files.clone(), personal_data.clone(), data_dir);
     let (retention, erasures) = (Retention::new(host.clone()), Erasures::new(host.clone()));
 

@@ -16,8 +16,8 @@ use super::context::Wiring;
 use crate::auth::Auth;
 use crate::config::Config;
 
-pub fn start(cx: &mut Wiring<'_>, files: &Files, notifier: &Arc<Notifier>) -> anyhow::Result<Transfers> {
-    let transfers = build(cx.config, cx.host.clone(), cx.auth.clone(), files.clone())?.with_notifier(notifier.clone());
+pub fn start(cx: &mut Wiring<'_>, auth: Auth, files: &Files, notifier: &Arc<Notifier>) -> anyhow::Result<Transfers> {
+    let transfers = build(cx.config, cx.host.clone(), auth, files.clone())?.with_notifier(notifier.clone());
     cx.personal_data.push(Arc::new(transfers.clone()));
     Ok(transfers)
 }

@@ -2,3 +2,4 @@
 
 #[rustfmt::skip]
 pub mod aliases;
+pub mod construction;

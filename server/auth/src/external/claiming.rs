@@ -42,7 +42,7 @@ impl Auth {
     /// provider must have verified the address. Errors: `Rule`, `Forbidden` if several match or the identity has an account.
     #[doc(hidden)]
     pub async fn claim_with_address(&self, provider: &str, address: &str, identity: &LinkedIdentity) -> Result<Option<User>, Error> {
-        let is_permitted = self.0.linking.get().is_some_and(|policy| has_issuer(&policy.claiming, provider));
+        let is_permitted = self.linking().is_some_and(|policy| has_issuer(&policy.claiming, provider));
         if !is_permitted {
             return Ok(None);
         }
@@ -60,7 +60,7 @@ impl Auth {
 
     /// Also true after an identity's claim, which may be unfinished. `take_placeholder` then admits only that identity.
     pub(super) async fn is_claimable(&self, user: UserId) -> Result<bool, Error> {
-        if let Some(host) = self.0.host.get() {
+        if let Some(host) = self.host() {
             let tenants = Tenants::new(host.clone());
             if Box::pin(tenants.of_user(user)).await.map_err(|error| Error::of(error.code))?.is_some() {
                 return Ok(false);

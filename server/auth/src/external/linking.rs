@@ -32,6 +32,14 @@ pub struct LinkingPolicy {
     pub claiming: Vec<String>,
 }
 
+impl LinkingPolicy {
+    pub(crate) fn warn_of_unknown_issuers(&self) {
+        for issuer in self.claiming.iter().filter(|issuer| !has_issuer(&self.providers, issuer)) {
+            tracing::warn!(%issuer, "auth.claiming_issuers: no single sign-on provider has this issuer");
+        }
+    }
+}
+
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct IdentityState {
@@ -41,15 +49,6 @@ pub struct IdentityState {
 }
 
 impl Auth {
-    /// Must be called at most once, before the node serves requests.
-    #[doc(hidden)]
-    pub fn set_linking_policy(&self, policy: LinkingPolicy) {
-        for issuer in policy.claiming.iter().filter(|issuer| !has_issuer(&policy.providers, issuer)) {
-            tracing::warn!(%issuer, "auth.claiming_issuers: no single sign-on provider has this issuer");
-        }
-        let _ = self.0.linking.set(policy);
-    }
-
     /// The caller must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
     pub async fn link_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
         self.link_identity_with(code_grant(Some(self.basis(user).await?), Issuer::Server), user, identity).await
@@ -151,7 +150,7 @@ impl Auth {
     /// A password already signs in without the issuer, so a linked identity escapes no further rule.
     async fn permits_others(&self, user: UserId, origin: Option<&LinkedIdentity>) -> Result<bool, Error> {
         let Some(origin) = origin else { return Ok(true) };
-        let is_permitted = self.0.linking.get().is_some_and(|policy| has_issuer(&policy.permitted, split_issuer(&origin.issuer).1));
+        let is_permitted = self.linking().is_some_and(|policy| has_issuer(&policy.permitted, split_issuer(&origin.issuer).1));
         Ok(is_permitted || self.usable_password(user).await?.is_some())
     }
 
@@ -159,7 +158,7 @@ impl Auth {
     async fn origin(&self, row: &StoredIdentities) -> Result<Option<LinkedIdentity>, Error> {
         let first = row.record.identities.first().filter(|first| row.extra.grant(first).is_none());
         let (None, Some(first)) = (&row.extra.origin, first) else { return Ok(row.extra.origin.clone()) };
-        let is_linkable = self.0.linking.get().is_none_or(|policy| has_issuer(&policy.providers, &first.issuer));
+        let is_linkable = self.linking().is_none_or(|policy| has_issuer(&policy.providers, &first.issuer));
         let is_linked = is_linkable && self.records().get(Credential::key_of(row.record.user)).await?.is_some();
         Ok((!is_linked).then(|| first.clone()))
     }

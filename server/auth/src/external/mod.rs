@@ -43,12 +43,6 @@ pub struct ExternalUser {
 pub type OnNewIdentity = Box<dyn Fn(UserId, LinkedIdentity) -> BoxFuture<'static, Result<bool, features::Error>> + Send + Sync>;
 
 impl Auth {
-    /// Must be called at most once, before the node serves requests.
-    #[doc(hidden)]
-    pub fn on_new_identity(&self, prepare: OnNewIdentity) {
-        let _ = self.0.on_new_identity.set(prepare);
-    }
-
     /// Returns the identity's user, and whether this call created it. Errors: `Rule`.
     pub async fn upsert_external(&self, external: ExternalUser) -> Result<(User, bool), Error> {
         self.upsert_identity(&external, &external, false).await
@@ -128,8 +122,8 @@ impl Auth {
 
     /// Must precede the first sign-in of an account's first identity.
     async fn prepare_account(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
-        if let Some(prepare) = self.0.on_new_identity.get()
-            && prepare(user, identity.clone()).await.map_err(|error| Error::Refused(error.code, error.detail))?
+        if let Some(serving) = self.serving()
+            && (serving.on_new_identity)(user, identity.clone()).await.map_err(|error| Error::Refused(error.code, error.detail))?
         {
             Box::pin(self.set_banned(user, true)).await?;
         }
@@ -168,7 +162,7 @@ impl Auth {
     }
 
     fn identities_changed(&self, user: UserId) {
-        if let Some(host) = self.0.host.get() {
+        if let Some(host) = self.host() {
             host.labels_changed(user.0);
         }
     }

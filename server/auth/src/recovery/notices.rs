@@ -33,12 +33,6 @@ pub fn notice_queue(host: Host) -> Queue {
 }
 
 impl Auth {
-    /// Without a queue, no notice is sent by e-mail. Only the first call has an effect.
-    #[doc(hidden)]
-    pub fn mail_notices_through(&self, queue: Queue) {
-        let _ = self.0.notice_queue.set(queue);
-    }
-
     /// Must follow the change. `former` is an address that the change removed. A failure is only logged, since the change stands.
     #[doc(hidden)]
     pub async fn notify_change(&self, user: UserId, kind: CredentialChangeKind, former: Option<String>) {
@@ -51,7 +45,7 @@ impl Auth {
         if self.is_erased(user).await? {
             return Ok(());
         }
-        if let Some(queue) = self.0.notice_queue.get() {
+        if let Some(queue) = self.notice_queue() {
             let recipient = match former {
                 Some(former) => Some(former),
                 // The holder of the new address has just verified it.
@@ -67,7 +61,7 @@ impl Auth {
             row.changes.truncate(CHANGES_MAX);
         };
         self.change_recovery(user, prepend).await?;
-        if let Some(host) = self.0.host.get() {
+        if let Some(host) = self.host() {
             host.signal_user(user, SIGNAL, json!(change).to_string());
         }
         Ok(())

@@ -1,0 +1,129 @@
+//! Starts `Auth`, once the features that it calls are running.
+
+use std::sync::Arc;
+
+use features::e2ee::KeyServer;
+use features::moderation::Moderation;
+use features::notify::Notifier;
+use features::platform::attempts::SharedAttempts;
+use features::webhooks::Notices;
+use features::{Host, tenants};
+use futures_util::FutureExt;
+use schema::UserId;
+use schema::record::TenancyKind;
+use schema::rest::LinkedIdentity;
+use store::Records;
+
+use super::context::Wiring;
+use crate::app::signup::{self, SignUpWarning};
+use crate::auth::issuer::OidcProviders;
+use crate::auth::{self, Auth, Dependencies, LinkingPolicy, NoticeMailer, OnNewIdentity, OnSignedOut, Serving, SignInPolicy, notice_queue};
+use crate::config::Config;
+
+/// What `Auth` is built from, besides the context.
+pub struct Parts<'a> {
+    pub node: actors::Node,
+    pub records: Arc<dyn Records>,
+    pub moderation: &'a Moderation,
+    pub providers: &'a OidcProviders,
+    pub notices: Notices,
+    pub notifier: &'a Arc<Notifier>,
+    pub key_server: &'a KeyServer,
+}
+
+pub async fn start(cx: &mut Wiring<'_>, parts: Parts<'_>) -> anyhow::Result<Auth> {
+    let Parts { node, records, moderation, providers, notices, notifier, key_server } = parts;
+    let config = cx.config;
+    let shares_attempts = !config.cluster.listen.is_empty() && config.redis.url.is_empty();
+    let closing = node.clone();
+    let serving = Serving {
+        moderation: moderation.clone(),
+        shared_attempts: shares_attempts.then(|| SharedAttempts::start(cx.host.clone(), cx.ephemeral.clone())),
+        on_revoked: Box::new(move |user, login| closing.close_login(user, login)),
+        on_signed_out: on_signed_out(notifier.clone(), key_server.clone()),
+        on_new_identity: on_new_identity(cx.host.clone(), moderation.clone()),
+    };
+    let queue = notice_queue(cx.host.clone());
+    let dependencies = Dependencies {
+        host: cx.host.clone(),
+        notices,
+        notice_queue: has_mail(config).then(|| queue.clone()),
+        policy: SignInPolicy { has_jwt_issuer: !config.jwt.all().is_empty(), sso: providers.list().into_iter().next() },
+        linking: LinkingPolicy {
+            providers: provider_issuers(config),
+            permitted: cx.additions.auth.linking_issuers.clone(),
+            claiming: cx.additions.auth.claiming_issuers.clone(),
+        },
+        is_signup_unset: cx.additions.is_signup_unset,
+        serving: Some(serving),
+    };
+    let auth = Auth::start(records, cx.ephemeral.clone(), config.auth.settings(), dependencies).await?;
+    let refusing = auth.clone();
+    node.on_revoked(move |login| refusing.apply_remote_revocation(login));
+    signup::restrict_for_issuers(config, &auth).await?;
+    if config.is_trial() {
+        // The live installation accepts tokens that are signed with the backup's key. `Busy` follows many restarts.
+        match auth.rotate_keys().await {
+            Ok(_) | Err(auth::Error::Busy) => {}
+            Err(error) => return Err(error.into()),
+        }
+    }
+    if cx.additions.is_signup_unset {
+        let warning = SignUpWarning::start(auth.clone(), cx.health.clone()).boxed().await;
+        cx.tasks.spawn(warning.run().boxed());
+    }
+    cx.tasks.spawn(features::jobs::run(queue, NoticeMailer { auth: auth.clone(), notifier: notifier.clone() }).boxed());
+    Ok(auth)
+}
+
+/// For an offline command. Webhooks and e-mail report its account changes once a node runs.
+pub async fn offline(config: &Config, host: Host, records: Arc<dyn Records>) -> anyhow::Result<Auth> {
+    let registry = features::integrations::Registry::with_issuer(host.clone(), config.jwt.issuer.clone());
+    if let Err(error) = registry.reload().await {
+        tracing::warn!(%error, "cannot load webhooks; they will not receive this command's account changes");
+    }
+    let dependencies = Dependencies {
+        notices: Notices::new(registry),
+        notice_queue: has_mail(config).then(|| notice_queue(host.clone())),
+        host,
+        policy: SignInPolicy::default(),
+        linking: LinkingPolicy { providers: provider_issuers(config), ..LinkingPolicy::default() },
+        is_signup_unset: false,
+        serving: None,
+    };
+    let ephemeral = Arc::new(store::ephemeral::Memory::default());
+    let auth = Auth::start(records, ephemeral, config.auth.settings(), dependencies).await?;
+    signup::restrict_for_issuers(config, &auth).await?;
+    Ok(auth)
+}
+
+fn has_mail(config: &Config) -> bool {
+    !config.mail.smtp_url.is_empty()
+}
+
+fn provider_issuers(config: &Config) -> Vec<String> {
+    config.oidc.all().into_iter().map(|provider| provider.issuer).collect()
+}
+
+fn on_signed_out(notifier: Arc<Notifier>, keys: KeyServer) -> OnSignedOut {
+    Box::new(move |user| {
+        let notifier = notifier.clone();
+        let keys = keys.clone();
+        Box::pin(async move {
+            notifier.signed_out(user).await;
+            keys.signed_out(user).await;
+        })
+    })
+}
+
+fn on_new_identity(host: Host, moderation: Moderation) -> OnNewIdentity {
+    Box::new(move |user, identity| Box::pin(prepare_account(host.clone(), moderation.clone(), user, identity)))
+}
+
+/// Gives a new account its tenant and its identity's earlier sanctions. Returns whether it is banned from the server.
+async fn prepare_account(host: Host, moderation: Moderation, user: UserId, identity: LinkedIdentity) -> Result<bool, features::Error> {
+    if let (Some(workspace), _) = tenants::split_issuer(&identity.issuer) {
+        tenants::assign(&host, TenancyKind::User, user.0, workspace).await?;
+    }
+    moderation.inherit_sanctions(user, &identity).await
+}
