@@ -53,10 +53,6 @@ pub struct Calls {
 }
 
 impl Calls {
-    pub fn start(host: Host, moderation: Moderation, notifier: Arc<Notifier>, config: Config, tasks: &mut JoinSet<()>) -> Arc<Self> {
-        Self::start_with_relays(host, moderation, notifier, config, Relays::default(), tasks)
-    }
-
     pub fn start_with_relays(
         host: Host,
         moderation: Moderation,

@@ -17,6 +17,7 @@ pub use hidden::HiddenRooms;
 pub use selection::Selection;
 
 use crate::Host;
+pub use crate::compat::short_forms::room_data;
 use crate::tenants::split_issuer;
 
 const ROWS_PER_CALL: usize = 256;
@@ -79,12 +80,7 @@ pub async fn participants_for(
     Ok(found)
 }
 
-/// The external ID and custom data of each room, in the same order.
-pub async fn room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<RoomAppData>, store::Error> {
-    Ok(stored_room_data(host, rooms).await?.into_iter().map(|stored| stored.record).collect())
-}
-
-/// Like [`room_data`], with each room's labels.
+/// The external ID, custom data and labels of each room, in the same order.
 #[doc(hidden)]
 pub async fn stored_room_data(host: &Host, rooms: &[RoomId]) -> Result<Vec<StoredRoomData>, store::Error> {
     let keys = rooms.iter().map(|room| RoomAppData::key_of(*room)).collect();

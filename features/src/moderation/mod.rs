@@ -32,8 +32,7 @@ mod telemetry;
 
 use std::sync::Arc;
 
-use schema::authz::Action;
-use schema::{ErrorCode, Event, RoomId, UserId};
+use schema::{ErrorCode, Event, RoomId};
 
 pub use self::audit_names::AuditNames;
 pub use self::blocks::Blocks;
@@ -51,7 +50,7 @@ use crate::{Error, Host};
 
 #[derive(Clone)]
 pub struct Moderation {
-    host: Host,
+    pub(crate) host: Host,
     pub settings: Settings,
     pub reports: Reports,
     pub blocks: Blocks,
@@ -78,11 +77,6 @@ impl Moderation {
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
         let room_types = enforcer.room_types.clone();
         Self { host: host.clone(), settings, reports, blocks, tenants, room_types, enforcer }
-    }
-
-    #[deprecated(since = "0.3.0", note = "use `Host::permit`")]
-    pub async fn authorize(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {
-        self.host.permit(user, room, action).await
     }
 
     /// Reads up to `count` events below `before`, or from the head. Also returns the next `before` if older events exist.

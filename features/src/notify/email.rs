@@ -36,13 +36,8 @@ impl Notifier {
         Ok(EmailStatus { verified: account.email.map(|email| email.address), pending: pending.map(|pending| pending.address) })
     }
 
-    /// The current address stays in use until the new one is verified.
-    pub async fn send_verification(&self, user: &User, address: &str) -> Result<(), Error> {
-        self.send_verification_on(credentials::basis(self.host.records(), user.id).await?, Ceiling::Full, user, address).await
-    }
-
-    /// Like `send_verification`. The link ends with `basis`, which the caller must read before it checks the user's password.
-    /// Only an address that was added under a `Full` ceiling can reset the password.
+    /// The current address stays in use until the new one is verified. The link ends with `basis`, which the caller must read before it
+    /// checks the user's password. Only an address that was added under a `Full` ceiling can reset the password.
     pub async fn send_verification_on(&self, basis: Basis, ceiling: Ceiling, user: &User, address: &str) -> Result<(), Error> {
         // Only the code's hash is stored, so its holder cannot change the suffix.
         let mark: &[u8] = if ceiling == Ceiling::Full { &[] } else { NO_RECOVERY };
@@ -128,27 +123,17 @@ impl Notifier {
         Ok(self.account(user).await?.email.filter(|email| suffix_of(&email.unsubscribe_code) != NO_RECOVERY).map(|email| email.address))
     }
 
-    /// Makes one attempt.
-    pub async fn send_password_reset(&self, user: &User, address: &str, code: &str) -> Result<(), Error> {
-        self.mailer()?.send(address, &self.reset_letter(user, code)).await
-    }
-
     #[doc(hidden)]
     pub async fn queue_password_reset(&self, user: &User, address: &str, reset: &PasswordResetCode) -> Result<(), Error> {
         self.queue_mail(self.mail(user.id, Purpose::Reset, reset.expires_at, address, &self.reset_letter(user, &reset.code))?).await
     }
 
-    fn reset_letter(&self, user: &User, code: &str) -> Letter {
+    pub(crate) fn reset_letter(&self, user: &User, code: &str) -> Letter {
         let text = format!("A password reset was requested for the Hubbub account @{}. The link works once, for one hour.", user.name);
         self.link_letter("Reset your password", text, "Choose a new password", &format!("/reset#{code}"))
     }
 
-    /// Makes one attempt. `workspace` is the name of the link's workspace, or `None` for a sign-up invitation.
-    pub async fn send_invitation(&self, by: &User, address: &str, workspace: Option<&str>, code: &str) -> Result<(), Error> {
-        self.mailer()?.send(address, &self.invitation_letter(by, workspace, code)).await
-    }
-
-    /// Like `send_invitation`, with retries while the link is usable. `workspace` has the id too.
+    /// Retries while the link is usable. `workspace` is the id and name of the link's workspace, or `None` for a sign-up invitation.
     #[doc(hidden)]
     pub async fn mail_invitation(&self, by: &User, address: &str, workspace: Option<(RoomId, String)>, code: &str) -> Result<(), Error> {
         let id = hash(code).first_chunk().copied().map(InviteId::from_bytes).ok_or_else(unknown_code)?;
@@ -158,7 +143,7 @@ impl Notifier {
         self.send_mail(self.mail(by.id, purpose, expires_at, address, &self.invitation_letter(by, name.as_deref(), code))?).await
     }
 
-    fn invitation_letter(&self, by: &User, workspace: Option<&str>, code: &str) -> Letter {
+    pub(crate) fn invitation_letter(&self, by: &User, workspace: Option<&str>, code: &str) -> Letter {
         let (place, page) = workspace.map_or(("Hubbub", "signup"), |name| (name, "join"));
         let text = format!("{} (@{}) invited you to join {place}.", by.display, by.name);
         // Any user can choose those names, so they stay out of the subject.

@@ -75,7 +75,7 @@ pub struct Config {
 }
 
 pub struct Notifier {
-    host: Host,
+    pub(crate) host: Host,
     config: Config,
     blocks: Blocks,
     jobs: jobs::Queue,

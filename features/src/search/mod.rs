@@ -63,10 +63,6 @@ impl Search {
         Self::new(host, SearchBackend::Embedded, Some(backend), commit_after)
     }
 
-    pub fn opensearch(host: Host, client: reqwest::Client, config: OpenSearchConfig) -> Self {
-        Self::opensearch_with_policy(host, client, config, IndexPolicy::default())
-    }
-
     pub fn opensearch_with_policy(host: Host, client: reqwest::Client, config: OpenSearchConfig, policy: IndexPolicy) -> Self {
         let backend = Backend::OpenSearch(Box::new(OpenSearch::new(client, config).with_policy(policy)));
         Self::new(host, SearchBackend::Opensearch, Some(backend), Duration::ZERO)

@@ -26,11 +26,6 @@ pub struct AppData {
     external_ids: Arc<Cache<RoomId, String>>,
 }
 
-/// The id of the room with this external id, whether or not it exists. Concurrent requests therefore create one room.
-pub fn room_id(external_id: &str) -> RoomId {
-    crate::tenants::room_id_in(None, external_id)
-}
-
 impl AppData {
     pub fn new(host: Host) -> Self {
         Self { host, external_ids: Arc::new(Cache::new(CACHED_IDS)) }

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use schema::access::{RoomAccess, ViewerSettings};
+use schema::access::RoomAccess;
 use schema::client::RoomCommand;
 use schema::event::SettingsUpdate;
 use schema::record::StoredRoomData;
@@ -154,11 +154,7 @@ impl ServerRooms {
         Ok(RoomAccessSettings::new(access, settings.unwrap_or_default()))
     }
 
-    /// Adds no event if the room already has this policy, so a backend can call it at every start.
-    pub async fn set_access(&self, room: RoomId, access: RoomAccess) -> Result<(), Error> {
-        self.set_access_settings(room, RoomAccessSettings::new(access, ViewerSettings::default())).await
-    }
-
+    /// Adds no event if the room already has these settings, so a backend can call it at every start.
     #[doc(hidden)]
     pub async fn set_access_settings(&self, room: RoomId, wanted: RoomAccessSettings) -> Result<(), Error> {
         self.host.read_barrier(room).await?;

@@ -2,7 +2,7 @@
 
 mod context;
 mod export;
-mod import;
+pub(crate) mod import;
 mod invitations;
 pub mod model;
 pub mod read;
@@ -19,9 +19,10 @@ use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
 
 use crate::Error;
+pub use crate::compat::batch_import::BatchWriter;
 use crate::notify::Notifier;
 pub use context::{Accounts, Context};
-pub use import::{BatchWriter, Input};
+pub use import::Input;
 pub use report::{Options, Report};
 
 /// What one node runs at a time. A stalled download holds its export for up to a minute.

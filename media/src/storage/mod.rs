@@ -86,12 +86,6 @@ impl Storage {
 
     /// Does not contact the service, so that a node starts during an outage. With `virtual_hosted`, the bucket's name is the first label of
     /// the host name, instead of the first segment of the path.
-    /// `roots_pem`: certificate authorities to trust besides the system's; may be empty.
-    pub fn s3_with_roots(bucket: &Bucket<'_>, virtual_hosted: bool, roots_pem: &[u8]) -> io::Result<Self> {
-        let roots = reqwest::Certificate::from_pem_bundle(roots_pem).map_err(io::Error::other)?;
-        Self::s3_with_client(bucket, virtual_hosted, move || reqwest::Client::builder().tls_certs_merge(roots.clone()))
-    }
-
     /// `new_client` sets up TLS and proxies, for HTTP/1.1.
     #[doc(hidden)]
     pub fn s3_with_client(

@@ -11,6 +11,7 @@ pub use facts::{Block, Context, Facts, PostingMode, Principal, Restrictions, Wor
 pub use rights::{Cause, Denials, Right};
 
 use crate::access::RoomAccess;
+pub use crate::compat::authorize::*;
 use crate::refusal::Reason;
 use crate::rest::SanctionKind;
 use crate::{ErrorCode, Role, RoomKind};
@@ -112,13 +113,6 @@ pub fn decide_for_viewer(action: Action, access: RoomAccess, facts: &Facts) -> O
     };
     let facts = Facts { room: Context { role: Some(Role::Guest), workspace: None, ..facts.room }, ..*facts };
     Some(require(is_allowed || facts.room.deleted).and_then(|()| decide(Principal::User, action, &facts)))
-}
-
-/// Decides by roles alone.
-#[deprecated(since = "0.3.0", note = "it ignores sanctions, blocks and posting limits; use `decide`, or `permit` on `Node` or `Host`")]
-pub fn authorize(principal: Principal, action: Action, context: &Context) -> Result<(), ErrorCode> {
-    let facts = Facts { has_peer: context.kind == Some(RoomKind::Direct), ..Facts::of(*context) };
-    decide(principal, action, &facts).map_err(Denial::code)
 }
 
 fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kind: Option<RoomKind>) -> bool {

@@ -2,5 +2,6 @@
 
 #[rustfmt::skip]
 pub mod aliases;
+pub mod authorize;
 mod levels;
 mod reason;

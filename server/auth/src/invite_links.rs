@@ -23,12 +23,7 @@ pub fn is_link_code(code: &str) -> bool {
 }
 
 impl Auth {
-    /// Returns the link and its code. Errors: `Rule`.
-    pub async fn create_link(&self, by: UserId, workspace: RoomId, request: CreateWorkspaceInvite) -> Result<(InviteLink, String), Error> {
-        self.create_link_within(Ceiling::Full, by, workspace, request).await
-    }
-
-    /// Like `create_link`. `ceiling` is that of the creator's session.
+    /// Returns the link and its code. `ceiling` is that of the creator's session. Errors: `Rule`.
     pub async fn create_link_within(
         &self,
         ceiling: Ceiling,

@@ -18,17 +18,12 @@ pub(super) const NO_REFRESH_TOKEN: [u8; 32] = [0; 32];
 const TOUCH_MS: u64 = 60_000;
 
 impl Auth {
-    /// Errors: `NotFound`, `Forbidden` for a disabled account.
-    pub async fn issue_access(&self, user: UserId, origin: Origin) -> Result<Tokens, Error> {
-        self.issue_access_by(Delegation::NONE, user, origin).await
-    }
-
-    /// Like `issue_access`, for a session with limited rights.
+    /// `delegation` limits the session's rights. Errors: `NotFound`, `Forbidden` for a disabled account.
     pub async fn issue_access_by(&self, delegation: Delegation, user: UserId, origin: Origin) -> Result<Tokens, Error> {
         self.issue(delegation, user, origin, None).await
     }
 
-    /// Like `issue_access`, in exchange for a JWT whose `exp` is `expires_at_s`. The client can renew resume tokens until then.
+    /// Like `issue_access_by`, in exchange for a JWT whose `exp` is `expires_at_s`. The client can renew resume tokens until then.
     #[doc(hidden)]
     pub async fn issue_access_for_jwt(&self, user: UserId, origin: Origin, expires_at_s: u64) -> Result<Tokens, Error> {
         self.issue(Delegation::NONE, user, origin, Some(expires_at_s)).await

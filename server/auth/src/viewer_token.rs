@@ -32,23 +32,18 @@ struct Claims {
 }
 
 impl Auth {
-    /// Signs a token that is valid for at least `seconds`. Errors: `Broken`.
-    pub fn issue_viewer_token(&self, room: RoomId, seconds: u32) -> Result<ViewerToken, Error> {
-        self.sign_room_token(TYPE, &self.room_claims(room, seconds))
-    }
-
-    /// Like [`Self::issue_viewer_token`], for a token that must end when the key is revoked.
+    /// Signs a token that is valid for at least `seconds`, and must end when the key is revoked. Errors: `Broken`.
     #[doc(hidden)]
     pub fn issue_viewer_token_for_key(&self, room: RoomId, key: IntegrationId, seconds: u32) -> Result<ViewerToken, Error> {
-        self.sign_room_token(TYPE, &Claims { key: Some(key), ..self.room_claims(room, seconds) })
+        self.sign_viewer_token(room, Some(key), seconds)
     }
 
-    /// Returns the room that the token names. The caller must check that the room is open. Errors: `Unauthenticated`, `TokenExpired`.
-    pub fn check_viewer_token(&self, token: &str) -> Result<RoomId, ErrorCode> {
-        Ok(self.read_viewer_token(token)?.0)
+    pub(crate) fn sign_viewer_token(&self, room: RoomId, key: Option<IntegrationId>, seconds: u32) -> Result<ViewerToken, Error> {
+        self.sign_room_token(TYPE, &Claims { key, ..self.room_claims(room, seconds) })
     }
 
-    /// Like [`Self::check_viewer_token`], with the key that issued the token. The caller must check that it is not revoked.
+    /// Returns the room that the token names, and the key that issued it. The caller must check that the room is open and the key is not
+    /// revoked. Errors: `Unauthenticated`, `TokenExpired`.
     #[doc(hidden)]
     pub fn read_viewer_token(&self, token: &str) -> Result<(RoomId, Option<IntegrationId>), ErrorCode> {
         self.verify_room_token(TYPE, token).map(|claims| (claims.room, claims.key))

@@ -12,6 +12,8 @@ const FACTS: &[&str] =
 const ALLOWED: &[&str] = &[
     // It implements the checked reads and the change feed.
     "features/src/platform/",
+    // The released names of the unchecked reads.
+    "features/src/compat/reads.rs",
     // Feed consumers and jobs, which have no caller.
     "features/src/audit/rooms.rs",
     "features/src/calls/supervisor.rs",

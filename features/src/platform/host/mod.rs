@@ -1,7 +1,6 @@
 //! The interface between features and the core. Only this folder may name `actors`.
 
 pub(crate) mod access;
-mod aliases;
 mod clock;
 mod cluster;
 mod commands;

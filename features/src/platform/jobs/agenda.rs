@@ -12,7 +12,8 @@ use tokio::sync::broadcast::error::RecvError;
 use tokio::time::Instant;
 
 use super::bucket::Bucket;
-use super::{POLL, Queue, migration};
+use super::{POLL, Queue};
+use crate::compat::job_migration;
 use crate::platform::host::{Host, tick};
 use crate::platform::rows;
 
@@ -72,7 +73,7 @@ pub(super) async fn watch(queue: &Queue) {
     let host = &queue.host;
     let _watcher = host.agenda.watcher.lock().await;
     let (hints, has_lost_hints) = (host.subscribe(HINTS), AtomicBool::new(false));
-    tokio::join!(receive_hints(host, hints, &has_lost_hints), follow_indexes(host, &has_lost_hints), migration::migrate(queue));
+    tokio::join!(receive_hints(host, hints, &has_lost_hints), follow_indexes(host, &has_lost_hints), job_migration::migrate(queue));
 }
 
 async fn receive_hints(host: &Host, mut hints: Receiver<String>, has_lost_hints: &AtomicBool) {

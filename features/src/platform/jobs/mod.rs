@@ -6,7 +6,6 @@
 
 mod agenda;
 mod bucket;
-mod migration;
 mod queue;
 mod runner;
 mod worker;
@@ -17,14 +16,15 @@ use bytes::Bytes;
 use schema::{Cmid, JobId};
 
 pub(crate) use agenda::Agenda;
+pub(crate) use bucket::Bucket;
 pub use queue::{PAYLOAD_BYTES_MAX, Queue};
-pub(crate) use runner::Deferred;
 use runner::Runner;
+pub(crate) use runner::{Deferred, next_page};
 
 /// The width of the narrowest time bucket. It is part of the stored format.
 const BUCKET_MS: u64 = 10_000;
 /// How often a worker looks at the clock.
-const POLL: Duration = Duration::from_secs(1);
+pub(crate) const POLL: Duration = Duration::from_secs(1);
 
 #[derive(Clone, PartialEq, Eq)]
 pub struct Job {

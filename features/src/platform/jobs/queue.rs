@@ -23,7 +23,7 @@ const PINNED_SLOT: SlotId = SlotId(0);
 /// A named queue. Any node can schedule jobs on it.
 #[derive(Clone)]
 pub struct Queue {
-    pub(super) host: Host,
+    pub(crate) host: Host,
     pub(super) name: &'static str,
     is_pinned: bool,
     clock: Option<Arc<dyn Fn() -> u64 + Send + Sync>>,
@@ -94,7 +94,7 @@ impl Queue {
     }
 
     /// Chooses the row's slot and bucket. The row must be written before its bucket is listed; see the worker's `retire`.
-    pub(super) async fn insert(&self, mut row: JobRow) -> Result<(), Error> {
+    pub(crate) async fn insert(&self, mut row: JobRow) -> Result<(), Error> {
         boxed(async move {
             let (records, now, [high, low, ..]) = (self.host.records(), self.now(), *row.id.as_bytes());
             let (slot, mut bucket) = (SlotId(u16::from_be_bytes([high, low]) % self.host.slots()), Bucket::of(row.due, now));
@@ -114,7 +114,7 @@ impl Queue {
         .await
     }
 
-    pub(super) fn now(&self) -> u64 {
+    pub(crate) fn now(&self) -> u64 {
         self.clock.as_ref().map_or_else(|| self.host.steady_ms(), |clock| clock())
     }
 

@@ -102,7 +102,7 @@ impl Runner {
 }
 
 /// The sort key at which the next page starts, if this one is full.
-pub(super) fn next_page(rows: &[JobRow], limit: usize) -> Option<Bytes> {
+pub(crate) fn next_page(rows: &[JobRow], limit: usize) -> Option<Bytes> {
     rows.last().filter(|_| rows.len() == limit).map(|last| [&last.key().sort[..], &[0]].concat().into())
 }
 

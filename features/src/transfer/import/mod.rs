@@ -2,21 +2,19 @@
 
 mod annotations;
 mod authors;
-mod batch;
 mod content;
 mod download;
 mod finish;
-mod ids;
+pub(crate) mod ids;
 mod index;
 mod links;
 mod messages;
 mod pictures;
-mod released;
 mod repair;
 mod rooms;
 mod run;
 mod slack_links;
-mod target;
+pub(crate) mod target;
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -38,7 +36,6 @@ use super::model::{File, Item};
 use super::read::{Export, Format, Source};
 use super::report::{Options, Report};
 use super::running;
-pub use batch::BatchWriter;
 use messages::Writer;
 use run::Run;
 

@@ -11,7 +11,7 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::{Cmid, ErrorCode, Event, EventBody, Role, RoomId, UserId};
 
 use super::index::Index;
-use super::released::Released;
+use crate::compat::imported_messages::Released;
 use crate::platform::host::{Host, Rejected, reference_to, resolve_references};
 use crate::transfer::context::Context;
 

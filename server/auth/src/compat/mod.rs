@@ -3,3 +3,4 @@
 #[rustfmt::skip]
 pub mod aliases;
 pub mod construction;
+mod short_forms;

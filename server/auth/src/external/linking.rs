@@ -4,11 +4,10 @@
 //! the rules of the origin's issuer. An identity that claimed a placeholder is its origin too, but can be suspended, since the claim
 //! link may have been stolen.
 
-use features::platform::credentials::code_grant;
 use features::tenants::split_issuer;
 use schema::UserId;
 use schema::future::boxed;
-use schema::record::{Credential, ExternalIdentity, Grant, Issuer, ManagedAccount, StoredIdentities};
+use schema::record::{Credential, ExternalIdentity, Grant, ManagedAccount, StoredIdentities};
 use schema::refusal::Reason;
 use schema::rest::{CredentialChangeKind, LinkedIdentity};
 use store::RecordsExt;
@@ -49,12 +48,7 @@ pub struct IdentityState {
 }
 
 impl Auth {
-    /// The caller must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
-    pub async fn link_identity(&self, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
-        self.link_identity_with(code_grant(Some(self.basis(user).await?), Issuer::Server), user, identity).await
-    }
-
-    /// Like `link_identity`, on behalf of a session.
+    /// Links on behalf of a session, which must have proved control of both the account and the identity. Errors: `Forbidden`, `Rule`.
     #[doc(hidden)]
     pub async fn link_identity_with(&self, grant: Grant, user: UserId, identity: &LinkedIdentity) -> Result<(), Error> {
         check_identity(identity)?;

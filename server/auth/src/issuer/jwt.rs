@@ -8,7 +8,7 @@ use super::key_set::KeySet;
 use super::remote::Remote;
 use super::settings::{IssuerSettings, JwtSettings};
 use super::verify::{Expected, Vouched, invalid, malformed};
-use crate::{Error, ExternalUser};
+use crate::Error;
 
 const MEMBER_CLAIM: &str = "hubbub_workspace_member";
 
@@ -30,16 +30,6 @@ impl JwtIssuers {
             settings,
         };
         Self(settings.all().into_iter().map(issuer).collect())
-    }
-
-    /// Like `verify_with_workspace`, for issuers without a workspace claim.
-    pub async fn verify(&self, token: &str) -> Result<ExternalUser, Error> {
-        Ok(self.verify_with_workspace(token).await?.0)
-    }
-
-    /// Like `identify`, without the details for a new account.
-    pub async fn verify_with_workspace(&self, token: &str) -> Result<(ExternalUser, Option<String>), Error> {
-        self.identify(token).await.map(|(vouched, workspace)| (vouched.user, workspace))
     }
 
     /// Fails while the latest request for a key set did.

@@ -12,11 +12,9 @@ use schema::record::{JobCursor, JobMigration, JobRow, Key, Record, Table};
 use schema::timing::Backoff;
 use store::{Error, Expect, Range, RecordsExt};
 
-use super::bucket::Bucket;
-use super::runner::next_page;
-use super::{POLL, Queue};
 use crate::platform::batches::in_batches;
 use crate::platform::host::tick;
+use crate::platform::jobs::{Bucket, POLL, Queue, next_page};
 
 const PARTITIONS_PER_PAGE: usize = 500;
 const CONCURRENT_BUCKETS: usize = 16;

@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use schema::{Cmid, Event, EventBody, UserId};
 
-use super::ids;
 use crate::derive_cmid;
+use crate::transfer::import::ids;
 use crate::transfer::model::Message;
 
 #[derive(Default)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use schema::{Event, Role, RoomId, UserId};
 use store::Error;
 
-use super::Host;
+use crate::Host;
 
 impl Host {
     /// The committed events `from..=to`. Deleted messages are erased. It checks no permission.

@@ -5,9 +5,9 @@ use std::collections::HashSet;
 use schema::client::RoomCommand;
 use schema::{RoomId, RoomKind, RoomSettings, UserId};
 
-use super::ids;
-use super::target::Target;
 use crate::platform::host::{Host, Rejected};
+use crate::transfer::import::ids;
+use crate::transfer::import::target::Target;
 
 /// Posts to a public channel of a workspace. Both have ids that follow from their names.
 pub struct BatchWriter {
