@@ -164,12 +164,38 @@ impl<T: Transport> MembershipProber<T> {
     /// A member of an outdated release could return at any time, and only this release's own level makes the store refuse it. That level
     /// refuses the previous release too, so the call fails unless every running peer has this release.
     pub async fn required_level(&self) -> Result<FeatureLevel, Error> {
-        let Some(outdated) = self.membership.outdated_member() else { return Ok(Capability::PREVIOUS.level()) };
-        let round = self.any_response(|response| !Capability::CURRENT.is_in(response.release()));
-        match timeout(START_ROUND_TIMEOUT, round).await {
-            Ok(true) => Err(outdated_error(outdated)),
-            Ok(false) | Err(_) => Ok(Capability::CURRENT.level()),
+        while let Some(outdated) = self.membership.outdated_member() {
+            match self.has_older_peer().await {
+                Some(true) => return Err(outdated_error(outdated)),
+                Some(false) => return Ok(Capability::CURRENT.level()),
+                None => tracing::warn!("no other node has reported its release; retrying"),
+            }
+            sleep(PROBE_INTERVAL).await;
         }
+        Ok(Capability::PREVIOUS.level())
+    }
+
+    /// Whether a running peer has an older release. Returns `None` if no peer responds, although one must run for this node's activation.
+    async fn has_older_peer(&self) -> Option<bool> {
+        let local_node = self.membership.node();
+        let is_only_voter = self.membership.status().voters.into_iter().eq([local_node]);
+        let (has_response_tx, mut has_response) = watch::channel(false);
+        let round = self.any_response(|response| {
+            if response.us != local_node {
+                has_response_tx.send_replace(true);
+            }
+            !Capability::CURRENT.is_in(response.release())
+        });
+        // Counted from the first response, so that a slow name lookup does not pass for a stopped cluster.
+        let deadline = async {
+            _ = has_response.wait_for(|has_response| *has_response).await.is_ok();
+            sleep(START_ROUND_TIMEOUT).await;
+        };
+        let is_found = tokio::select! {
+            is_found = round => is_found,
+            () = deadline => false,
+        };
+        (is_found || is_only_voter || *has_response.borrow()).then_some(is_found)
     }
 
     /// Runs one round, until a response satisfies `predicate`.

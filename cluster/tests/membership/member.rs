@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo, SimNet};
+use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo, SimNet, Transport};
 use cluster::member::{Config, Error, Token, init};
 use cluster::{Member, NodeId, Status};
 use tempfile::TempDir;
@@ -163,9 +163,12 @@ pub async fn start_at(net: &SimNet, address: &'static str, dir: &TempDir, join: 
 }
 
 pub async fn start_at_with(net: &SimNet, address: &'static str, config: Config) -> Result<TestNode, Error> {
+    start_on(net.open(address), Config { advertise: address.into(), ..config }).await
+}
+
+pub async fn start_on(transport: impl Transport, config: Config) -> Result<TestNode, Error> {
     let (sender, messages) = mpsc::unbounded_channel();
-    let config = Config { advertise: address.into(), ..config };
-    let member = Member::start_on(Arc::new(net.open(address)), config, Arc::new(ChatRecorder(sender))).await?;
+    let member = Member::start_on(Arc::new(transport), config, Arc::new(ChatRecorder(sender))).await?;
     Ok(TestNode { member, messages })
 }
 

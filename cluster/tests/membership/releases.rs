@@ -1,13 +1,17 @@
 //! A node runs beside the previous release only, and an older cluster upgrades with all nodes stopped.
 
-use cluster::Status;
-use cluster::link::SimNet;
+use std::io;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicUsize, Ordering};
+
+use cluster::link::{Credentials, Lane, SimNet, SimTransport, Transport, Trust};
 use cluster::member::{Config, Error, Token};
+use cluster::{NodeId, Status};
 use schema::level::{Capability, OUTDATED_NODE};
 use tempfile::TempDir;
 
 use super::fixture::temp_dir;
-use super::member::{TestNode, config, start_at_with, wait_for_state};
+use super::member::{TestNode, config, start_at_with, start_on, wait_for_state};
 
 const OUTDATED: &str = "0.3.0+level.2";
 const PREVIOUS: &str = "0.4.0+level.2";
@@ -39,6 +43,40 @@ impl Machines {
     async fn start(&self, index: usize, release: &str, join: Option<Token>) -> Result<TestNode, Error> {
         let config = Config { release: release.into(), ..config(self.dirs[index].path(), join) };
         start_at_with(&self.net, ["n1", "n2", "n3", "n4"][index], config).await
+    }
+}
+
+/// Fails the first bootstrap requests, although the node's links work.
+struct LossyTransport {
+    inner: SimTransport,
+    requests: AtomicUsize,
+    lost_requests: usize,
+}
+
+impl Transport for LossyTransport {
+    type Stream = <SimTransport as Transport>::Stream;
+    type Incoming = <SimTransport as Transport>::Incoming;
+
+    async fn knock(&self, address: &str, authority: [u8; 32]) -> io::Result<Self::Stream> {
+        if self.requests.fetch_add(1, Ordering::Relaxed) < self.lost_requests {
+            return Err(io::ErrorKind::TimedOut.into());
+        }
+        self.inner.knock(address, authority).await
+    }
+    async fn dial(&self, to: NodeId, address: &str, lane: Lane) -> io::Result<Self::Stream> {
+        self.inner.dial(to, address, lane).await
+    }
+    async fn resolve(&self, name: &str) -> io::Result<Vec<String>> {
+        self.inner.resolve(name).await
+    }
+    async fn accept(&self) -> io::Result<Self::Incoming> {
+        self.inner.accept().await
+    }
+    fn appear(&self, node: NodeId, credentials: &Credentials, trust: Arc<Trust>) -> io::Result<()> {
+        self.inner.appear(node, credentials, trust)
+    }
+    fn replace(&self, credentials: &Credentials) -> io::Result<()> {
+        self.inner.replace(credentials)
     }
 }
 
@@ -84,4 +122,14 @@ async fn a_stopped_outdated_member_blocks_a_rolling_upgrade_but_not_one_with_all
         assert_eq!(node.member.required_level(), Capability::CURRENT.level(), "the store must refuse the third member");
     }
     assert!(machines.start(2, OUTDATED, None).await.is_err(), "the leader refuses it too");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn unanswered_queries_do_not_pass_for_a_stopped_cluster() {
+    let (machines, mut nodes) = Machines::with_cluster([OUTDATED; 3]).await;
+    stop(nodes.pop()).await;
+    // Two peers in each of two rounds: one before the node's activation, and one after it.
+    let transport = LossyTransport { inner: machines.net.open("n3"), requests: AtomicUsize::new(0), lost_requests: 4 };
+    let config = Config { release: CURRENT.into(), advertise: "n3".into(), ..config(machines.dirs[2].path(), None) };
+    assert_refused(start_on(transport, config).await);
 }
