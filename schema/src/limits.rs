@@ -18,9 +18,9 @@ pub const TEXT_REACTIONS_MAX: usize = 50;
 /// Room names and display names, in Unicode code points.
 pub const NAME_CHARS_MAX: usize = 80;
 pub const TOPIC_CHARS_MAX: usize = 500;
-/// The kind of a signal. Below `FeatureLevel::APPLICATIONS`, also a room name.
+/// The kind of a signal. Up to release 0.2.0, also a room name.
 pub const NAME_BYTES_MAX: usize = 80;
-/// A topic below `FeatureLevel::APPLICATIONS`.
+/// A topic up to release 0.2.0.
 pub const TOPIC_BYTES_MAX: usize = 500;
 pub const USERNAME_BYTES_MAX: usize = 32;
 pub const PASSWORD_BYTES_MIN: usize = 8;

@@ -39,7 +39,7 @@ enum Task {
     Up(up::Options),
     /// Run the checks and tests (see --quick, --all and --list)
     Test(test::Options),
-    /// Test against every release: its SDK, its load harness and a rolling upgrade
+    /// Test against every release: its SDK, its load harness and an upgrade under load
     Compat,
     /// Run formatters, linters and repository checks without changing files
     Check,

@@ -8,8 +8,8 @@ use crate::{Cmid, RoomId};
 
 /// Belongs to the `access_changed` event with this cmid, and is in force for as long as that event is the room's latest.
 ///
-/// It is stored before the event and never changes, so both take effect together on every node. An older node writes no such row, so its
-/// event ends the earlier settings.
+/// It is stored before the event and never changes, so both take effect together on every node. An event without such a row ends the
+/// earlier settings.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ViewerSettingsRow {
     pub room: RoomId,

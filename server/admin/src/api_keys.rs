@@ -19,7 +19,6 @@ pub enum ApiKeyAdminCommand {
     Create(CreateApiKey),
     List,
     Revoke(IntegrationId),
-    /// A variant of its own, so that an older node refuses it instead of creating an unlimited key.
     CreateLimited(NewApiKey),
 }
 

@@ -16,8 +16,8 @@ limits_table! {
     EMOJI_BYTES_MAX: "The emoji of a reaction.";
     NAME_CHARS_MAX: "A room name or display name, in Unicode code points.";
     TOPIC_CHARS_MAX: "The topic of a room, in Unicode code points.";
-    NAME_BYTES_MAX: "The kind of a signal. Also a room name, while the cluster has a node of release 0.2.0.";
-    TOPIC_BYTES_MAX: "The topic of a room, while the cluster has a node of release 0.2.0.";
+    NAME_BYTES_MAX: "The kind of a signal.";
+    TOPIC_BYTES_MAX: "The topic of a room, on a server of release 0.2.0 or earlier.";
     USERNAME_BYTES_MAX: "A username.";
     PASSWORD_BYTES_MIN: "A password has at least this many bytes.";
     PASSWORD_BYTES_MAX: "A password has at most this many bytes.";

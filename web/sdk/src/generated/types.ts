@@ -4137,9 +4137,9 @@ export const LIMITS = {
   NAME_CHARS_MAX: 80,
   /** The topic of a room, in Unicode code points. */
   TOPIC_CHARS_MAX: 500,
-  /** The kind of a signal. Also a room name, while the cluster has a node of release 0.2.0. */
+  /** The kind of a signal. */
   NAME_BYTES_MAX: 80,
-  /** The topic of a room, while the cluster has a node of release 0.2.0. */
+  /** The topic of a room, on a server of release 0.2.0 or earlier. */
   TOPIC_BYTES_MAX: 500,
   /** A username. */
   USERNAME_BYTES_MAX: 32,
