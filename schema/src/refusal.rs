@@ -1,7 +1,8 @@
 //! The `error` event, the machine-readable reason of an error, and the error type that carries it.
 
 use bytes::Bytes;
-use serde::{Deserialize, Serialize};
+use serde::de::value::StrDeserializer;
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::ErrorCode;
 use crate::authz::{Denial, Right};
@@ -196,6 +197,12 @@ impl Reason {
     }
 }
 
+/// Decodes a reason of a later release as `None`, so that a client still gets the error's code and message.
+pub(crate) fn known_reason<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<Reason>, D::Error> {
+    let name = Option::<String>::deserialize(deserializer)?;
+    Ok(name.and_then(|name| Reason::deserialize(StrDeserializer::<D::Error>::new(&name)).ok()))
+}
+
 /// Why a request failed. Unlike [`Refusal`] it is not released, so whatever an error must newly carry becomes a field here.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -264,6 +271,7 @@ mod tests {
     use super::*;
     use crate::ServerEvent;
     use crate::authz::Block;
+    use crate::rest::{BatchError, Problem};
     use crate::wire::{from_msgpack, to_json, to_msgpack};
 
     fn forbidden(message: &str) -> Refusal {
@@ -285,6 +293,16 @@ mod tests {
         assert_eq!(reasoned, r#"{"error":{"id":7,"code":"forbidden","message":"wait","reason":"slow_mode"}}"#);
         let free_text = json(RequestError::new(ErrorCode::Forbidden, "you are banned"));
         assert_eq!(free_text, r#"{"error":{"id":7,"code":"forbidden","message":"you are banned"}}"#);
+    }
+
+    #[test]
+    fn a_rest_error_with_an_unknown_reason_is_decoded_without_it() {
+        let fields = r#""type":"t","title":"t","status":403,"code":"forbidden","number":1,"detail":"d","temporary":false"#;
+        for (reason, expected) in [(r#""banned""#, Some(Reason::Banned)), (r#""of_a_later_release""#, None), ("null", None)] {
+            let json = format!(r#"{{{fields},"reason":{reason}}}"#);
+            assert_eq!(Format::Json.decode::<Problem>(json.as_bytes()).unwrap().reason, expected);
+            assert_eq!(Format::Json.decode::<BatchError>(json.as_bytes()).unwrap().reason, expected);
+        }
     }
 
     #[test]

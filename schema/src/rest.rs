@@ -289,8 +289,9 @@ response_bodies! {
         number: u16,
         detail: String,
         temporary: bool,
+        #[serde(default, deserialize_with = "crate::refusal::known_reason", skip_serializing_if = "Option::is_none")]
+        reason: Option<crate::refusal::Reason>,
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        reason: Option<crate::refusal::Reason>,        #[serde(default, skip_serializing_if = "Option::is_none")]
         request: Option<String>,
     }
 }

@@ -178,7 +178,7 @@ response_bodies! {
         code: ErrorCode,
         detail: String,
         temporary: bool,
-        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[serde(default, deserialize_with = "crate::refusal::known_reason", skip_serializing_if = "Option::is_none")]
         reason: Option<crate::refusal::Reason>,
     }
     /// The outcome of one item. It has neither field if nothing had to change.
