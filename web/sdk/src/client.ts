@@ -75,6 +75,7 @@ export class Client extends Emitter<ClientEvents> {
   /** Rooms that did not fit into the last `hello`. */
   private notResumed: Resume[] = [];
   private typedAt = new Map<RoomId, number>();
+  private readonly lastDraftWrites = new Map<RoomId, symbol>();
   private readyAt = 0;
   private readonly confirmations = confirmations();
   private readonly ownsStore: boolean;
@@ -279,6 +280,8 @@ export class Client extends Emitter<ClientEvents> {
 
   /** Returns whether the server has it; if not, the caller retries. With `replaces`, the current draft's FNV-1a hash must be in that list. */
   async draft(room: RoomId, text: string, replaces?: number[]): Promise<boolean> {
+    const write = Symbol();
+    this.lastDraftWrites.set(room, write);
     try {
       // In an encrypted room a draft stays on this device. Clearing still removes one from before encryption.
       if (!text || !this.rooms.encrypted.has(room)) {
@@ -287,8 +290,9 @@ export class Client extends Emitter<ClientEvents> {
           : this.connection.request('draft', { room, text }));
       }
     } catch (error) {
-      // A 0.4.0 server lacks the service.
-      return !!replaces && (error as RequestError).code === 'not_found' && this.draft(room, text);
+      // A 0.4.0 server lacks the service. It can respond out of order, so only the latest write is repeated.
+      const lacksService = !!replaces && (error as RequestError).code === 'not_found';
+      return lacksService && this.lastDraftWrites.get(room) === write && this.draft(room, text);
     }
     this.rooms.setDraft(room, text);
     return true;

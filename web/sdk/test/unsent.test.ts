@@ -166,6 +166,42 @@ test('a server without conditional writes gets the draft unconditionally', async
   expect([server.drafts.get(ROOM), storedKeys(page)]).toEqual(['hello', []]);
 });
 
+test('a cleared draft stays cleared if a server without conditional writes refuses the uploads out of order', async () => {
+  server.refuse = (_, { service }) => (service === 'draft' ? 'not_found' : undefined);
+  const page = await open();
+  const handle = server.handle.bind(server);
+  server.handle = (socket, frame) => void setTimeout(() => handle(socket, frame), frame.rpc?.data?.includes('hello') ? 50 : 0);
+  write(page, 'hello');
+  await advance(1_001);
+  write(page, '');
+  await settle();
+  expect([draftOf(page), server.drafts.get(ROOM)]).toEqual(['', '']);
+});
+
+test('a draft is cleared on the server even if its upload was reported as failed', async () => {
+  const page = await open();
+  server.refuse = () => 'unavailable';
+  write(page, 'hello');
+  await advance(1_100);
+  server.drafts.set(ROOM, 'hello');
+  server.refuse = () => undefined;
+  write(page, '');
+  await settle();
+  expect(draftOf(await reload(page))).toBe('');
+});
+
+test('replaced text does not return after many failed uploads', async () => {
+  const page = await open();
+  write(page, 'old');
+  await settle();
+  server.refuse = (_, { service }) => (service === 'draft' ? 'unavailable' : undefined);
+  for (let version = 1; version <= 60; version++) {
+    write(page, `new ${version}`);
+    await advance(1_100);
+    expect(draftOf(page)).toBe(`new ${version}`);
+  }
+});
+
 test('a draft that another device clears as soon as it arrives stays cleared', async () => {
   const laptop = await open();
   const phone = await open();

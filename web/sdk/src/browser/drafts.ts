@@ -18,6 +18,9 @@ const HASHES_MAX = 50;
 /** 32-bit FNV-1a, which the server computes too. */
 const hashOf = (text: string): number =>
   new TextEncoder().encode(text).reduce((hash, byte) => Math.imul(hash ^ byte, 0x100_0193) >>> 0, 0x811c_9dc5);
+/** Keeps the latest hashes, and that of the server's draft, which would otherwise be merged as if another device had written it. */
+const trimHashes = (hashes: number[], confirmed: number): number[] =>
+  [...new Set(hashes)].filter((hash, index, { length }) => hash === confirmed || index >= length - HASHES_MAX);
 const merge = (first: string, second: string): string =>
   first.includes(second) ? first : second.includes(first) ? second : `${first}\n${second}`;
 
@@ -31,6 +34,7 @@ export const editKey = (composer: string, seq: number): string => `${composer}/e
 export class Drafts extends Emitter<{ change: string }> {
   /** The rooms whose drafts this tab uploads, with the timer of the next upload. Only this tab merges them. */
   private readonly owned = new Map<string, ReturnType<typeof setTimeout> | undefined>();
+  /** A failed upload stays here, because the server may have stored it all the same. */
   private readonly lastUploads = new Map<string, Promise<boolean>>();
 
   /** Without a client, every draft stays in this browser. */
@@ -90,7 +94,8 @@ export class Drafts extends Emitter<{ change: string }> {
   }
 
   private store(key: string, draft: Unconfirmed | undefined): void {
-    this.storage.set(key, draft && JSON.stringify({ ...draft, replaces: draft.replaces.slice(-HASHES_MAX) }));
+    const replaces = draft && trimHashes(draft.replaces, hashOf(this.confirmed(key)));
+    this.storage.set(key, draft && JSON.stringify({ ...draft, replaces }));
     if (!draft) this.release(key);
   }
 
@@ -128,7 +133,7 @@ export class Drafts extends Emitter<{ change: string }> {
     this.lastUploads.set(room, upload);
     const isConfirmed = await upload;
     if (this.lastUploads.get(room) !== upload) return;
-    this.lastUploads.delete(room);
+    if (isConfirmed) this.lastUploads.delete(room);
     if (isConfirmed && this.stored(room)?.text === draft.text) this.store(room, undefined);
     if (!isConfirmed && failures < RETRIES_MAX) this.schedule(room, failures + 1);
   }
