@@ -43,6 +43,10 @@ test('slow mode states the delay of the error, rounded up', () => {
   expect(sentence(error)).toBe('Slow mode is on. Wait 3 s.');
 });
 
+test('slow mode invents no delay for an error without one, such as that of a scheduled message', () => {
+  expect(refusal({ code: 'forbidden', message: 'slow mode is on: wait 99 s', reason: 'slow_mode' })).toBe('slow mode is on: wait 99 s');
+});
+
 test('only a pending upgrade is explained as one', () => {
   expect(sentence({ code: 'unavailable', message: 'reworded', reason: 'upgrade_pending' })).toBe(en['error.upgrade']);
   expect(sentence({ code: 'unavailable', message: 'cannot upgrade the socket' })).toBe(en['error.unavailable']);

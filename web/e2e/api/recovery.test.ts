@@ -78,7 +78,7 @@ test('a reset suspends each item, and confirming restores it', async () => {
   const owner = await reset(user);
   const states = async () => (await owner.ask<ScheduledMessages>('GET /me/scheduled')).messages.map(({ state }) => state);
   await visitor.ask('POST /email/password-reset', { account: address });
-  // The web client recognises this refusal by these words.
+  // Released web clients recognise this refusal by these words.
   expect(await signInAs(subject)).toMatchObject({
     code: 'forbidden',
     reason: 'identity_suspended',

@@ -25,8 +25,8 @@ const CAUSES = {
   target_too_many_requests: 'requestLimit',
 } as const satisfies Partial<Record<ForbiddenReason, string>>;
 
-export function denialOf({ reason, message = '', retryAfterMs = 1 }: Refusal): string | undefined {
-  if (reason === 'slow_mode') return say('denied.slow', { seconds: Math.ceil(retryAfterMs / 1000) });
+export function denialOf({ reason, message = '', retryAfterMs }: Refusal): string | undefined {
+  if (reason === 'slow_mode' && retryAfterMs) return say('denied.slow', { seconds: Math.ceil(retryAfterMs / 1000) });
   const cause = CAUSES[reason as keyof typeof CAUSES];
   // A moderator's or a rule's own text follows the first colon.
   const quoted = /: (.+)/s.exec(message)?.[1];
