@@ -1,8 +1,7 @@
 // Loads as many of a room's members as the screens need into `State.members`, and applies joins and departures to them.
 // A small room is loaded whole, with its profiles. Of a large one, the store has the first page and what was paged or looked up since.
 
-import { PeopleApi, RequestError, type Client, type MemberEntry, type Role, type RoomId, type UserId } from '@hubbub/sdk';
-import { SCATTERED, score } from './compose';
+import { PeopleApi, type Client, type MemberEntry, type Role, type RoomId, type UserId } from '@hubbub/sdk';
 import { withMember } from './members';
 import { roleIn } from './membership';
 import { isUnnamedGroup } from './names';
@@ -19,12 +18,6 @@ const MATCHES_MAX = 50;
 const NAMED_MAX = 5;
 
 const changesOf = (members: readonly MemberEntry[]): Change[] => members.map(({ user, role }) => [user, role]);
-
-/** During a rolling upgrade, a node before 0.4 refuses to filter members. The caller then loads them all. */
-function ifUnsupported(error: unknown): undefined {
-  if (error instanceof RequestError && error.code === 'bad_request') return undefined;
-  throw error;
-}
 
 export class RoomMembers {
   private readonly client: Client;
@@ -65,12 +58,9 @@ export class RoomMembers {
   /** The members whose names match, best first. Their profiles are in the store when this resolves. */
   async search(room: RoomId, name: string, limit: number = MATCHES_MAX): Promise<UserId[]> {
     await this.ensure(room);
-    const found = await this.request(room, async () => changesOf(await this.api.searchMembers(room, name, limit))).catch(ifUnsupported);
-    if (found) return this.people.load(found).then(() => found);
-    await this.loadAll(room);
-    const { members, people } = getApp();
-    const profiles = (members[room] ?? []).flatMap(({ user }) => people[user] ?? []);
-    return profiles.filter((each) => score(name, each.name, each.display) > SCATTERED).map(({ id }) => id);
+    const found = await this.request(room, async () => changesOf(await this.api.searchMembers(room, name, limit)));
+    await this.people.load(found);
+    return found;
   }
 
   /** Finds out which of the users are members, unless that is known. */
@@ -79,11 +69,10 @@ export class RoomMembers {
     const unknown = users.filter((user) => roleIn(getApp(), room, user) === undefined);
     for (let start = 0; start < unknown.length; start += LOOKUP_MAX) {
       const batch = unknown.slice(start, start + LOOKUP_MAX);
-      const found = await this.request(room, async () => {
+      await this.request(room, async () => {
         const roles = new Map(changesOf(await this.api.membersAmong(room, batch)));
         return batch.map((user) => [user, roles.get(user) ?? null]);
-      }).catch(ifUnsupported);
-      if (!found) return this.loadAll(room);
+      });
     }
   }
 

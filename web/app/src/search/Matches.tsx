@@ -16,7 +16,6 @@ import { useEngine } from '../model/use';
 import { useLoad } from '../model/useLoad';
 import { usePages } from '../model/usePages';
 import { toastError } from '../rooms/useBusy';
-import { codeOf } from '../words/errors';
 import { t } from '../words/features/search';
 import { t as filterText } from '../words/features/search-filters';
 import { DocumentResult } from './DocumentMatches';
@@ -27,20 +26,10 @@ import { MessageResult, ResultList } from './results';
 /** Users, rooms and documents shown above messages. */
 const PREVIEW_MAX = 3;
 
-async function search(api: SearchApi, query: string, options: SearchOptions): Promise<SearchResults> {
-  try {
-    return await api.search(query, options);
-  } catch (error) {
-    // During a rolling upgrade, a node of the previous release refuses these options.
-    if (codeOf(error) !== 'bad_request' || !(options.sort || options.typing)) throw error;
-    return api.search(query, { type: options.type, cursor: options.cursor });
-  }
-}
-
 export function Matches({ query, options, revision }: { query: string; options: SearchOptions; revision: number }): ReactNode {
   const { type } = options;
   const api = useApi(SearchApi);
-  const pages = usePages(revision, (cursor) => search(api, query, { ...options, cursor }));
+  const pages = usePages(revision, (cursor) => api.search(query, { ...options, cursor }));
   const preview = usePreviews();
   const documentsApi = useApi(DocumentsApi);
   const documents = useLoad(String(revision), async () => (type === 'all' ? (await documentsApi.search(query)).hits : [])).data ?? [];
