@@ -171,7 +171,7 @@ tests:
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"staging\"} / hubbub:availability:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
-  - name: "one node cannot reach the store and keeps its rooms, as a node of 0.3.0 does"
+  - name: "one node cannot reach the store and keeps its rooms"
     interval: 1m
     input_series:
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"failed\"}","values":"0x5 600+600x4"}
