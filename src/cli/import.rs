@@ -128,7 +128,7 @@ fn summary(report: &Report, dry_run: bool) -> String {
     text.extend(counts.iter().filter(|(_, count)| **count > 0).map(|(what, count)| format!("{count:>9}  {what}\n")));
     text.extend(report.warnings.iter().map(|(reason, count)| line("warning", reason, *count)));
     let skipped = report.skipped.iter().filter(|(reason, _)| !losses.contains(reason));
-    let (fields, others): (Vec<_>, Vec<_>) = skipped.partition(|(reason, _)| reason.contains(" field `"));
+    let (fields, others): (Vec<_>, Vec<_>) = skipped.partition(|(reason, _)| reason.contains(features::transfer::skips::FIELD));
     text.extend(others.into_iter().map(|(reason, count)| line("skipped", reason, *count)));
     if fields.len() > FIELDS_LISTED_MAX {
         let count: u64 = fields.iter().map(|(_, count)| **count).sum();

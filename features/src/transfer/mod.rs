@@ -8,6 +8,8 @@ pub mod model;
 pub mod read;
 mod report;
 mod running;
+#[doc(hidden)]
+pub mod skips;
 
 use std::io;
 use std::sync::{Arc, Weak};

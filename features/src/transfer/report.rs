@@ -6,23 +6,10 @@ use bytes::Bytes;
 use schema::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
 
+use super::skips::is_loss;
+
 const REASONS_MAX: usize = 300;
 const EXCERPT_BYTES_MAX: usize = 200;
-/// Counts a message once, however many of its fields are listed.
-pub(super) const LOST_TEXT: &str = "message with text that was left out";
-/// The starts of the reasons that mean a lost message, text or file.
-const LOSSES: [&str; 10] = [
-    LOST_TEXT,
-    "message of an erased account",
-    "message in a deleted channel",
-    "content that the export lacks",
-    "day of a conversation",
-    "canvas",
-    "file: ",
-    "file hidden",
-    "file deleted",
-    "file that Slack",
-];
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
@@ -121,10 +108,6 @@ impl Report {
         }
         [&schema::wire::to_json(&Line { report: self, losses: self.losses() })[..], b"\n"].concat().into()
     }
-}
-
-fn is_loss(reason: &str) -> bool {
-    LOSSES.iter().any(|start| reason.starts_with(start))
 }
 
 /// One printable line. URLs lose their query, which may hold the export's access token.

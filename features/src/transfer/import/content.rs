@@ -14,6 +14,7 @@ use super::ids;
 use super::run::Run;
 use crate::Error;
 use crate::transfer::model::{File, Message};
+use crate::transfer::skips;
 
 impl Run<'_> {
     /// A file that is not stored leaves its name or link in the text.
@@ -41,7 +42,7 @@ impl Run<'_> {
             }
             Err(error) if error.code.is_temporary() => Err(error.into()),
             Err(error) => {
-                self.report.skip(&format!("file: {error}"), &file.name);
+                self.report.skip(&format!("{}{error}", skips::FAILED_FILE), &file.name);
                 Ok(None)
             }
         }

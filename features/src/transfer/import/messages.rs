@@ -16,6 +16,7 @@ use crate::platform::host::reference_to;
 use crate::platform::text::split;
 use crate::transfer::model::{Message, Room};
 use crate::transfer::read::Format;
+use crate::transfer::skips;
 
 const MISSING_ROOT: &str = "_(the first message of this thread was deleted or not imported)_";
 
@@ -61,7 +62,7 @@ impl Writer {
             run.report.existing += 1;
         } else {
             match run.authors.account(&message.author).await? {
-                None => run.report.skip("message of an erased account", &describe(&message)),
+                None => run.report.skip(skips::ERASED_AUTHOR, &describe(&message)),
                 Some(author) if self.target.released.take_deleted(author) => run.report.existing += 1,
                 Some(author) if is_line && self.target.released.may_be_leading(self.held.len(), author) => {
                     self.held.push((id, author, message));

@@ -36,6 +36,7 @@ use super::model::{File, Item};
 use super::read::{Export, Format, Source};
 use super::report::{Options, Report};
 use super::running;
+use crate::transfer::skips;
 use messages::Writer;
 use run::Run;
 
@@ -206,7 +207,7 @@ async fn apply(run: &mut Run<'_>, writer: &mut Option<Writer>, item: Item) -> an
         }
         Item::Message(message) => match writer {
             Some(writer) => writer.add(run, *message).await?,
-            None => run.report.skip("message in a deleted channel, or with an erased account", &run::describe(&message)),
+            None => run.report.skip(skips::DELETED_CHANNEL, &run::describe(&message)),
         },
         Item::EarlierNames(names) => {
             let Some(writer) = writer.as_mut().filter(|writer| writer.target.released.has_erased()) else { return Ok(()) };

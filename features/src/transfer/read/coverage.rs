@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::json::Sink;
 use crate::transfer::model::Item;
-use crate::transfer::report::LOST_TEXT;
+use crate::transfer::skips;
 
 /// The field names of ids, times and styling in every format. A `*` stands for any start or end.
 const METADATA: &[&str] =
@@ -71,9 +71,9 @@ impl Shape {
             }
         });
         if let Some(text) = visible {
-            sink(omitted(LOST_TEXT, text))?;
+            sink(omitted(skips::TEXT, text))?;
         }
-        lost.into_iter().try_for_each(|(path, text)| sink(omitted(&format!("{} field `{path}`", self.name), text)))
+        lost.into_iter().try_for_each(|(path, text)| sink(omitted(&format!("{}{}{path}`", self.name, skips::FIELD), text)))
     }
 
     fn visit<'v>(&self, value: &'v Value, path: &mut Vec<&'v str>, each: &mut dyn FnMut(&[&str], &'v str)) {

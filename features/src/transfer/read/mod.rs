@@ -21,6 +21,7 @@ use anyhow::{bail, ensure};
 
 use super::model::{ARCHIVE_VERSION, Author, Item, MANIFEST, ROOM_TYPES};
 use super::report::Options;
+use crate::transfer::skips;
 use coverage::omitted;
 use json::Sink;
 pub use source::Source;
@@ -109,7 +110,7 @@ impl Export {
                 used.lock().extend(message.files.iter().filter_map(|file| file.path.clone()));
                 // It stays, since it may have replies and reactions.
                 if is_converted && message.files.is_empty() && message.text.chars().all(|c| c.is_whitespace() || c == '\0') {
-                    sink(omitted("content that the export lacks", &format!("message {}", message.key)))?;
+                    sink(omitted(skips::MISSING_CONTENT, &format!("message {}", message.key)))?;
                     message.text = "_(no content in the export)_".into();
                 }
             }
@@ -128,10 +129,7 @@ impl Export {
         unread.retain(|name| !(used.lock().contains(name) || is_for_readers(name)));
         for name in unread {
             let is_day = self.format == Format::Slack && slack::is_day(&name);
-            sink(omitted(
-                if is_day { "day of a conversation that the export does not list" } else { "file that belongs to no message" },
-                &name,
-            ))?;
+            sink(omitted(if is_day { skips::UNLISTED_DAY } else { "file that belongs to no message" }, &name))?;
         }
         Ok(lines)
     }

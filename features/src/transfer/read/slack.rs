@@ -14,6 +14,7 @@ use super::slack_message::Conversation;
 use super::source::Source;
 use super::spool::Spool;
 use crate::transfer::model::{Author, Item, Room};
+use crate::transfer::skips;
 
 /// Each list of conversations, their kind, and whether they are public.
 const LISTS: [(&str, RoomKind, bool); 4] = [
@@ -108,7 +109,7 @@ fn read_conversation(room: Room, conversation: &Conversation, scratch_dir: &Path
     let (mut spool, mut messages) = (Spool::new(scratch_dir, &source)?, Vec::new());
     for day in &days {
         if !is_day(day) && !has_messages(&mut source, day) {
-            sink(omitted("canvas or other file beside a channel's messages", day))?;
+            sink(omitted(skips::CANVAS, day))?;
             continue;
         }
         let mut found = Vec::new();

@@ -10,6 +10,7 @@ use super::json::{Sink, first_text, list, text};
 use super::source::Source;
 use super::{emoji, markup, time};
 use crate::transfer::model::{Author, File, Item, Message};
+use crate::transfer::skips;
 
 const NOTICES: [&str; 6] = ["channel_", "group_", "pinned_", "unpinned_", "message_", "tombstone"];
 const MESSAGE: Shape = Shape {
@@ -106,9 +107,9 @@ impl Conversation<'_> {
             (None, Some(url)) if mode == "external" && !url.contains("t=xox") => markup::link(name, url),
             (None, None) if name.is_empty() => {
                 let reason = match mode {
-                    "hidden_by_limit" => "file hidden by Slack's free plan",
-                    "tombstone" => "file deleted in Slack",
-                    _ => "file that Slack did not export",
+                    "hidden_by_limit" => skips::HIDDEN_FILE,
+                    "tombstone" => skips::DELETED_FILE,
+                    _ => skips::UNEXPORTED_FILE,
                 };
                 sink(omitted(reason, id))?;
                 format!("_({reason})_")
