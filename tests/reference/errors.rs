@@ -15,7 +15,7 @@ For start-up failures, see [Troubleshooting](../operate/troubleshooting.md).
 
 const REASONS: &str = "## Reasons
 
-A `reason` tells apart errors that share a code. It appears in REST problems, `error` events, batch results and the `failure` of a scheduled message.
+A `reason` tells apart errors that share a code. It appears in REST problems, `error` events and the `failure` of a scheduled message. Batch results have only those up to `over_budget`.
 Later releases add reasons, so treat an unknown or missing one as the code alone. See also [refusals by moderation](../use/moderation.md#refusals).
 
 ";

@@ -141,5 +141,5 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
 fn describe(RequestError { code, message, reason, .. }: RequestError) -> BatchError {
     let detail =
         if code == ErrorCode::OutOfOrder { "an earlier item for this room did not complete; send both again".to_owned() } else { message };
-    BatchError { code, reason, detail, temporary: code.is_temporary() }
+    BatchError { code, reason: reason.filter(|reason| reason.is_in_batch_results()), detail, temporary: code.is_temporary() }
 }

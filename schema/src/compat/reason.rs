@@ -18,6 +18,12 @@ impl Reason {
         let starts_with = |text: &str| message.strip_prefix(text).is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
         known.find_map(|(reason, text)| (reason.code() == code && starts_with(text)).then_some(reason))
     }
+
+    /// A Rust client of 0.4.0 rejects a whole batch response, with its successful items, if one item has a reason that it does not know.
+    #[doc(hidden)]
+    pub fn is_in_batch_results(self) -> bool {
+        self as u8 <= Self::OverBudget as u8
+    }
 }
 
 impl From<Refusal> for RequestError {
@@ -85,6 +91,12 @@ mod tests {
             let released = RequestError::from(reason).into_refusal(0);
             assert_eq!(RequestError::from(released).reason, Some(reason));
         }
+    }
+
+    #[test]
+    fn batch_results_have_only_the_released_reasons() {
+        assert_eq!(Reason::ALL.iter().filter(|reason| reason.is_in_batch_results()).count(), 11);
+        assert!(Reason::Suspended.is_in_batch_results() && !Reason::TooManyRooms.is_in_batch_results());
     }
 
     #[test]
