@@ -233,7 +233,9 @@ impl Member {
         let required_level = match active {
             Ok(level) => level,
             Err(error) => {
-                if let (Error::Removed(_), Err(error)) = (&error, files.mark_removed()) {
+                if matches!(error, Error::Removed(_))
+                    && let Err(error) = files.mark_removed()
+                {
                     tracing::warn!(%error, "failed to persist this node's removal; it will be checked again");
                 }
                 tasks.lock().drain(..).for_each(|task| task.abort());
