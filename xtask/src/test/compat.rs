@@ -78,11 +78,13 @@ impl Release {
         let commit = self.commit;
         let releases = run::cache_folder()?.join("releases");
         std::fs::create_dir_all(&releases)?;
-        // Another checkout may be building the same release.
-        let lock = std::fs::File::create(releases.join("lock"))?;
-        lock.lock()?;
         let tree = releases.join(commit);
         let stamp = tree.join("built");
+        // Another checkout may be building the same release.
+        let lock = std::fs::File::create(releases.join("lock"))?;
+        if !stamp.exists() {
+            lock.lock()?;
+        }
         if stamp.exists() {
             return Ok(tree);
         }
