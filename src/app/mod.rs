@@ -64,15 +64,14 @@ pub struct Running {
 }
 
 /// The handler of an offline command.
-pub(crate) async fn offline_maintenance(config: &Config, upgrades: bool) -> anyhow::Result<Maintenance<AdminHandler>> {
+pub(crate) async fn offline_maintenance(config: &Config, has_transfers: bool) -> anyhow::Result<Maintenance<AdminHandler>> {
     let opened = data::open(config).await?;
     let extend = opened.maintenance(config, Health::default());
-    Ok(extend(if upgrades { upgraded_handler_with(config, opened).await? } else { offline_handler_with(config, opened).await? }))
+    Ok(extend(if has_transfers { transfer_handler_with(config, opened).await? } else { offline_handler_with(config, opened).await? }))
 }
 
-/// Adds imports and exports. It raises the feature level, as starting a node on this embedded store would.
-pub(crate) async fn upgraded_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
-    store::level::raise(&*opened.records, schema::level::FeatureLevel::CURRENT).await?;
+/// Adds imports and exports.
+pub(crate) async fn transfer_handler_with(config: &Config, opened: Opened) -> anyhow::Result<AdminHandler> {
     let files_key = opened.files_key();
     let handler = offline_handler_with(config, opened).await?;
     let transfers = wiring::transfer::offline(config, features::Host::new(handler.node.clone()), handler.auth.clone(), files_key).await?;

@@ -53,12 +53,7 @@ pub async fn run(command: ApiKeyCommand, config: &Config, json: bool) -> anyhow:
         ApiKeyCommand::List => (ApiKeyAdminCommand::List, DataPolicy::MustExist),
         ApiKeyCommand::Revoke { id } => (ApiKeyAdminCommand::Revoke(id), DataPolicy::MustExist),
     };
-    // Upgrading an offline store lets a key exist before the node's first start.
-    let connection = if policy == DataPolicy::CreateIfMissing {
-        AdminConnection::open_upgraded(config, policy).await?
-    } else {
-        AdminConnection::open(config, policy).await?
-    };
+    let connection = AdminConnection::open(config, policy).await?;
     let response = connection.execute(AdminCommand::ApiKey(key_command)).await;
     connection.close().await?;
     output::print_response(&response?, None, json);

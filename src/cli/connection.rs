@@ -35,12 +35,12 @@ impl AdminConnection {
         Self::open_with(config, policy, false).await
     }
 
-    /// For commands that need the current feature level.
-    pub async fn open_upgraded(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
+    /// For imports and exports.
+    pub async fn open_for_transfers(config: &Config, policy: DataPolicy) -> anyhow::Result<Self> {
         Self::open_with(config, policy, true).await
     }
 
-    async fn open_with(config: &Config, policy: DataPolicy, upgrades: bool) -> anyhow::Result<Self> {
+    async fn open_with(config: &Config, policy: DataPolicy, has_transfers: bool) -> anyhow::Result<Self> {
         let data_dir = &config.node.data_dir;
         let running = client::connect(data_dir).await;
         let running = running.map_err(|error| match error.kind() {
@@ -69,7 +69,7 @@ impl AdminConnection {
                 let starting = || {
                     format!("no node is responding on {} yet; if one is starting, retry when it is ready", client::display_path(data_dir))
                 };
-                Ok(Self::Offline(Box::new(app::offline_maintenance(config, upgrades).boxed().await.with_context(starting)?)))
+                Ok(Self::Offline(Box::new(app::offline_maintenance(config, has_transfers).boxed().await.with_context(starting)?)))
             }
         }
     }

@@ -59,7 +59,7 @@ pub async fn run(args: ImportArgs, config: &Config, json: bool) -> anyhow::Resul
     let options = Options { workspace, room, owner, map: map.join("\n"), dry_run, fetch_files, private, skip_bad };
     let path = file.canonicalize().with_context(|| format!("cannot read {}", file.display()))?;
     ensure!(path.is_file() || path.is_dir(), "cannot read {}: not a file or folder", file.display());
-    let connection = AdminConnection::open_upgraded(config, DataPolicy::CreateIfMissing).await?;
+    let connection = AdminConnection::open_for_transfers(config, DataPolicy::CreateIfMissing).await?;
     let report = match import(&connection, &path, &options).await {
         Err(error) if matches!(error.downcast_ref::<client::Error>(), Some(client::Error::Refused(refused)) if refused.code == ErrorCode::NotFound) =>
         {

@@ -38,7 +38,7 @@ enum Delivery {
 
 impl Actions {
     pub async fn run(self, config: &Config, json: bool) -> anyhow::Result<()> {
-        let connection = AdminConnection::open_upgraded(config, DataPolicy::MustExist).await?;
+        let connection = AdminConnection::open_for_transfers(config, DataPolicy::MustExist).await?;
         let result = match self.invite {
             Some(delivery) => {
                 let request = InviteAuthors { send: delivery == Delivery::Mail, workspace: self.members_of.map(RoomId), from: None };

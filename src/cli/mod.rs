@@ -130,7 +130,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         }
         Command::Export { room, archive: Some(path), .. } => {
             logs::start(&loaded.config.log.quiet())?;
-            let connection = AdminConnection::open_upgraded(&loaded.config, DataPolicy::MustExist).await?;
+            let connection = AdminConnection::open_for_transfers(&loaded.config, DataPolicy::MustExist).await?;
             let exported = export::archive(&connection, room, &path, cli.json).await;
             return connection.close().await.and(exported);
         }

@@ -1,7 +1,7 @@
 //! The released entry points that take only a `Config`. They use the defaults of `Additions`.
 
 use crate::admin::AdminHandler;
-use crate::app::{Running, data, offline_handler_with, serve_with, start_with, upgraded_handler_with};
+use crate::app::{Running, data, offline_handler_with, serve_with, start_with, transfer_handler_with};
 use crate::config::{Additions, Config};
 
 /// Starts a node and returns once it is serving.
@@ -21,5 +21,7 @@ pub async fn offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
 
 /// Like `offline_handler`, with imports and exports. It raises the feature level, as starting a node on this embedded store would.
 pub async fn upgraded_offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
-    upgraded_handler_with(config, data::open(config).await?).await
+    let opened = data::open(config).await?;
+    store::level::raise(&*opened.records, schema::level::FeatureLevel::CURRENT).await?;
+    transfer_handler_with(config, opened).await
 }

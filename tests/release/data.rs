@@ -66,3 +66,15 @@ async fn a_released_job_finishes_erasing_a_tenant() {
         fixture.replay(&node, "jobs").await;
     }
 }
+
+#[tokio::test]
+async fn offline_commands_leave_the_data_usable_by_the_previous_release() {
+    let fixture = Fixture::unpack(RELEASES[RELEASES.len() - 1], "embedded");
+    let file = fixture.path("import.jsonl");
+    std::fs::write(&file, r#"{"user": "ada", "ts": "2024-01-01T00:00:00Z", "text": "hello"}"#).unwrap();
+    for arguments in [&["import", file.to_str().unwrap(), "--room", "imported", "--dry-run"][..], &["apikey", "create"]] {
+        succeed(Command::new(BINARY).args(arguments).env("HUBBUB_NODE_DATA_DIR", fixture.path("data")).envs(fixture.environment()));
+    }
+    let store = store::Embedded::open(fixture.path("data/store"), store::EmbeddedConfig::default()).unwrap();
+    assert_eq!(store::level::read(&store).await, Ok(schema::level::Capability::PREVIOUS.level()));
+}

@@ -80,7 +80,8 @@ impl MembershipQuery {
 }
 
 fn outdated_error(node: NodeId) -> Error {
-    std::io::Error::other(format!("{OUTDATED_NODE} (node {})", node.0)).into()
+    std::io::Error::other(format!("{OUTDATED_NODE}. It is node {0}; if that is gone for good, run `hubbub cluster remove {0}`", node.0))
+        .into()
 }
 
 /// Whether the node that issued the token, or another node of its cluster, runs at the token's address.

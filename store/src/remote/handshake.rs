@@ -53,7 +53,7 @@ pub async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Resu
 fn rejection_error(frame: &Frame) -> HandshakeError {
     match frame {
         Frame::Refused { why: Refusal::Version } => {
-            HandshakeError::Refused("the store process has an incompatible version; run the same or adjacent releases")
+            HandshakeError::Refused("the store process has an incompatible version; upgrade it first if it is older, or else this node")
         }
         Frame::Refused { why: Refusal::Secret } => {
             HandshakeError::Refused("the store process rejected the secret; set store.secret_file to the file it was started with")
