@@ -1,6 +1,7 @@
 //! `store resume` accepts a real `nodetool snapshot` that was taken under load. `CASSANDRA_NODE_DIR` is the directory of the only node of
 //! `cargo xtask cassandra --quick-tables`.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use schema::{Event, EventBody, RoomId};
 use scylla::client::session_builder::SessionBuilder;
 use serde_json::Value;
 use store::recovery::LostEvents;
+use uuid::Uuid;
 
 use super::{BINARY, connect};
 
@@ -33,6 +35,12 @@ fn entries(folder: &Path) -> Vec<PathBuf> {
     std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect()
 }
 
+/// The content of a snapshot's data files, whose names change with an import.
+fn sstables(snapshot: &Path) -> BTreeSet<Vec<u8>> {
+    let files = entries(snapshot).into_iter().filter(|file| file.to_string_lossy().ends_with("-Data.db"));
+    files.map(|file| std::fs::read(file).unwrap()).collect()
+}
+
 struct Keyspace {
     address: String,
     name: String,
@@ -44,13 +52,21 @@ impl Keyspace {
         succeed(Command::new("java").current_dir(&self.node_dir).arg("@nodetool.args").args(arguments));
     }
 
+    /// Leaves the tables alone that are as in their snapshot already, because each import starts a JVM.
     async fn restore(&self, older_tables: &[&str]) {
+        let current = Uuid::now_v7().to_string();
+        self.nodetool(&["snapshot", "--tag", &current, &self.name]);
         let session = SessionBuilder::new().known_node(&self.address).build().await.unwrap();
         for folder in entries(&self.node_dir.join("data").join(&self.name)) {
             let (table, _) = folder.file_name().unwrap().to_str().unwrap().rsplit_once('-').unwrap();
+            let snapshots = folder.join("snapshots");
+            let snapshot = snapshots.join(if older_tables.contains(&table) { "earlier" } else { "later" });
+            let wanted = sstables(&snapshot);
+            if wanted == sstables(&snapshots.join(&current)) {
+                continue;
+            }
             session.query_unpaged(format!("TRUNCATE {}.{table}", self.name), ()).await.unwrap();
-            let snapshot = folder.join("snapshots").join(if older_tables.contains(&table) { "earlier" } else { "later" });
-            if entries(&snapshot).iter().any(|file| file.extension().is_some_and(|extension| extension == "db")) {
+            if !wanted.is_empty() {
                 self.nodetool(&["import", "--copy-data", &self.name, table, snapshot.to_str().unwrap()]);
             }
         }
@@ -106,6 +122,9 @@ async fn a_snapshot_under_load_resumes_with_all_earlier_messages() {
     let keyspace = Keyspace { address, name, node_dir };
     keys.extend(process::unbounded_keys());
     keys.push(("store", "segment_blocks", "16".to_owned()));
+    // Every start and every resume fences each slot. Only a node that listens for peers can choose their number.
+    keys.push(("cluster", "listen", format!("\"{}\"", process::free_address().unwrap())));
+    keys.push(("cluster", "slots", "16".to_owned()));
     let folder = tempfile::tempdir().unwrap();
     let mut node = Process::start(Path::new(BINARY), folder.path(), &keys, None).await.unwrap();
     let users = users::sign_up(node.target(), None, "person", 2, &|_| {}).await.unwrap();
