@@ -107,11 +107,7 @@ pub(crate) async fn open_serving(config: &Config, additions: &Additions, health:
         return open_with(config, additions).await;
     }
     make_private(&config.node.data_dir)?;
-    // Opening would create an empty store, which later commands would take for the node's data.
-    if !store_dir(&config.node.data_dir).exists() {
-        binding::check_node(None, config).await?;
-    }
-    let store = open_embedded(config, &config.node.data_dir).await?;
+    let store = open_own_embedded(config).await?;
     binding::check_node(identity_of(&store).await?.as_ref(), config).await?;
     let opened = from_embedded(store.clone(), config).await?;
     store.schedule_scrubs(Duration::from_secs(config.store.scrub_interval_s))?;
@@ -201,7 +197,20 @@ pub fn check_of(store: &Arc<Embedded>) -> Check {
 }
 
 async fn embedded(config: &Config) -> anyhow::Result<Opened> {
-    from_embedded(open_embedded(config, &config.node.data_dir).await?, config).await
+    from_embedded(open_own_embedded(config).await?, config).await
+}
+
+/// Opens the data directory's embedded store, whatever the configured backend. Fails if the node has moved to another store.
+pub(crate) async fn open_own_embedded(config: &Config) -> anyhow::Result<Arc<Embedded>> {
+    let mut config = config.clone();
+    config.store.backend = Backend::Embedded;
+    // Opening would create an empty store, which later commands would take for the node's data.
+    if !store_dir(&config.node.data_dir).exists() {
+        binding::check_store(None, &config)?;
+    }
+    let store = open_embedded(&config, &config.node.data_dir).await?;
+    binding::check_store(identity_of(&store).await?.as_ref(), &config)?;
+    Ok(store)
 }
 
 async fn identity_of(store: &Embedded) -> anyhow::Result<Option<StoreIdentity>> {

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::Context;
-use features::files::{Storage, is_archive, require_unshared};
+use anyhow::{Context, ensure};
+use features::files::{Storage, absent_files, is_archive, require_unshared};
 use schema::InstallationId;
 use schema::record::Table;
-use store::BackupSummary;
+use store::{BackupSummary, Records};
 use uuid::Uuid;
 
 pub use crate::backup::storage::open_storage;
@@ -102,6 +102,19 @@ pub async fn copy(
     let storage = storage.context("the data includes files; set files.s3_bucket or a shared files.dir, and run the same command again")?;
     let copied = transfer(&source.with_key(source_key), &storage.with_key(target_key)).await;
     copied.context("the copy is incomplete; run the same command again to resume")
+}
+
+/// Fails unless the configured storage has every finished file that `records` name.
+pub(crate) async fn ensure_present(records: &dyn Records, config: &Config) -> anyhow::Result<()> {
+    let absent = absent_files(records, existing_storage(config)?.as_ref()).await.context("cannot check the file storage")?;
+    ensure!(
+        absent.is_empty(),
+        "the copy is incomplete, because the configured storage lacks files: {} in all, such as {}; copy the source's files.dir or bucket \
+         into it and run the same command again, or add --allow-missing if they are lost",
+        absent.len(),
+        absent[0]
+    );
+    Ok(())
 }
 
 async fn transfer(source: &Storage, target: &Storage) -> anyhow::Result<()> {

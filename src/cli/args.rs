@@ -10,7 +10,7 @@ use schema::rest::MakeInvite;
 use schema::{RoomId, RoomKind, RoomSettings};
 
 use crate::admin::AdminCommand;
-use crate::config::{self, Backend};
+use crate::config;
 
 use super::api_keys::ApiKeyCommand;
 use super::cluster::ClusterCommand;
@@ -200,17 +200,7 @@ pub enum StoreCommand {
     ///
     /// The source must be stopped and the destination empty. Running the command again resumes an interrupted copy, unless the source
     /// has changed. If encryption.key is set, the copy is encrypted.
-    Copy {
-        /// Source backend; only embedded is supported
-        #[arg(long, value_enum, default_value = "embedded")]
-        from: Backend,
-        /// Destination backend; must match store.backend
-        #[arg(long, value_enum)]
-        to: Backend,
-        /// New data directory, with --to embedded
-        #[arg(long, value_name = "DIR")]
-        into: Option<PathBuf>,
-    },
+    Copy(super::copy::CopyArgs),
 }
 
 #[derive(Subcommand)]

@@ -2,7 +2,6 @@
 
 use anyhow::{Context, bail, ensure};
 use clap::Subcommand;
-use cluster::member::identity::affiliation;
 use indicatif::ProgressBar;
 use serde_json::{Value, json};
 use store::cql::Relocation;
@@ -44,15 +43,6 @@ pub async fn run(command: BindingCommand, config: &Config, json: bool) -> anyhow
     Ok(())
 }
 
-async fn ensure_stopped(store: &StoreIdentity) -> anyhow::Result<()> {
-    if let Some(claim) = &store.claim
-        && let Some(address) = claim::running_member(claim.cluster, &claim.members).await
-    {
-        bail!("node {address} of cluster {} is running; stop all nodes first", cluster_name(claim.cluster));
-    }
-    Ok(())
-}
-
 async fn release(config: &Config, force: bool) -> anyhow::Result<(Value, String)> {
     ensure!(config.store.backend != Backend::Embedded, "only a shared store has a cluster; run the command with a node's configuration");
     let location = data::describe_location(config);
@@ -61,7 +51,7 @@ async fn release(config: &Config, force: bool) -> anyhow::Result<(Value, String)
     let (identity, expect) = found.with_context(|| format!("{location} holds no data; check the store settings"))?;
     binding::ensure_complete(Some(&identity), &location)?;
     if !force {
-        ensure_stopped(&identity).await?;
+        claim::ensure_stopped(&identity).await?;
     }
     let released = identity.successor();
     ensure!(released.write(&*records, expect).await?, "a node has just used the store; stop all nodes, and run the command again");
@@ -74,8 +64,10 @@ fn forget(config: &Config) -> anyhow::Result<(Value, String)> {
     ensure!(data_dir.is_dir(), "{} does not exist; set node.data_dir (HUBBUB_NODE_DATA_DIR)", client::display_path(data_dir));
     let _lock = data::lock_data_dir(data_dir).context("stop the node first")?;
     let directory = crate::app::cluster::folder(data_dir);
-    let Some(own) = affiliation(&directory)? else {
-        return Ok((json!({ "previous_cluster": null }), "this node belongs to no store; nothing was changed".into()));
+    let had_offline_write = folder::forget_offline_write(data_dir)?;
+    let Some(own) = folder::affiliation(&directory)? else {
+        let outcome = if had_offline_write { "it joins the configured store when it starts" } else { "nothing was changed" };
+        return Ok((json!({ "previous_cluster": null }), format!("this node belongs to no store; {outcome}")));
     };
     folder::leave(&directory, own.cluster)?;
     let name = cluster_name(own.cluster);
@@ -91,7 +83,7 @@ async fn move_data_center(config: &Config, name: &str, force: bool) -> anyhow::R
         return Ok((value, format!("the store already belongs to data centre \"{name}\"; nothing was changed")));
     }
     if let Some((identity, _)) = StoreIdentity::read(relocation.records()).await? {
-        ensure_stopped(&identity).await?;
+        claim::ensure_stopped(&identity).await?;
     }
     if !force {
         let bar = ProgressBar::new(relocation.steps() as u64);

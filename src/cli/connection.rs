@@ -9,11 +9,12 @@ use base64::engine::general_purpose::STANDARD;
 use futures_util::FutureExt;
 use schema::future::boxed;
 
+use crate::admin::api_keys::ApiKeyAdminCommand;
 use crate::admin::command::AddedCommand;
 use crate::admin::maintenance::Maintenance;
 use crate::admin::transfer::TransferCommand;
 use crate::admin::{AdminCommand, AdminHandler, AdminResponse, ExecuteCommand, client};
-use crate::app::{self, cluster, data};
+use crate::app::{self, binding, cluster, data};
 use crate::config::{Backend, Config};
 
 /// What a command does if the data directory holds no installation.
@@ -27,7 +28,10 @@ pub enum DataPolicy {
 pub enum AdminConnection {
     /// The data directory of a running node. Each command connects anew.
     Online(PathBuf),
-    Offline(Box<Maintenance<AdminHandler>>),
+    Offline {
+        handler: Box<Maintenance<AdminHandler>>,
+        data_dir: PathBuf,
+    },
 }
 
 impl AdminConnection {
@@ -69,7 +73,8 @@ impl AdminConnection {
                 let starting = || {
                     format!("no node is responding on {} yet; if one is starting, retry when it is ready", client::display_path(data_dir))
                 };
-                Ok(Self::Offline(Box::new(app::offline_maintenance(config, has_transfers).boxed().await.with_context(starting)?)))
+                let handler = app::offline_maintenance(config, has_transfers).boxed().await.with_context(starting)?;
+                Ok(Self::Offline { handler: Box::new(handler), data_dir: data_dir.clone() })
             }
         }
     }
@@ -81,7 +86,12 @@ impl AdminConnection {
                     let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
                     Ok(running.call(&command).await?)
                 }
-                Self::Offline(handler) => Ok(handler.carry_out(command).await?),
+                Self::Offline { handler, data_dir } => {
+                    if !is_read(&command) {
+                        binding::record_offline_write(&*handler.handler.records, data_dir).await?;
+                    }
+                    Ok(handler.carry_out(command).await?)
+                }
             }
         })
         .await
@@ -93,7 +103,12 @@ impl AdminConnection {
                 let running = client::connect(data_dir).await?.context("the node has stopped; run the command again")?;
                 Ok(running.call_added(&command).await?)
             }
-            Self::Offline(handler) => Ok(handler.carry_out_added(command).await?),
+            Self::Offline { handler, data_dir } => {
+                if !is_added_read(&command) {
+                    binding::record_offline_write(&*handler.handler.records, data_dir).await?;
+                }
+                Ok(handler.carry_out_added(command).await?)
+            }
         }
     }
 
@@ -113,7 +128,34 @@ impl AdminConnection {
     pub async fn close(self) -> anyhow::Result<()> {
         match self {
             Self::Online(_) => Ok(()),
-            Self::Offline(offline) => Ok(offline.handler.node.flush().await?),
+            Self::Offline { handler, .. } => Ok(handler.handler.node.flush().await?),
         }
+    }
+}
+
+/// Whether the command changes nothing that an earlier copy of the store would miss.
+fn is_read(command: &AdminCommand) -> bool {
+    matches!(
+        command,
+        AdminCommand::ListUsers { .. }
+            | AdminCommand::ErasureReceipt { .. }
+            | AdminCommand::ApiKey(ApiKeyAdminCommand::List)
+            | AdminCommand::ListRooms {}
+            | AdminCommand::ListRoomsPage { .. }
+            | AdminCommand::Export { .. }
+            | AdminCommand::ExportSaid { .. }
+            | AdminCommand::Backup { .. }
+            | AdminCommand::CreateBackup(_)
+            | AdminCommand::CheckFiles { .. }
+            | AdminCommand::HealthNotes {}
+            | AdminCommand::Transfer(TransferCommand::Export { .. } | TransferCommand::Read { .. } | TransferCommand::ListImports {})
+    )
+}
+
+fn is_added_read(command: &AddedCommand) -> bool {
+    match command {
+        AddedCommand::RepairRoom(request) => request.is_dry_run,
+        AddedCommand::UserApiKeys { .. } | AddedCommand::MasterKeys { .. } | AddedCommand::InvitationDeliveries { .. } => true,
+        AddedCommand::KeepOnlyMasterKey { .. } | AddedCommand::QueueInvitations(_) => false,
     }
 }

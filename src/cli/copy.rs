@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail, ensure};
+use clap::Args;
 use indicatif::{ProgressBar, ProgressStyle};
 use schema::record::{Key, Table};
 use store::copy::{Sums, compare, completion, copy};
@@ -19,7 +20,23 @@ use crate::config::{Backend, Config};
 
 const INCOMPLETE: &str = "the copy is incomplete; run the same command again to resume";
 
-pub async fn run(from: Backend, to: Backend, into: Option<PathBuf>, config: &Config, json: bool) -> anyhow::Result<()> {
+#[derive(Args)]
+pub struct CopyArgs {
+    /// Source backend; only embedded is supported
+    #[arg(long, value_enum, default_value = "embedded")]
+    from: Backend,
+    /// Destination backend; must match store.backend
+    #[arg(long, value_enum)]
+    to: Backend,
+    /// New data directory, with --to embedded
+    #[arg(long, value_name = "DIR")]
+    into: Option<PathBuf>,
+    /// Go on if the configured file storage lacks files
+    #[arg(long)]
+    allow_missing: bool,
+}
+
+pub async fn run(CopyArgs { from, to, into, allow_missing }: CopyArgs, config: &Config, json: bool) -> anyhow::Result<()> {
     crate::config::trial::refuse_sharing(&config.node.data_dir)?;
     ensure!(from == Backend::Embedded, "only the embedded store can be the source; use --from embedded");
     ensure!((to == Backend::Embedded) == into.is_some(), "name the destination with --to cql, --to remote, or --to embedded --into DIR");
@@ -32,7 +49,7 @@ pub async fn run(from: Backend, to: Backend, into: Option<PathBuf>, config: &Con
     ensure!(!into.as_ref().is_some_and(is_source), "--into names the source, node.data_dir; choose another directory");
     let mut target = config.clone();
     target.node.data_dir = into.unwrap_or_else(|| data_dir.clone());
-    let copied = transfer(config, &target).await?;
+    let copied = transfer(config, &target, !allow_missing).await?;
     report(&copied, json);
     Ok(())
 }
@@ -43,7 +60,9 @@ pub struct Copied {
 }
 
 /// Copies the embedded store in `config`'s data directory and verifies the result. Nodes refuse the destination until then.
-pub async fn transfer(config: &Config, target: &Config) -> anyhow::Result<Copied> {
+///
+/// With `requires_files`, the target's file storage must then have every file.
+pub async fn transfer(config: &Config, target: &Config, requires_files: bool) -> anyhow::Result<Copied> {
     let data_dir = &config.node.data_dir;
     let (source, source_keys) = open_flushed_source(config).await?;
     let records = data::open_records(target).await?;
@@ -76,6 +95,13 @@ pub async fn transfer(config: &Config, target: &Config) -> anyhow::Result<Copied
     }
     let [source_key, target_key] = [&source_keys, &target_keys].map(|keys| keys.as_ref().map(|keys| keys.derive("files")));
     app::file_transfer::copy(data_dir, source_key, target, target_key).await?;
+    if requires_files {
+        let mut records: Arc<dyn Records> = source.clone();
+        if let Some(keys) = source_keys {
+            records = Arc::new(Encrypted::new(records, keys));
+        }
+        app::file_transfer::ensure_present(&*records, target).await?;
+    }
     app::binding::record_source(&*source, data_dir).await?;
     completion::finish(&*target_records).await.context(INCOMPLETE)?;
     checkpoint.remove();
@@ -106,7 +132,7 @@ async fn open_flushed_source(config: &Config) -> anyhow::Result<(Arc<Embedded>, 
         "there is no data in {}; set node.data_dir to the source directory",
         client::display_path(data_dir)
     );
-    let store = data::open_embedded(config, data_dir).await?;
+    let store = data::open_own_embedded(config).await.context("cannot use the source")?;
     let mut source = config.clone();
     if !keyring::is_encrypted(&*store).await? {
         source.encryption.key.clear();

@@ -121,9 +121,9 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
             let options = Options { data_dir: data, listen, admin, secret_file, tls: tls_cert.zip(tls_key) };
             return Box::pin(store_process::serve(&loaded.config, options)).await;
         }
-        Command::Store { command: StoreCommand::Copy { from, to, into } } => {
+        Command::Store { command: StoreCommand::Copy(args) } => {
             logs::start(&loaded.config.log.quiet())?;
-            return Box::pin(copy::run(from, to, into, &loaded.config, cli.json)).await;
+            return Box::pin(copy::run(args, &loaded.config, cli.json)).await;
         }
         Command::Store { command: StoreCommand::Binding(command) } => {
             logs::start(&loaded.config.log.quiet())?;

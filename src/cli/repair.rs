@@ -11,6 +11,7 @@ use serde_json::json;
 use store::cql::SalvagedJournal;
 use store::embedded::Repair;
 use store::encryption::Encrypted;
+use store::identity::StoreIdentity;
 use store::recovery::{LostEvents, on_all_replicas};
 use store::{Cql, Journal};
 use uuid::Uuid;
@@ -19,6 +20,7 @@ use super::connection::AdminConnection;
 use super::{invitations, output};
 use crate::admin::client;
 use crate::admin::command::AddedCommand;
+use crate::app::binding::claim;
 use crate::app::data;
 use crate::app::file_transfer::claim_storage;
 use crate::config::{Backend, Config};
@@ -119,6 +121,13 @@ pub async fn resume(config: &Config, keeps_edit_history: bool, json: bool) -> an
 }
 
 async fn resume_opened(config: &Config, opened: &data::Opened, keeps_edit_history: bool) -> anyhow::Result<Resumed> {
+    // The first steps halt the installation and fence every journal. An embedded store is locked instead.
+    if config.store.backend != Backend::Embedded
+        && let Some((identity, _)) = StoreIdentity::read(&*opened.records).await?
+        && let Err(error) = claim::ensure_stopped(&identity).await
+    {
+        bail!("{error}, or run `hubbub store release --force` if this store is a clone of the one that they serve");
+    }
     let mut journal: Arc<dyn Journal> = opened.journal.clone();
     if config.store.backend == Backend::Cql {
         journal = Arc::new(SalvagedJournal::open(Cql::open(&config.cql.settings(config.store.call_ms)).await?).await?);

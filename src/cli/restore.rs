@@ -79,7 +79,8 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     if staging.is_some() {
         let has_storage = report.files == 0 || open_storage(config)?.is_some();
         ensure!(has_storage, "the backup includes files; set files.s3_bucket or a shared files.dir, and restore again");
-        Box::pin(copy::transfer(config, config)).await?;
+        // The backup's files are verified by now, and one without files is restored apart from its storage.
+        Box::pin(copy::transfer(config, config, false)).await?;
         into = data::describe_location(config);
     } else if config.store.backend == Backend::Cql {
         eprintln!("hubbub: nothing was written to {}; to restore into it, pass --to-store", data::describe_location(config));

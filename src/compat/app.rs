@@ -1,8 +1,8 @@
 //! The released entry points that take only a `Config`. They use the defaults of `Additions`.
 
 use crate::admin::AdminHandler;
-use crate::app::{Running, data, offline_handler_with, serve_with, start_with, transfer_handler_with};
-use crate::config::{Additions, Config};
+use crate::app::{Running, binding, data, offline_handler_with, serve_with, start_with, transfer_handler_with};
+use crate::config::{Additions, Backend, Config};
 
 /// Starts a node and returns once it is serving.
 pub async fn start(config: &Config) -> anyhow::Result<Running> {
@@ -16,12 +16,20 @@ pub async fn serve(config: &Config) -> anyhow::Result<()> {
 
 /// Opens a handler for admin commands on offline data: a full node without listeners.
 pub async fn offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
-    offline_handler_with(config, data::open(config).await?).await
+    offline_handler_with(config, open_for_changes(config).await?).await
 }
 
 /// Like `offline_handler`, with imports and exports. It raises the feature level, as starting a node on this embedded store would.
 pub async fn upgraded_offline_handler(config: &Config) -> anyhow::Result<AdminHandler> {
-    let opened = data::open(config).await?;
+    let opened = open_for_changes(config).await?;
     store::level::raise(&*opened.records, schema::level::FeatureLevel::CURRENT).await?;
     transfer_handler_with(config, opened).await
+}
+
+async fn open_for_changes(config: &Config) -> anyhow::Result<data::Opened> {
+    let opened = data::open(config).await?;
+    if config.store.backend == Backend::Embedded {
+        binding::record_offline_write(&*opened.records, &config.node.data_dir).await?;
+    }
+    Ok(opened)
 }

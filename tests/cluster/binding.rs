@@ -1,9 +1,14 @@
 //! A store and its cluster know each other: wrong settings, copies, restores and new clusters on a used store.
 
 use std::path::Path;
+use std::process::{Command, Output};
 
+use serde_json::{Value, json};
+use uuid::Uuid;
+
+use super::accounts::{call, sign_up};
 use crate::support::cluster::{Node, ProcessCluster, token, until};
-use crate::support::store_process::StoreProcess;
+use crate::support::store_process::{BINARY, StoreProcess};
 
 fn start(folder: &Path, count: usize) -> ProcessCluster {
     let cluster = ProcessCluster::start_with(folder, count, |node| node.set_env("HUBBUB_CLUSTER_SLOTS", "16".into()));
@@ -57,6 +62,10 @@ fn run_alone(node: &mut Node, new_user: &str, shared: &StoreProcess) {
     succeed(node, &["user", "add", new_user]);
     node.kill();
     point_at(node, shared);
+}
+
+fn back_up_store(store: &StoreProcess, to: &Path) -> Output {
+    Command::new(BINARY).arg("backup").arg(to).env("HUBBUB_NODE_DATA_DIR", &store.folder).output().unwrap()
 }
 
 const COPY: &[&str] = &["store", "copy", "--to", "remote"];
@@ -125,6 +134,13 @@ fn rehearsed_copy_is_neither_mixed_with_newer_data_nor_served_unasked() {
     succeed(node, COPY);
     node.start_and_wait();
     node.kill();
+    assert_fails(node, COPY, "cannot use the source");
+    // Without its settings, a cluster of one node must not return to the data of before the move.
+    use_embedded_store(node);
+    assert_refuses_to_start(node, &["hubbub store forget"]);
+    assert_fails(node, &["user", "add", "latecomer"], "hubbub store forget");
+    assert_fails(node, &["backup", &folder.path().join("backup").display().to_string()], "hubbub store forget");
+    succeed(node, &["store", "forget"]);
     run_alone(node, "latecomer", &cluster.store);
     assert_fails(node, COPY, "already holds an installation");
     assert_refuses_to_start(node, &["was copied before this node last ran"]);
@@ -135,13 +151,111 @@ fn rehearsed_copy_is_neither_mixed_with_newer_data_nor_served_unasked() {
 }
 
 #[test]
+fn offline_write_outdates_a_copy_and_offline_read_does_not() {
+    for has_served in [true, false] {
+        let folder = tempfile::tempdir().unwrap();
+        let mut cluster = ProcessCluster::start(folder.path(), 0);
+        cluster.add(None);
+        let node = &mut cluster.nodes[0];
+        if has_served {
+            run_alone(node, "ann", &cluster.store);
+        } else {
+            assert!(node.command(&["user", "add", "ann"]).status.success());
+        }
+        succeed(node, COPY);
+        assert!(node.command(&["user", "add", "latecomer"]).status.success());
+        assert_refuses_to_start(node, &["was copied before a command last changed", "hubbub store forget"]);
+
+        let second = StoreProcess::start(&folder.path().join("second"));
+        point_at(node, &second);
+        succeed(node, COPY);
+        for arguments in [&["user", "list"][..], &["backup", &folder.path().join("backup").display().to_string()]] {
+            assert!(node.command(arguments).status.success());
+        }
+        node.start_and_wait();
+        assert!(succeed(node, &["user", "list"]).contains("latecomer"));
+        node.kill();
+
+        point_at(node, &cluster.store);
+        assert_refuses_to_start(node, &["was copied before a command last changed"]);
+        succeed(node, &["store", "forget"]);
+        node.start_and_wait();
+    }
+}
+
+#[test]
+fn copy_is_incomplete_until_the_files_of_a_custom_directory_have_arrived() {
+    let folder = tempfile::tempdir().unwrap();
+    let [own, shared, empty] = ["own", "shared", "empty"].map(|name| folder.path().join(name));
+    let mut cluster = ProcessCluster::start(folder.path(), 0);
+    cluster.add(None);
+    let node = &mut cluster.nodes[0];
+    use_embedded_store(node);
+    node.set_env("HUBBUB_FILES_DIR", own.display().to_string());
+    node.start_and_wait();
+    let ann = sign_up(node.http, "ann", &Value::Null);
+    let room = Uuid::now_v7();
+    call(node.http, &ann, "POST /v1/rooms", json!({ "room": room, "kind": "group", "settings": { "name": "ours" } }));
+    let file = call(node.http, &ann, &format!("POST /v1/rooms/{room}/files?name=note.txt"), json!("content"));
+    let file = file["attachment"]["id"].as_str().unwrap_or_else(|| panic!("{file}"));
+    node.kill();
+
+    point_at(node, &cluster.store);
+    node.remove_env("HUBBUB_FILES_DIR");
+    assert_fails(node, COPY, file);
+    node.set_env("HUBBUB_FILES_DIR", shared.display().to_string());
+    assert_fails(node, COPY, file);
+    assert_refuses_to_start(node, &["incomplete"]);
+    let backup = back_up_store(&cluster.store, &folder.path().join("backup"));
+    assert!(!backup.status.success() && String::from_utf8_lossy(&backup.stderr).contains("a copy that is incomplete"), "{backup:?}");
+    std::fs::rename(&own, &shared).unwrap();
+    assert!(succeed(node, COPY).contains("verified"));
+
+    let second = StoreProcess::start(&folder.path().join("second"));
+    point_at(node, &second);
+    node.set_env("HUBBUB_FILES_DIR", empty.display().to_string());
+    succeed(node, &[COPY, &["--allow-missing"]].concat());
+}
+
+#[test]
+fn resume_refuses_a_running_cluster_and_leaves_it_serving() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut cluster = start(folder.path(), 1);
+    assert_fails(cluster.add(None), &["store", "resume"], "is running; stop all nodes first");
+    assert_one_cluster_serves(&cluster.nodes[..1]);
+    cluster.nodes.iter_mut().for_each(Node::kill);
+    succeed(&cluster.nodes[1], &["store", "resume"]);
+}
+
+#[test]
+fn removed_node_keeps_its_store_after_a_failed_rejoin() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut ours = start(&folder.path().join("ours"), 1);
+    let theirs = start(&folder.path().join("theirs"), 1);
+    let node = &mut ours.nodes[0];
+    node.kill();
+    // This is all that remains of a rejoin that reached no other node.
+    let data = folder.path().join("ours/0/data");
+    std::fs::write(data.join("cluster/removed"), "").unwrap();
+    std::fs::rename(data.join("cluster"), data.join("cluster.removed")).unwrap();
+
+    point_at(node, &theirs.store);
+    assert_refuses_to_start(node, &[&ours.store.address.to_string(), "hubbub store forget"]);
+    use_embedded_store(node);
+    assert_refuses_to_start(node, &["holds no data"]);
+    assert_fails(node, &["user", "add", "ben"], "holds no data");
+    assert!(succeed(node, &["store", "forget"]).contains("has left cluster"));
+    point_at(node, &theirs.store);
+    node.start_and_wait();
+}
+
+#[test]
 fn nodes_follow_a_restore_once_all_are_stopped_and_can_return() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = start(folder.path(), 3);
     let ids: Vec<u64> = cluster.nodes.iter().map(Node::id).collect();
     let backup = folder.path().join("backup").display().to_string();
-    let mut command = std::process::Command::new(crate::support::store_process::BINARY);
-    let output = command.args(["backup", &backup]).env("HUBBUB_NODE_DATA_DIR", &cluster.store.folder).output().unwrap();
+    let output = back_up_store(&cluster.store, Path::new(&backup));
     assert!(output.status.success(), "{output:?}");
     succeed(&cluster.nodes[0], &["user", "add", "latecomer"]);
 

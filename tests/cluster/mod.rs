@@ -40,6 +40,11 @@ fn node_removed_while_paused_logs_it_disconnects_clients_and_exits() {
     cluster.nodes[2].start_and_wait();
     assert_ne!(cluster.nodes[2].id(), node_id);
     until("the new node votes", || cluster.nodes[0].voter_count() == 3);
+    // Its earlier identity must not keep it in the cluster.
+    cluster.nodes[2].kill();
+    for expected in ["has left cluster", "belongs to no store"] {
+        assert!(String::from_utf8_lossy(&cluster.nodes[2].command(&["store", "forget"]).stdout).contains(expected));
+    }
 }
 
 /// Creates a user and opens a socket that has completed its initial sync.

@@ -1,6 +1,6 @@
 //! Compares the file storage with the files' records.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::io;
 
 use futures_util::future::try_join_all;
@@ -52,6 +52,21 @@ pub async fn check_storage(
         super::claims::renew(records, storage).await?;
     }
     Ok(check)
+}
+
+/// The finished files of which the storage lacks a part. Unlike [`check_storage`], it reads no content and writes nothing.
+pub async fn absent_files(records: &dyn Records, storage: Option<&Storage>) -> anyhow::Result<Vec<Uuid>> {
+    let mut stored = HashSet::new();
+    if let Some(storage) = storage {
+        stored.extend(storage.parts().await?.into_iter().map(|name| (name.file, name.part)));
+    }
+    let lacks_part = |file: &FileRecord| lasting_parts(file).iter().any(|(name, _)| !stored.contains(&(name.file, name.part)));
+    let mut pages = RecordPages::new(records);
+    let mut absent = Vec::new();
+    while let Some(page) = pages.next().await? {
+        absent.extend(page.iter().filter(|file| file.state == FileState::Ready && lacks_part(file)).map(|file| file.id.0));
+    }
+    Ok(absent)
 }
 
 async fn check_part(records: &dyn Records, storage: &Storage, name: PartName, length: u32) -> anyhow::Result<Option<(Uuid, String)>> {

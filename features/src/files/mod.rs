@@ -41,6 +41,8 @@ use schema::{ErrorCode, FileId};
 use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 
+#[doc(hidden)]
+pub use check::absent_files;
 pub use check::{Defects, StorageCheck, check_storage, confirm_defect, defect, lasting_parts};
 #[doc(hidden)]
 pub use claims::require_unshared;

@@ -10,6 +10,7 @@ use hubbub_config::{Backend, Config};
 use schema::FileId;
 use schema::record::{FileRecord, FileState, Record};
 use store::encryption::Encrypted;
+use store::identity::StoreIdentity;
 use store::{Records, retry_bulk};
 use uuid::Uuid;
 
@@ -22,6 +23,8 @@ use super::{Backup, Location, MANIFEST, PARALLEL_PARTS, Progress, Report, Reques
 
 const NO_STORAGE: &str = "the data includes files, but their storage was not found; mount it, or restart this process with the nodes' \
     files.dir or files.s3_bucket, or with files.backup = false";
+const INCOMPLETE_COPY: &str = "the store holds a copy that is incomplete or failed its verification; run `hubbub store copy` or \
+    `hubbub restore` again, or back up its source";
 
 #[derive(Clone)]
 pub struct Backups {
@@ -46,6 +49,12 @@ impl Backups {
     }
 
     pub async fn create(&self, request: &Request) -> anyhow::Result<Report> {
+        // This comes first, because the attempt's status row would fail the copy's verification.
+        if let Some(records) = &self.records
+            && let Some((identity, _)) = StoreIdentity::read(&**records).await?
+        {
+            anyhow::ensure!(identity.is_complete(), INCOMPLETE_COPY);
+        }
         let attempt = status::Attempt(self.records.clone().filter(|_| !request.is_temporary));
         let result = self.write(request).boxed().await;
         attempt.finish(result.as_ref().is_ok_and(|report| report.missing.is_empty())).await;

@@ -79,6 +79,16 @@ pub async fn publish_members(records: &dyn Records, member: &Member) -> anyhow::
     }
 }
 
+/// Fails if a node of the store's cluster responds.
+pub async fn ensure_stopped(store: &StoreIdentity) -> anyhow::Result<()> {
+    if let Some(claim) = &store.claim
+        && let Some(address) = running_member(claim.cluster, &claim.members).await
+    {
+        bail!("node {address} of cluster {} is running; stop all nodes first", cluster_name(claim.cluster));
+    }
+    Ok(())
+}
+
 /// Returns an address at which a node of the cluster responds.
 pub async fn running_member(cluster: ClusterId, addresses: &[String]) -> Option<String> {
     let mut probes = FuturesUnordered::new();

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use anyhow::{Context, bail, ensure};
 use cluster::member::Token;
-use cluster::member::identity::affiliation;
 use cluster::{Member, State};
 use data_encoding::HEXLOWER;
 use schema::record::{ClusterInvite, Installation};
@@ -22,6 +21,8 @@ use self::rules::{KnownStore, Verdict, judge};
 use super::cluster::folder as cluster_folder;
 use super::data;
 use crate::config::{Backend, Config};
+
+const OUTDATED_COPY_REMEDY: &str = "If the copy is the one to keep, run `hubbub store forget` here; otherwise copy again, into a new store";
 
 /// The name of a cluster in messages and directory names.
 pub fn cluster_name(cluster: ClusterId) -> String {
@@ -70,33 +71,47 @@ pub fn ensure_complete(store: Option<&StoreIdentity>, location: &str) -> anyhow:
     Ok(())
 }
 
-/// Fails unless the node may use the store, which is `None` if it is empty. The node leaves a cluster that the store has superseded.
-pub async fn check_node(store: Option<&StoreIdentity>, config: &Config) -> anyhow::Result<()> {
+/// Fails unless the node or an offline command may use the store, which is `None` if it is empty. It changes nothing.
+///
+/// Returns the node's cluster and known store if this store has superseded them.
+pub fn check_store(store: Option<&StoreIdentity>, config: &Config) -> anyhow::Result<Option<(ClusterId, Option<KnownStore>)>> {
     ensure_complete(store, &data::describe_location(config))?;
     let folder = cluster_folder(&config.node.data_dir);
     let is_shared = config.store.backend != Backend::Embedded;
     let theirs = describe_store(store, config);
-    if let Some(own) = affiliation(&folder)?.filter(|own| own.is_member) {
-        let known = folder::known_store(&folder)?;
-        let ours = describe_node(own.cluster, known.as_ref());
-        match judge(own.cluster, known.as_ref(), store, is_shared) {
-            Verdict::Stay => return Ok(()),
-            Verdict::OtherStore => {
-                bail!("{ours}, but {theirs}; correct the store settings, or run `hubbub store forget` here to use that store instead")
-            }
-            Verdict::OutdatedCopy => bail!(
-                "{ours}, and {theirs}, but was copied before this node last ran on its own store. If the copy is the one to keep, run \
-                 `hubbub store forget` here; otherwise copy again, into a new store"
-            ),
-            Verdict::Leave => {}
+    if let Some(copy) = store.filter(|_| is_shared)
+        && let Some(source) = folder::offline_write(&config.node.data_dir)?.filter(|source| source.is_newer_than(copy))
+    {
+        bail!("{theirs}, but was copied before a command last changed the store in {}. {OUTDATED_COPY_REMEDY}", source.location);
+    }
+    let Some(own) = folder::affiliation(&folder)?.filter(|own| own.is_member) else { return Ok(None) };
+    let known = folder::known_store(&folder)?;
+    let ours = describe_node(own.cluster, known.as_ref());
+    match judge(own.cluster, known.as_ref(), store, is_shared) {
+        Verdict::Stay => Ok(None),
+        Verdict::Leave => Ok(Some((own.cluster, known))),
+        Verdict::OtherStore => {
+            bail!("{ours}, but {theirs}; correct the store settings, or run `hubbub store forget` here to use that store instead")
         }
-        if let Some(address) = claim::running_member(own.cluster, &known.map(|known| known.members).unwrap_or_default()).await {
+        Verdict::OutdatedCopy => {
+            bail!("{ours}, and {theirs}, but was copied before this node last ran on its own store. {OUTDATED_COPY_REMEDY}")
+        }
+    }
+}
+
+/// Like [`check_store`], but the node also leaves a cluster that the store has superseded, and its join token must match.
+pub async fn check_node(store: Option<&StoreIdentity>, config: &Config) -> anyhow::Result<()> {
+    let is_shared = config.store.backend != Backend::Embedded;
+    let theirs = describe_store(store, config);
+    if let Some((cluster, known)) = check_store(store, config)? {
+        let ours = describe_node(cluster, known.as_ref());
+        if let Some(address) = claim::running_member(cluster, &known.map(|known| known.members).unwrap_or_default()).await {
             bail!(
                 "{ours}, whose node {address} is running, but {theirs}; correct the store settings, stop all nodes before changing \
                  stores, or run `hubbub store forget` here to move only this node"
             );
         }
-        folder::leave(&folder, own.cluster)?;
+        folder::leave(&cluster_folder(&config.node.data_dir), cluster)?;
         tracing::warn!("{ours}, but {theirs}; changing to that store and its cluster");
     }
     if let Some(token) = join_token(config)? {
@@ -107,14 +122,14 @@ pub async fn check_node(store: Option<&StoreIdentity>, config: &Config) -> anyho
     Ok(())
 }
 
-/// The configured token, unless the node is a member already or has left that token's cluster.
+/// The configured token, unless the node is a member already, was removed, or has left that token's cluster.
 pub fn join_token(config: &Config) -> anyhow::Result<Option<Token>> {
     if config.cluster.token.is_empty() {
         return Ok(None);
     }
     let token: Token = config.cluster.token.parse().context("cluster.token")?;
     let folder = cluster_folder(&config.node.data_dir);
-    let is_spent = affiliation(&folder)?.is_some_and(|own| own.is_member) || folder::aside(&folder, token.authority).exists();
+    let is_spent = folder::affiliation(&folder)?.is_some_and(|own| own.is_member) || folder::aside(&folder, token.authority).exists();
     Ok((!is_spent).then_some(token))
 }
 
@@ -135,11 +150,22 @@ fn describe_node(cluster: ClusterId, known: Option<&KnownStore>) -> String {
 /// Records the embedded store of a node that last ran an earlier release, so that the node recognises a copy of it.
 pub async fn record_source(source: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
     let folder = cluster_folder(data_dir);
-    if affiliation(&folder)?.is_some_and(|own| own.is_member)
+    if folder::affiliation(&folder)?.is_some_and(|own| own.is_member)
         && folder::known_store(&folder)?.is_none()
         && let Some((identity, _)) = StoreIdentity::read(source).await?
     {
         folder::save_known_store(&folder, &KnownStore::new(&identity, data_dir.display().to_string(), false, 0))?;
+    }
+    Ok(())
+}
+
+/// Makes the existing copies of the embedded store outdated. It must precede an offline command's changes.
+pub async fn record_offline_write(records: &dyn Records, data_dir: &Path) -> anyhow::Result<()> {
+    let Some((identity, _)) = StoreIdentity::read(records).await? else { return Ok(()) };
+    let known = KnownStore::new(&identity, data_dir.display().to_string(), false, actors::now_ms());
+    // The command may be the one that frees a full disk.
+    if let Err(error) = folder::save_offline_write(data_dir, &known) {
+        tracing::warn!(%error, "cannot record this change; do not use an earlier copy of the store");
     }
     Ok(())
 }

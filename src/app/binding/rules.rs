@@ -12,7 +12,7 @@ pub struct KnownStore {
     /// Only for messages.
     pub location: String,
     pub is_shared: bool,
-    /// When the node last started on the store.
+    /// When the node last started on the store, or an offline command changed it.
     pub started_at: u64,
     /// The addresses of the cluster's members.
     pub members: Vec<String>,
@@ -21,6 +21,11 @@ pub struct KnownStore {
 impl KnownStore {
     pub fn new(store: &StoreIdentity, location: String, is_shared: bool, started_at: u64) -> Self {
         Self { id: store.id, origin: store.origin, location, is_shared, started_at, members: Vec::new() }
+    }
+
+    /// Whether `other` has the same data as it was before this store was last used.
+    pub fn is_newer_than(&self, other: &StoreIdentity) -> bool {
+        other.origin == self.origin && other.id != self.id && other.created_at < self.started_at
     }
 }
 
@@ -48,12 +53,12 @@ pub fn judge(cluster: ClusterId, known: Option<&KnownStore>, store: Option<&Stor
         };
     };
     match store.filter(|store| store.origin == known.origin) {
-        // A cluster's member that starts on the embedded store that it once had has more likely lost its settings.
-        Some(source) if !is_shared && source.id != known.id && known.is_shared && known.members.len() > 1 => Verdict::OtherStore,
+        // A node that is back on the embedded store that it once had has more likely lost its settings.
+        Some(source) if !is_shared && known.is_shared && known.is_newer_than(source) => Verdict::OtherStore,
         Some(_) if known.is_shared => Verdict::Leave,
         None if known.is_shared => Verdict::OtherStore,
         _ if !is_shared => Verdict::Stay,
-        Some(copy) if copy.id != known.id && copy.created_at < known.started_at => Verdict::OutdatedCopy,
+        Some(copy) if known.is_newer_than(copy) => Verdict::OutdatedCopy,
         _ => Verdict::Leave,
     }
 }
@@ -87,9 +92,9 @@ mod tests {
     #[test]
     fn a_member_follows_its_data_and_nothing_else() {
         assert_eq!(verdicts(Some(&known(true, 200)), true), [Stay, Leave, Leave, OtherStore, OtherStore]);
-        assert_eq!(verdicts(Some(&known(true, 200)), false), [Leave, Leave, Leave, OtherStore, OtherStore]);
-        let with_peers = KnownStore { members: vec!["a:1".into(), "b:1".into()], ..known(true, 200) };
-        assert_eq!(verdicts(Some(&with_peers), false), [Leave, OtherStore, OtherStore, OtherStore, OtherStore]);
+        assert_eq!(verdicts(Some(&known(true, 200)), false), [Leave, OtherStore, OtherStore, OtherStore, OtherStore]);
+        // A backup was restored into the data directory since.
+        assert_eq!(verdicts(Some(&known(true, 50)), false), [Leave, Leave, Leave, OtherStore, OtherStore]);
     }
 
     #[test]

@@ -1,17 +1,15 @@
 //! Lets a node that was removed from its cluster join again, as a new node, when it is started.
 
-use std::io::ErrorKind;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::Context;
 use cluster::Member;
 use cluster::link::LinkHandler;
 use cluster::member::Error;
 use tokio::time::{Instant, sleep};
 
 use super::{Invites, StandaloneReason, folder, start_without_slots};
+use crate::app::binding::folder::set_removed_identity_aside;
 use crate::config::Config;
 
 /// The removed member's tasks release the peer port in the background.
@@ -26,34 +24,21 @@ pub async fn start(
     invites: &Invites,
     chat: Arc<dyn LinkHandler>,
 ) -> anyhow::Result<Member> {
-    let mut config = config.clone();
     let folder = folder(&config.node.data_dir);
-    let aside = folder.with_extension("removed");
     let mut removed_at: Option<Instant> = None;
     loop {
-        if aside.exists() {
-            // The previous identity has used up the configured token. The store has a valid one.
-            config.cluster.token.clear();
-        }
-        let error = match start_without_slots(&config, standalone, slots_and_grant, invites, chat.clone()).await {
+        let error = match start_without_slots(config, standalone, slots_and_grant, invites, chat.clone()).await {
             Ok(member) => return Ok(member),
             Err(error) => error,
         };
         match (error.downcast_ref(), removed_at) {
             (Some(Error::Removed(_)), None) => {
                 tracing::info!("this node is no longer a member of the cluster; joining as a new node");
-                replace(&folder, &aside).with_context(|| format!("cannot move {} to {}", folder.display(), aside.display()))?;
+                set_removed_identity_aside(&folder)?;
                 removed_at = Some(Instant::now());
             }
             (Some(Error::Taken { .. }), Some(at)) if at.elapsed() < PORT_TIMEOUT => sleep(PORT_RETRY_DELAY).await,
             _ => return Err(error),
         }
-    }
-}
-
-fn replace(from: &Path, to: &Path) -> std::io::Result<()> {
-    match std::fs::remove_dir_all(to) {
-        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-        _ => std::fs::rename(from, to),
     }
 }
