@@ -79,7 +79,7 @@ async fn move_data_center(config: &Config, name: &str, force: bool) -> anyhow::R
     let mut relocation = Relocation::prepare(&config.cql.settings(config.store.call_ms), name).await?;
     let previous = relocation.current().to_owned();
     let value = json!({ "data_center": name, "previous": previous });
-    if previous == name {
+    if previous == name && !relocation.is_interrupted() {
         return Ok((value, format!("the store already belongs to data centre \"{name}\"; nothing was changed")));
     }
     if let Some((identity, _)) = StoreIdentity::read(relocation.records()).await? {
@@ -94,6 +94,10 @@ async fn move_data_center(config: &Config, name: &str, force: bool) -> anyhow::R
             bail!("{part} differs between data centres \"{previous}\" and \"{name}\"; repair the keyspace, and run the command again");
         }
     }
-    let next = if relocation.commit().await? { "start the nodes" } else { "run `hubbub store resume`" };
+    let bar = ProgressBar::new(relocation.slots().into());
+    let is_whole = relocation.commit(|| bar.inc(1)).await;
+    bar.finish_and_clear();
+    let is_whole = is_whole.context("the move is unfinished; run the same command again")?;
+    let next = if is_whole { "start the nodes" } else { "run `hubbub store resume`" };
     Ok((value, format!("the store now belongs to data centre \"{name}\"; update cql.data_center if it is set, and {next}")))
 }

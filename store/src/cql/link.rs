@@ -22,7 +22,7 @@ use super::system;
 const TICK: Duration = Duration::from_millis(500);
 /// The third tick after the first ping.
 const SILENT_TICKS_MAX: u32 = 5;
-const PING: &str = "SELECT key FROM system.local WHERE key = 'local'";
+pub const PING: &str = "SELECT key FROM system.local WHERE key = 'local'";
 /// A late answer is a sign of life too.
 const PING_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -169,6 +169,6 @@ async fn ping(session: Arc<Session>, node: Arc<Node>) -> bool {
 }
 
 /// A refusal, such as that of an overloaded database, is an answer.
-fn is_answer<T>(result: &Result<T, ExecutionError>) -> bool {
+pub fn is_answer<T>(result: &Result<T, ExecutionError>) -> bool {
     matches!(result, Ok(_) | Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(..))))
 }

@@ -14,8 +14,9 @@ use scylla::statement::Statement;
 use serde::{Deserialize, Serialize};
 
 use super::connect::{CqlConfig, open_session, plain_profile};
+use super::link::{PING, is_answer};
 use super::reply::to_store_error;
-use super::{Cql, inspect, send};
+use super::{Cql, inspect, send, system};
 use crate::{Error, Expect, RecordsExt, retry_unknown};
 
 pub use relocation::Relocation;
@@ -24,13 +25,32 @@ pub use relocation::Relocation;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct DataCenter {
     name: String,
-    /// Counts the moves. A data centre that was unreachable during one keeps an older row.
+    /// Counts the row's changes. A data centre that was unreachable during one keeps an older row.
     generation: u64,
+    /// The destination of a move that has begun. No node may use the store until it ends.
+    #[serde(default)]
+    moving_to: Option<String>,
 }
 
 impl DataCenter {
     fn key_of() -> Key {
         Key::new(Table::Grants, &[b"data center"], &[])
+    }
+
+    /// Fails unless nodes may use the data centre `wanted`.
+    fn admit(&self, wanted: &str) -> Result<(), String> {
+        let recorded = &self.name;
+        match &self.moving_to {
+            Some(target) => Err(format!(
+                "the move from data centre \"{recorded}\" to \"{target}\" is unfinished; run `hubbub store move-data-center {target}` \
+                 again, or with {recorded} to abandon it"
+            )),
+            None if recorded == wanted => Ok(()),
+            None => Err(format!(
+                "the store belongs to data centre \"{recorded}\", but this node would use \"{wanted}\"; correct cql.data_center, or stop \
+                 all nodes and run `hubbub store move-data-center {wanted}`"
+            )),
+        }
     }
 }
 
@@ -49,6 +69,8 @@ struct Survey {
     names: BTreeSet<String>,
     /// Those that have a row which every start of a node writes.
     used: BTreeSet<String>,
+    /// Those in which no node responds.
+    silent: BTreeSet<String>,
     recorded: Option<DataCenter>,
 }
 
@@ -64,6 +86,10 @@ impl Survey {
         let reads: Vec<_> = survey.names.iter().map(|name| read_rows(session, config.in_data_center(name))).collect();
         let results = join_all(reads).await;
         for (name, rows) in survey.names.iter().zip(results) {
+            // The read also fails in a new keyspace.
+            if rows.is_err() && !responds(session, &config.in_data_center(name)).await {
+                survey.silent.insert(name.clone());
+            }
             for (partition, value) in rows.unwrap_or_default() {
                 if partition == LastGrant::key_of().partition {
                     survey.used.insert(name.clone());
@@ -78,15 +104,18 @@ impl Survey {
     /// `configured` may be empty.
     fn choose(&self, configured: &str) -> Result<String, String> {
         let chosen = match (&self.recorded, self.names.first()) {
-            (Some(recorded), _) if configured.is_empty() || configured == recorded.name => recorded.name.as_str(),
-            (Some(recorded), _) => return Err(mismatch(&recorded.name, configured)),
-            (None, _) if !configured.is_empty() => configured,
+            _ if !configured.is_empty() => configured,
+            (Some(recorded), _) => recorded.name.as_str(),
             (None, Some(only)) if self.names.len() == 1 => only.as_str(),
             (None, _) => {
                 let names = list(&self.names);
                 return Err(format!("the database has the data centres {names}; set cql.data_center to the one that the nodes use"));
             }
         };
+        if let Some(recorded) = &self.recorded {
+            recorded.admit(chosen)?;
+        }
+        self.ensure_responds(chosen)?;
         if !self.names.contains(chosen) {
             let remedy = if self.recorded.is_some() { "run `hubbub store move-data-center NAME`" } else { "correct cql.data_center" };
             return Err(format!("data centre \"{chosen}\" has no replicas of the keyspace, unlike {}; {remedy}", list(&self.names)));
@@ -99,17 +128,24 @@ impl Survey {
         }
         Ok(chosen.to_owned())
     }
+
+    fn ensure_responds(&self, name: &str) -> Result<(), String> {
+        if self.silent.contains(name) {
+            return Err(format!("no database node of data centre \"{name}\" responds; start its nodes, and check the network to them"));
+        }
+        Ok(())
+    }
 }
 
 fn list(names: &BTreeSet<String>) -> String {
     names.iter().map(|name| format!("\"{name}\"")).collect::<Vec<_>>().join(", ")
 }
 
-fn mismatch(recorded: &str, wanted: &str) -> String {
-    format!(
-        "the store belongs to data centre \"{recorded}\", but this node would use \"{wanted}\"; correct cql.data_center, or stop all \
-         nodes and run `hubbub store move-data-center {wanted}`"
-    )
+/// Whether any node of `config`'s data centre answers, even with a refusal.
+async fn responds(session: &Session, config: &CqlConfig) -> bool {
+    let mut statement = system::statement(None, PING);
+    statement.set_execution_profile_handle(Some(plain_profile(config)));
+    is_answer(&session.query_unpaged(statement, ()).await)
 }
 
 /// Returns partition keys and values, as `config`'s data centre has them.
@@ -132,13 +168,12 @@ pub async fn connect(config: &CqlConfig) -> Result<(Session, CqlConfig), Error> 
 }
 
 impl Cql {
-    /// Records this connection's data centre, unless one is recorded. Errors: that is another one.
+    /// Records this connection's data centre, unless one is recorded. Errors: that is another one, or a move is unfinished.
     pub(super) async fn record_data_center(&self) -> Result<(), Error> {
-        let own = DataCenter { name: self.config.data_center.clone(), generation: 0 };
+        let own = DataCenter { name: self.config.data_center.clone(), generation: 0, moving_to: None };
         loop {
             match retry_unknown(|| self.fetch::<DataCenter>(DataCenter::key_of())).await? {
-                Some((recorded, _)) if recorded.name == own.name => return Ok(()),
-                Some((recorded, _)) => return Err(Error::Unusable(mismatch(&recorded.name, &own.name))),
+                Some((recorded, _)) => return recorded.admit(&own.name).map_err(Error::Unusable),
                 None => retry_unknown(|| self.store(&own, Expect::Absent)).await?,
             };
         }
@@ -151,7 +186,15 @@ mod tests {
 
     fn survey(names: &[&str], used: &[&str], recorded: Option<&str>) -> Survey {
         let set = |names: &[&str]| names.iter().map(|name| name.to_string()).collect();
-        Survey { names: set(names), used: set(used), recorded: recorded.map(|name| DataCenter { name: name.into(), generation: 0 }) }
+        let recorded = recorded.map(|name| DataCenter { name: name.into(), generation: 0, moving_to: None });
+        Survey { names: set(names), used: set(used), silent: BTreeSet::new(), recorded }
+    }
+
+    #[test]
+    fn a_silent_data_centre_is_named_if_it_is_needed() {
+        let without = |silent: &str| Survey { silent: [silent.to_owned()].into(), ..survey(&["east", "west"], &[], Some("west")) };
+        assert_eq!(without("east").choose("").unwrap(), "west");
+        assert!(without("west").choose("").unwrap_err().starts_with("no database node of data centre \"west\" responds"));
     }
 
     #[test]

@@ -22,6 +22,7 @@ pub struct Relocation {
     source: Option<Cql>,
     installation: Installation,
     current: DataCenter,
+    survey: Survey,
 }
 
 impl Relocation {
@@ -32,16 +33,26 @@ impl Relocation {
             let names = list(&survey.names);
             return Err(Error::Unusable(format!("data centre \"{name}\" has no replicas of the keyspace, unlike {names}; add them first")));
         }
+        survey.ensure_responds(name).map_err(Error::Unusable)?;
         let unrecorded = "no data centre that responds has a record of the current one; check the database, or start a node once";
-        let current = survey.recorded.ok_or_else(|| Error::Unusable(unrecorded.into()))?;
+        let current = survey.recorded.clone().ok_or_else(|| Error::Unusable(unrecorded.into()))?;
         let unbuilt = || Error::Unusable(format!("data centre \"{name}\" lacks the data; run `nodetool rebuild` on each of its nodes"));
         let target = open(&config.in_data_center(name)).await?.ok_or_else(unbuilt)?;
         let (installation, _) = target.fetch::<Installation>(Installation::key_of()).await?.ok_or_else(unbuilt)?;
-        Ok(Self { target, source: None, installation, current })
+        Ok(Self { target, source: None, installation, current, survey })
     }
 
     pub fn current(&self) -> &str {
         &self.current.name
+    }
+
+    /// Whether an earlier move began and did not finish.
+    pub fn is_interrupted(&self) -> bool {
+        self.current.moving_to.is_some()
+    }
+
+    pub fn slots(&self) -> u16 {
+        self.installation.slots
     }
 
     /// The rows as the new data centre has them.
@@ -56,6 +67,7 @@ impl Relocation {
 
     /// Compares each journal's watermark and unprojected blocks, and a sample of each table. Names the first part that differs.
     pub async fn find_difference(&mut self, on_step: impl Fn()) -> Result<Option<String>, Error> {
+        self.survey.ensure_responds(self.current()).map_err(Error::Unusable)?;
         let source = open(&self.target.config.in_data_center(self.current())).await?;
         let source = source.ok_or_else(|| Error::Unusable("it lacks the data".into()))?;
         for slot in (0..self.installation.slots).map(SlotId) {
@@ -113,22 +125,27 @@ impl Relocation {
         Ok(true)
     }
 
-    /// Records the new data centre and releases the store from its cluster, so that an overlooked node exits once it is fenced.
+    /// Releases the store from its cluster, so that an overlooked node exits once it is fenced, and then records the new data centre.
+    /// `on_fence` is called once per slot, unless the comparison was skipped. After an interruption, the whole move can be repeated.
     ///
     /// Returns whether the new data centre is known to have every event. If not, the installation is halted until `store resume`.
-    pub async fn commit(self) -> Result<bool, Error> {
-        let moved = DataCenter { name: self.target.config.data_center.clone(), generation: self.current.generation + 1 };
+    pub async fn commit(self, on_fence: impl Fn()) -> Result<bool, Error> {
+        let name = &self.target.config.data_center;
         let recorded = StoreIdentity::read(&self.target).await?;
         let released = recorded.map_or_else(|| StoreIdentity::from(&self.installation), |(identity, _)| identity).successor();
         let mut is_whole = self.source.is_some();
         if let Some(source) = &self.source {
-            record(source, &moved, &released).await?;
+            // A fenced node that restarts must not claim the released store in the old data centre.
+            let moving = DataCenter { moving_to: Some(name.clone()), generation: self.current.generation + 1, ..self.current.clone() };
+            retry_unknown(|| source.store(&moving, Expect::Any)).await?;
+            released.write(source, Expect::Any).await?;
             for slot in (0..self.installation.slots).map(SlotId) {
                 let mut epoch = 1;
                 while let Fenced::Stale { epoch: current } = retry_unknown(|| source.fence(slot, epoch)).await? {
                     epoch = ((current >> 16) + 1) << 16;
                 }
                 is_whole &= retry_unknown(|| self.has_journal(source, slot)).await?;
+                on_fence();
             }
         }
         if !is_whole {
@@ -136,16 +153,12 @@ impl Relocation {
             retry_unknown(|| self.target.put_max(halt_key(self.installation.id), UNVERIFIED.into(), 1)).await?;
             barrier.unwrap_or_else(|| self.target.sync()).await?;
         }
-        if self.target.fetch::<DataCenter>(DataCenter::key_of()).await?.is_none_or(|(replicated, _)| replicated != moved) {
-            record(&self.target, &moved, &released).await?;
-        }
+        released.write(&self.target, Expect::Any).await?;
+        // This write ends the move, so it comes last.
+        let moved = DataCenter { name: name.clone(), generation: self.current.generation + 2, moving_to: None };
+        retry_unknown(|| self.target.store(&moved, Expect::Any)).await?;
         Ok(is_whole)
     }
-}
-
-async fn record(store: &Cql, moved: &DataCenter, released: &StoreIdentity) -> Result<(), Error> {
-    retry_unknown(|| store.store(moved, Expect::Any)).await?;
-    released.write(store, Expect::Any).await.map(drop)
 }
 
 /// Returns `None` if the data centre has not received the keyspace's rows.
