@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use ::cluster::link::LinkHandler;
 use actors::Node;
 use actors::peer::Peers;
 use actors::worker_queue::WorkerQueue;
@@ -150,6 +151,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     logs::set_node_id(member.ring().node().0);
     feature_level::start(member.clone(), store.records.clone(), level).await?;
     cluster::add_health_checks(&member, health);
+    member.membership().quiet_links().set_recovery(recovery.clone());
     fitness::connect(member.membership(), health, recovery);
     let handle = ClusterHandle { member, alone: standalone, news: Arc::default() };
     features::task::spawn(cluster::record_history(handle.member.clone(), handle.news.clone()));

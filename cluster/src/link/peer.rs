@@ -198,7 +198,9 @@ async fn run<T: Transport>(shared: Arc<Shared>, transport: Arc<T>, target: DialT
     let mut session = rand::random::<u64>() >> 1;
     let mut backoff = REDIAL_BACKOFF;
     loop {
-        if let Ok(Ok(stream)) = tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.them, &target.address, target.lane)).await {
+        // The timeout starts with the dial's turn.
+        let dial = async { tokio::time::timeout(DIAL_TIMEOUT, transport.dial(target.them, &target.address, target.lane)).await };
+        if let Ok(Ok(stream)) = shared.quiet_links.pace(target.lane, dial).await {
             session += 1;
             let hello = Hello { speaks: VersionRange::SUPPORTED, node: target.us, lane: target.lane, session };
             let was_up = run_connection(&shared, hello, stream).await;
@@ -315,12 +317,13 @@ async fn tick_loop(shared: &Shared) -> io::Error {
     loop {
         let policy = *policies.borrow_and_update();
         let probes = policy.probes(shared.lane);
+        let own_factor = shared.quiet_links.own_timeout_factor(shared.lane);
         let mut completed = Vec::new();
         let (is_alive, is_overdue, is_resting, queue_bytes, idle_ms) = {
             let mut core = shared.core.lock();
             let now_ms = shared.now_ms();
             let silent_since = shared.started + Duration::from_millis(core.silent_since_ms());
-            core.set_timeout_factor(policy.timeout_factor(shared.lane, silent_since));
+            core.set_timeout_factor(policy.timeout_factor(shared.lane, silent_since).max(own_factor));
             core.set_policy(policy.may_rest(), std::mem::replace(&mut seen_probes, probes) != probes);
             (core.tick(now_ms, &mut completed), core.take_overdue(now_ms), core.is_resting(), core.queue_bytes(), core.enter_idle())
         };

@@ -5,21 +5,25 @@
 //! confirmed it all. Both ends derive the policy from the cluster state; if they disagree for 2 s, the connection is merely reset.
 //!
 //! The policy also says whether the peer's cluster lane is connected. That lane has its own thread, so a peer that answers there but is
-//! silent on the chat lane is busy. A reset would add to its work, because every subscription must then be renewed.
+//! silent on the chat lane is busy. A reset would add to its work. The same holds if this node's own runtime has stalled.
 
 use std::collections::{BTreeSet, HashMap};
-use std::sync::Arc;
+use std::pin::pin;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep, sleep_until};
+use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::frame::Lane;
 use crate::NodeId;
+use crate::recovery::{Recovery, Work};
 
 /// How many times longer the chat lane waits for a peer whose cluster lane is connected.
 const BUSY_PEER_FACTOR: u32 = 5;
+/// A handshake that takes longer is waiting for its peer, and gives up its place in the recovery window.
+const HANDSHAKE_TURN: Duration = Duration::from_millis(250);
 
 /// The policy for each peer, shared by a node's meshes and its listener. At first every connection is watched.
 #[doc(hidden)]
@@ -31,6 +35,8 @@ struct Inner {
     /// Entries are never removed, so their channels stay open.
     policies: Mutex<HashMap<NodeId, watch::Sender<Policy>>>,
     cluster_lane_lost: Notify,
+    /// Applies to the chat lane only, because the cluster lane has its own thread.
+    recovery: OnceLock<Arc<Recovery>>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -66,6 +72,32 @@ impl Policy {
 }
 
 impl QuietLinks {
+    /// Subjects the chat lane to the recovery window and the runtime's delay. Later calls have no effect.
+    pub fn set_recovery(&self, recovery: Arc<Recovery>) {
+        self.0.recovery.get_or_init(|| recovery);
+    }
+
+    fn recovery(&self, lane: Lane) -> Option<&Recovery> {
+        self.0.recovery.get().filter(|_| lane == Lane::Chat).map(Arc::as_ref)
+    }
+
+    /// Starts a dial's handshake when it is its turn. The accepting side never waits, because the dial holds a place meanwhile.
+    pub(super) async fn pace<T>(&self, lane: Lane, handshake: impl Future<Output = T>) -> T {
+        let mut handshake = pin!(handshake);
+        if let Some(recovery) = self.recovery(lane) {
+            let _permit = recovery.admit(Work::Handshake, 1).await;
+            if let Ok(result) = timeout(HANDSHAKE_TURN, &mut handshake).await {
+                return result;
+            }
+        }
+        handshake.await
+    }
+
+    /// The factor by which this node's own delay extends the lane's timeouts.
+    pub(super) fn own_timeout_factor(&self, lane: Lane) -> u32 {
+        if self.recovery(lane).is_some_and(Recovery::has_stalled) { BUSY_PEER_FACTOR } else { 1 }
+    }
+
     /// Lets the connections with `nodes` rest, and watches all others.
     pub(crate) fn set_resting(&self, nodes: &BTreeSet<NodeId>) {
         let mut policies = self.0.policies.lock();
@@ -142,12 +174,44 @@ pub(super) async fn time_out(policy: &mut watch::Receiver<Policy>, timeout: Dura
 
 #[cfg(test)]
 mod tests {
-    use tokio::time::timeout;
-
     use super::*;
 
     const PEER: NodeId = NodeId(2);
     const TIMEOUT: Duration = Duration::from_secs(3);
+
+    #[tokio::test(start_paused = true)]
+    async fn chat_handshakes_take_turns_but_a_silent_peer_keeps_none() {
+        let links = QuietLinks::default();
+        links.set_recovery(Arc::default());
+        let started = Instant::now();
+        let start_times = async |lane| {
+            let handshakes = (0..10).map(|_| {
+                let links = links.clone();
+                let handshake = async move {
+                    let start = started.elapsed();
+                    sleep(TIMEOUT).await;
+                    start
+                };
+                async move { links.pace(lane, handshake).await }
+            });
+            let times = tokio::task::JoinSet::from_iter(handshakes).join_all().await;
+            *times.iter().max().unwrap() - *times.iter().min().unwrap()
+        };
+        assert_eq!(start_times(Lane::Group).await, Duration::ZERO);
+        assert_eq!(start_times(Lane::Chat).await, HANDSHAKE_TURN);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn own_stall_extends_the_timeouts_of_the_chat_lane() {
+        let links = QuietLinks::default();
+        let recovery = Arc::<Recovery>::default();
+        links.set_recovery(recovery.clone());
+        assert_eq!(links.own_timeout_factor(Lane::Chat), 1);
+        let due = Instant::now();
+        tokio::time::advance(TIMEOUT).await;
+        recovery.sample(due).await;
+        assert_eq!([Lane::Chat, Lane::Group].map(|lane| links.own_timeout_factor(lane)), [BUSY_PEER_FACTOR, 1]);
+    }
 
     #[tokio::test(start_paused = true)]
     async fn accepted_connection_times_out_only_while_it_is_watched() {
@@ -159,7 +223,7 @@ mod tests {
 
         links.set_resting(&[PEER].into());
         assert!(timeout(TIMEOUT * 2, time_out(&mut policy, TIMEOUT, None)).await.is_ok(), "a handshake never rests");
-        let mut silence = std::pin::pin!(time_out(&mut policy, TIMEOUT, Some(Lane::Chat)));
+        let mut silence = pin!(time_out(&mut policy, TIMEOUT, Some(Lane::Chat)));
         assert!(timeout(TIMEOUT * 100, &mut silence).await.is_err());
         links.set_resting(&BTreeSet::new());
         let woken = Instant::now();

@@ -110,6 +110,10 @@ impl SimNet {
     pub fn block_dialling(&self, from: NodeId, to: NodeId) {
         self.0.faults.send_modify(|faults| _ = faults.blocked.insert((from, to)));
     }
+    #[doc(hidden)]
+    pub fn allow_dialling(&self, from: NodeId, to: NodeId) {
+        self.0.faults.send_modify(|faults| _ = faults.blocked.remove(&(from, to)));
+    }
     /// Sets the one-way latency of all connections.
     pub fn set_latency(&self, delay: Duration) {
         self.0.faults.send_modify(|faults| faults.delay = delay);

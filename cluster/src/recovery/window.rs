@@ -23,23 +23,25 @@ const PROMPT_MS: u64 = 500;
 /// The kinds of recovery work, most urgent first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Work {
+    /// The handshake of a chat link. All other work with that peer waits for it.
+    Handshake,
     /// The scan of a slot that this node has taken over. Posts wait for it.
     Takeover,
     /// The renewal of other nodes' subscriptions.
     Renewal,
-    /// The repair of a connected user's attachment or room list.
+    /// The repair of a connected user's attachment, room list or deferred rooms.
     Reattachment,
-    /// An initial sync, or the rooms that it deferred.
+    /// An initial sync.
     Sync,
 }
 
 impl Work {
-    const ALL: [Self; 4] = [Self::Takeover, Self::Renewal, Self::Reattachment, Self::Sync];
+    const ALL: [Self; 5] = [Self::Handshake, Self::Takeover, Self::Renewal, Self::Reattachment, Self::Sync];
 
     fn share(self, limit: usize) -> usize {
         let minimum = match self {
             Self::Takeover => 32,
-            Self::Renewal => 4,
+            Self::Handshake | Self::Renewal => 4,
             Self::Reattachment | Self::Sync => 1,
         };
         (limit / Self::ALL.len()).max(minimum)
@@ -72,7 +74,7 @@ struct Lane<T> {
 
 /// `T` is the waiter. The caller must drain [`Self::start_next`] after every change.
 pub struct Window<T> {
-    lanes: [Lane<T>; 4],
+    lanes: [Lane<T>; Work::ALL.len()],
     limit: usize,
     late: Late,
     last_ticket: u64,
@@ -171,7 +173,7 @@ mod tests {
         (0..10).for_each(|_| window.on_sample(Late::ThisNode));
         Work::ALL.into_iter().for_each(|work| drop(enter(&mut window, work, 100)));
         let started = start(&mut window, 0);
-        assert_eq!(Work::ALL.map(|work| started.iter().filter(|other| **other == work).count()), [32, 4, 1, 1]);
+        assert_eq!(Work::ALL.map(|work| started.iter().filter(|other| **other == work).count()), [4, 32, 4, 1, 1]);
     }
 
     #[test]

@@ -7,6 +7,8 @@ use arc_swap::ArcSwap;
 use schema::SlotId;
 use schema::level::{Capability, FeatureLevel};
 use serde::{Deserialize, Serialize};
+use tokio::sync::Notify;
+use tokio::sync::futures::Notified;
 
 use super::{Kind, StaleGrants, slot_of};
 
@@ -56,6 +58,7 @@ impl Table {
 pub struct Ring {
     node: NodeId,
     table: ArcSwap<Table>,
+    changed: Notify,
     feature_level: AtomicU16,
     /// This node's slots that need a higher grant.
     pub outgrown: StaleGrants,
@@ -63,7 +66,13 @@ pub struct Ring {
 
 impl Ring {
     pub fn new(node: NodeId, table: Table) -> Self {
-        Self { node, table: ArcSwap::from_pointee(table), feature_level: FeatureLevel::CURRENT.0.into(), outgrown: StaleGrants::default() }
+        Self {
+            node,
+            table: ArcSwap::from_pointee(table),
+            changed: Notify::new(),
+            feature_level: FeatureLevel::CURRENT.0.into(),
+            outgrown: StaleGrants::default(),
+        }
     }
     /// The level whose formats this node may write.
     pub fn feature_level(&self) -> FeatureLevel {
@@ -109,7 +118,17 @@ impl Ring {
             assert_eq!(current.slots.len(), table.slots.len(), "the number of slots never changes");
             if table.version > current.version { table.clone() } else { current.clone() }
         });
-        table.version > before.version
+        let is_newer = table.version > before.version;
+        if is_newer {
+            self.changed.notify_waiters();
+        }
+        is_newer
+    }
+
+    /// Completes when a table is installed after this call.
+    #[doc(hidden)]
+    pub fn changed(&self) -> Notified<'_> {
+        self.changed.notified()
     }
 }
 
