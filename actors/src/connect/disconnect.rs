@@ -25,7 +25,7 @@ const CONCURRENT_USERS: usize = 64;
 /// Detaches a local connection. Must be called for every attachment, and ends an initial sync that is in progress.
 pub fn detach(ctx: &Connector, user: UserId, connection: ConnectionId) {
     match ctx.router.session_owner(user) {
-        None => detach_at_session_owner(ctx, user, connection),
+        None => detach_at_session_owner(ctx, user, connection, ctx.router.elapsed_ms()),
         Some(owner) => {
             let unwatched = ctx.presence.detach(user, connection);
             ctx.delivery.unwatch(unwatched);
@@ -34,8 +34,8 @@ pub fn detach(ctx: &Connector, user: UserId, connection: ConnectionId) {
     }
 }
 
-/// Detaches a local or remote connection of a user whose session this node owns.
-pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: ConnectionId) {
+/// Detaches a local or remote connection of a user whose session this node owns. `since_ms` is when it was lost.
+pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: ConnectionId, since_ms: u64) {
     // A repeated notification (see `initial_sync.rs`) must not restart the offline delay.
     if !ctx.presence.has(user, connection) {
         return;
@@ -44,7 +44,7 @@ pub fn detach_at_session_owner(ctx: &Connector, user: UserId, connection: Connec
     ctx.delivery.unwatch(unwatched);
     // Recorded first, so that a session that activates concurrently sees it. If the session has moved, its new owner runs the delay.
     if ctx.router.session_owner(user).is_none() {
-        ctx.presence.mark_disconnected(user, ctx.router.elapsed_ms());
+        ctx.presence.mark_disconnected(user, since_ms);
     }
     ctx.sessions.directory.send_if_active(user, SessionMessage::Event(Input::Detached(connection)));
 }

@@ -42,8 +42,6 @@ const UNLISTED_MAX: usize = 64;
 /// How long an attachment is retried while the session changes owner.
 const ATTACH_TIMEOUT: Duration = Duration::from_secs(4);
 const ATTACH_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(160));
-/// No client waits for a reattachment.
-const REATTACH_BACKOFF: Backoff = Backoff::new(ATTACH_BACKOFF.first, Duration::from_millis(640));
 /// A session owner that has been unreachable for this long is not failing over. Waiting for it would only hold up other users' syncs.
 const OWNER_LOST_SECONDS: u32 = 10;
 /// Longer than a session owner takes to respond, or to finish a request that the caller has abandoned.
@@ -94,7 +92,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     if ctx.router.session_owner(user).is_some_and(|owner| ctx.peers.unreachable_seconds(owner) >= OWNER_LOST_SECONDS) {
         return Err(Refusal::new(0, ErrorCode::Unavailable));
     }
-    let mut session_rooms = attach(ctx, user, Attachment { connection, login }, false).await.map_err(|code| Refusal::new(0, code))?;
+    let mut session_rooms = attach(ctx, user, Attachment { connection, login }).await.map_err(|code| Refusal::new(0, code))?;
     if session_rooms.len() > limits::CONNECTED_ROOMS_MAX {
         let (rooms, max) = (session_rooms.len(), limits::CONNECTED_ROOMS_MAX);
         let message = format!("this user is in {rooms} rooms, but a connection supports at most {max}; leave some, or use webhooks");
@@ -109,7 +107,8 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
-    let prepared = ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume).await;
+    let prepared =
+        ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.peers.jobs.lock().is_unserved(slot)).await;
     check_open()?;
     let outcomes = join_rooms(ctx, &prepared, &slots, user, session_rooms, connection).await.map_err(refusal)?;
     let unverified = unverified.into_iter().map(unavailable::unverified).map(|(entry, view)| ListedRoom::deferred(user, entry, &view));
@@ -247,35 +246,13 @@ async fn unlisted(
     Ok((Core::new(user, 0, Loaded { rooms, ..loaded }).rooms(), unverified))
 }
 
-/// Registers a local connection with the user's session owner and returns the user's rooms. `again` means that the connection has its rooms
-/// already, so read markers and drafts may be omitted.
-///
-/// Fails with `unavailable` if no session owner responds in time or the connection closes meanwhile.
-pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
+/// Like `try_attach`, but waits while the session changes owner. Fails with `unavailable` if the connection closes meanwhile.
+async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> Result<Vec<SessionRoom>, ErrorCode> {
     let deadline = Instant::now() + ATTACH_TIMEOUT;
-    let mut backoff = if again { REATTACH_BACKOFF } else { ATTACH_BACKOFF };
+    let mut backoff = ATTACH_BACKOFF;
     loop {
-        let request = PeerRequest::Attach { user, connection: attachment.connection, login: attachment.login, again };
-        match ctx.router.session_owner(user) {
-            None => match attach_at_session_owner(ctx, user, attachment, again).await {
-                Err(ErrorCode::Unavailable) => {}
-                response => return response,
-            },
-            Some(owner) => {
-                if let Some(mut rooms) = ctx.sessions.fetch_rooms(owner, user, &request).await {
-                    // The connection may have closed, and its detach may have reached the session owner before this attach.
-                    if !ctx.presence.has(user, attachment.connection) {
-                        ctx.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });
-                    }
-                    // The session owner may run another release or configuration.
-                    let lookup = ctx.reader.find_hidden(user, rooms.iter().map(|entry| (entry.room, entry.role)));
-                    if let Some(lookup) = lookup {
-                        let hidden = lookup.await.map_err(code_of)?;
-                        rooms.retain(|entry| !hidden.contains(&entry.room));
-                    }
-                    return Ok(rooms);
-                }
-            }
+        if let Some(response) = request_attachment(ctx, user, attachment, false).await {
+            return response;
         }
         tokio::time::sleep(backoff.next_jittered(rand::random())).await;
         if Instant::now() >= deadline || !ctx.presence.has(user, attachment.connection) {
@@ -283,6 +260,45 @@ pub async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
             return Err(ErrorCode::Unavailable);
         }
     }
+}
+
+/// Registers a local connection with the user's session owner and returns the user's rooms. `again` means that the connection has its rooms
+/// already, so read markers and drafts may be omitted.
+///
+/// Fails with `unavailable` if the session owner does not respond or cannot serve the session.
+pub async fn try_attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
+    request_attachment(ctx, user, attachment, again).await.unwrap_or_else(|| {
+        schedule_late_detach(ctx, user, attachment.connection);
+        Err(ErrorCode::Unavailable)
+    })
+}
+
+/// Returns `None` if the session owner is unavailable.
+async fn request_attachment(
+    ctx: &Arc<Connector>,
+    user: UserId,
+    attachment: Attachment,
+    again: bool,
+) -> Option<Result<Vec<SessionRoom>, ErrorCode>> {
+    let Some(owner) = ctx.router.session_owner(user) else {
+        let response = attach_at_session_owner(ctx, user, attachment, again).await;
+        return Some(response).filter(|response| !matches!(response, Err(ErrorCode::Unavailable)));
+    };
+    let request = PeerRequest::Attach { user, connection: attachment.connection, login: attachment.login, again };
+    let mut rooms = ctx.sessions.fetch_rooms(owner, user, &request).await?;
+    // The connection may have closed, and its detach may have reached the session owner before this attach.
+    if !ctx.presence.has(user, attachment.connection) {
+        ctx.peers.send(owner, &PeerMessage::Detached { user, connection: attachment.connection });
+    }
+    // The session owner may run another release or configuration.
+    let lookup = ctx.reader.find_hidden(user, rooms.iter().map(|entry| (entry.room, entry.role)));
+    if let Some(lookup) = lookup {
+        match lookup.await {
+            Ok(hidden) => rooms.retain(|entry| !hidden.contains(&entry.room)),
+            Err(error) => return Some(Err(code_of(error))),
+        }
+    }
+    Some(Ok(rooms))
 }
 
 /// Repeats the detach later, because a slow session owner may process the attach after the first detach.

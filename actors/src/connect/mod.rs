@@ -1,6 +1,6 @@
 //! Connecting and disconnecting: the initial sync of a connection, and the cleanup after it.
 
-mod deferred;
+pub mod deferred;
 pub mod disconnect;
 pub mod initial_sync;
 mod unavailable;

@@ -40,7 +40,7 @@ impl UnavailableSlots {
         omission: Option<Omission>,
         work: Pin<&mut impl Future<Output = Result<T, store::Error>>>,
     ) -> Result<Option<T>, store::Error> {
-        if omission == Some(Omission::Late) {
+        if omission.is_some_and(|omission| omission != Omission::Refused) {
             return Ok(None);
         }
         tokio::select! {

@@ -7,7 +7,7 @@ use std::task::Poll;
 
 use bytes::Bytes;
 use cluster::{NodeId, Ring};
-use schema::peer::{PeerMessage, SessionRoom};
+use schema::peer::{PeerMessage, SessionRoom, Topic, TopicChange};
 use schema::server::Refusal;
 use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, UserId};
 
@@ -171,11 +171,11 @@ impl Delivery {
 
     /// Forwards a local connection's message to the session owner. `request` identifies the connection and request ID that await a
     /// response; they get one even if the message is lost.
-    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, request: Option<(ConnectionId, u32)>, message: Bytes) {
+    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, user: UserId, request: Option<(ConnectionId, u32)>, message: Bytes) {
         if let Some((connection, id)) = request {
             self.peers.session_requests.lock().add(connection, id, owner, self.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
         }
-        if !self.peers.send_bytes(owner, message)
+        if !self.peers.send_change(owner, TopicChange::Request(Topic::Session(user)), message)
             && let Some((connection, id)) = request
         {
             self.fail_forwarded(|pending, _| pending.complete(connection, id).then_some((connection, id)).into_iter().collect());

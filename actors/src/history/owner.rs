@@ -10,15 +10,14 @@ use schema::peer::{PeerRequest, PeerResponse};
 use schema::timing::Backoff;
 use schema::{Cmid, Event, RoomId, SlotId, UserId};
 use store::Fenced;
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::Reader;
 use super::view::last_membership;
 
 /// How long a tail fetch is retried while the room changes owner.
 const TAIL_TIMEOUT: Duration = Duration::from_secs(4);
-const RETRY_DELAY: Duration = Duration::from_millis(20);
-const TAIL_BACKOFF: Backoff = Backoff::new(RETRY_DELAY, Duration::from_millis(160));
+const TAIL_BACKOFF: Backoff = Backoff::new(Duration::from_millis(20), Duration::from_millis(160));
 /// How long a node trusts an ownership confirmation. It must be shorter than the staleness that reads are allowed.
 const CONFIRMATION_TTL: Duration = Duration::from_secs(3);
 /// Lower than any grant's epoch, so a fence with it only queries the current epoch.
@@ -69,20 +68,45 @@ pub(crate) struct JoinPoint {
 impl Reader {
     /// Waits until this node serves the slot; false if it has moved or `timeout` passes. `table` is the version that the caller routed by.
     pub async fn wait_until_served(&self, slot: SlotId, table: u64, timeout: Duration) -> bool {
-        let deadline = Instant::now() + timeout;
-        loop {
-            let local_table = self.ring.table();
-            let is_local = local_table.slots[usize::from(slot.0)].owner == self.ring.node();
-            if is_local && self.wait_until_open(slot).await {
-                return true;
+        self.wait_for_slot(slot, Instant::now() + timeout, || self.is_serving(slot) || self.has_moved(slot, table)).await;
+        self.is_serving(slot)
+    }
+
+    /// Like `wait_until_served`, and then until the takeover has ended.
+    pub(crate) async fn wait_until_caught_up(&self, slot: SlotId, table: u64, timeout: Duration) -> bool {
+        self.wait_for_slot(slot, Instant::now() + timeout, || self.is_caught_up(slot) || self.has_moved(slot, table)).await;
+        self.is_caught_up(slot)
+    }
+
+    /// Whether a caller that routed by this table version has reached the wrong node.
+    pub(crate) fn has_moved(&self, slot: SlotId, table: u64) -> bool {
+        let local_table = self.ring.table();
+        local_table.slots[usize::from(slot.0)].owner != self.ring.node() && local_table.version >= table
+    }
+
+    /// Waits for a condition that depends only on the table and the slot's takeover. Returns false at the deadline.
+    pub(crate) async fn wait_for_slot(&self, slot: SlotId, deadline: Instant, is_done: impl Fn() -> bool + Send + Sync) -> bool {
+        let wait = async {
+            loop {
+                let change = self.slot_changed(slot);
+                if is_done() {
+                    return;
+                }
+                change.await;
             }
-            // The caller routed by an older table.
-            let has_moved = !is_local && local_table.version >= table;
-            if has_moved || Instant::now() >= deadline {
-                return false;
-            }
-            if !is_local {
-                tokio::time::sleep(RETRY_DELAY).await;
+        };
+        is_done() || Box::pin(timeout_at(deadline, wait)).await.is_ok()
+    }
+
+    /// Completes when a table arrives, or the slot's takeover advances, after this call.
+    pub(crate) fn slot_changed(&self, slot: SlotId) -> impl Future<Output = ()> + Send + '_ {
+        let table = self.ring.changed();
+        let takeover = self.slot_tail(slot).progress();
+        async move {
+            tokio::select! {
+                biased;
+                () = table => {}
+                () = takeover => {}
             }
         }
     }
@@ -115,8 +139,7 @@ impl Reader {
             let mut backoff = TAIL_BACKOFF;
             loop {
                 match self.owner(room) {
-                    // A slot that is not open yet is still being taken over.
-                    None if self.is_serving(slot) || self.wait_until_open(slot).await => {
+                    None if self.is_serving(slot) => {
                         match self.confirm_ownership(slot, confirmation).await? {
                             true => match self.local_excerpt(room, &messages) {
                                 Some(tail) => return Ok(FetchedTail { tail, source: TailSource::Local }),
@@ -126,7 +149,8 @@ impl Reader {
                             false => tokio::time::sleep(backoff.next_delay()).await,
                         }
                     }
-                    None => {}
+                    // The slot is still being taken over.
+                    None => _ = self.wait_for_slot(slot, deadline, || self.is_serving(slot) || !self.ring.is_local(slot)).await,
                     Some(owner) => match self.fetch_remote_tail(owner, room, confirmation, &messages).await {
                         Some(fetched) => return Ok(fetched),
                         None => tokio::time::sleep(backoff.next_delay()).await,
@@ -138,12 +162,6 @@ impl Reader {
             }
         })
         .await
-    }
-
-    /// Waits at most `RETRY_DELAY` for the slot to be served under its current grant, and returns whether it is.
-    async fn wait_until_open(&self, slot: SlotId) -> bool {
-        let grant = self.ring.placement(slot).grant;
-        tokio::time::timeout(RETRY_DELAY, self.slot_tail(slot).wait_until_open(grant)).await.is_ok()
     }
 
     /// Returns whether this node owns the room, confirmed after the call. Fails with `Unknown` if ownership cannot be determined.

@@ -124,7 +124,7 @@ impl Reader {
             self.peers.tail_users.lock().on_request(node);
             let response = self.peers.rpc(node, &PeerRequest::Memberships { user, others }).await;
             let Some(PeerResponse::Memberships { changes, served, others, named }) = response else { continue };
-            if let Some((table, users)) = named.filter(|_| self.peers.notifications.lock().is_receiving_from(node)) {
+            if let Some((table, users)) = named.filter(|_| self.peers.ledger(node, |ledger, _| ledger.is_receiving())) {
                 self.peers.tail_users.lock().on_response(node, table, users);
             }
             let served = served.map(SlotSet);

@@ -11,7 +11,8 @@ use parking_lot::RwLock;
 use schema::hash::FastMap;
 use schema::peer::PeerResponse;
 use schema::{Cmid, Event, RoomId, SlotId};
-use tokio::sync::{MutexGuard, watch};
+use tokio::sync::futures::Notified;
+use tokio::sync::{MutexGuard, Notify};
 use tokio::time::Instant;
 
 use super::block::weight;
@@ -27,8 +28,7 @@ const WATERMARK_TTL: Duration = Duration::from_secs(10);
 #[derive(Debug)]
 pub struct Tail {
     inner: RwLock<Inner>,
-    /// Mirrors `Inner::grant` for tasks that wait for it.
-    open: watch::Sender<Option<u64>>,
+    progress: Notify,
     slot: SlotId,
     memberships: Arc<Memberships>,
     budget: Arc<TailBudget>,
@@ -68,14 +68,13 @@ struct Inner {
 
 impl Tail {
     pub fn new(slot: SlotId, memberships: Arc<Memberships>, budget: Arc<TailBudget>) -> Self {
-        let (inner, open, confirmation_lock) = (RwLock::default(), watch::Sender::new(None), tokio::sync::Mutex::default());
         Self {
-            inner,
-            open,
+            inner: RwLock::default(),
+            progress: Notify::new(),
             slot,
             memberships,
             budget,
-            confirmation_lock,
+            confirmation_lock: tokio::sync::Mutex::default(),
             projection_failure: LastFailure::default(),
             trim_failure: LastFailure::default(),
             halt: OnceLock::new(),
@@ -84,8 +83,17 @@ impl Tail {
 
     /// Waits until the slot is served under this grant.
     pub async fn wait_until_open(&self, grant: u64) {
-        // The channel never closes, because `self` holds the sender.
-        let _ = self.open.subscribe().wait_for(|open| *open == Some(grant)).await;
+        loop {
+            let progress = self.progress();
+            if self.is_open(grant) {
+                return;
+            }
+            progress.await;
+        }
+    }
+    /// Completes when the slot opens or catches up after this call.
+    pub(crate) fn progress(&self) -> Notified<'_> {
+        self.progress.notified()
     }
     /// Starts serving the slot. `blocks` is the complete tail, and is installed atomically.
     pub fn open(&self, grant: u64, watermark: u64, blocks: Vec<(u64, Vec<Arc<Event>>)>) {
@@ -99,14 +107,13 @@ impl Tail {
         self.memberships.mark_served(self.slot);
         inner.grant = Some(grant);
         inner.confirmed = inner.fenced.take().filter(|(fenced_grant, _)| *fenced_grant == grant).map(|(_, requested_at)| requested_at);
-        self.open.send_replace(Some(grant));
+        self.progress.notify_waiters();
     }
     /// Stops serving the slot and drops its tail.
     pub fn close(&self) {
         let mut inner = self.inner.write();
         inner.closed = if inner.grant.is_some() { Some(Instant::now()) } else { inner.closed };
         self.clear(&mut inner);
-        self.open.send_replace(None);
     }
 
     /// Records a fence request. If the takeover succeeds, it counts as the first ownership confirmation.
@@ -137,6 +144,7 @@ impl Tail {
     pub fn mark_caught_up(&self, grant: u64) {
         let mut inner = self.inner.write();
         inner.is_caught_up |= inner.grant == Some(grant);
+        self.progress.notify_waiters();
     }
     pub fn is_caught_up(&self, grant: u64) -> bool {
         let inner = self.inner.read();

@@ -105,7 +105,7 @@ impl Node {
                     Some(precondition) => precondition.encode_for_peer(user, connection, &event),
                     None => to_msgpack(&PeerMessage::Said { user, connection, event, beyond: is_beyond_head }),
                 };
-                self.services.delivery.forward_to_session_owner(owner, id.map(|id| (connection, id)), message);
+                self.services.delivery.forward_to_session_owner(owner, user, id.map(|id| (connection, id)), message);
             }
         }
     }

@@ -69,7 +69,7 @@ impl Services {
             node_bytes_max: config.node_bytes_max,
         };
         let tracer = Tracer::new(config.trace);
-        let subscribers = Arc::new(Subscribers::new(worker_queues, peers.clone()).with_tracer(tracer));
+        let subscribers = Arc::new(Subscribers::new(worker_queues, peers.clone()).with_slots(slots).with_tracer(tracer));
         let (presence, relay, hot) = (Arc::<Presence>::default(), Arc::<Relay>::default(), Arc::<Mutex<HotRooms>>::default());
         let router = Arc::new(Router { ring: ring.clone(), peers: peers.clone(), slots: Default::default() });
         let delivery = Arc::new(Delivery {
@@ -152,6 +152,7 @@ impl Services {
             subscribes: Default::default(),
             resubscriptions: Default::default(),
             rescans: Default::default(),
+            link_changes: Default::default(),
             on_revoked: Default::default(),
             on_metrics: Default::default(),
             on_report: Default::default(),

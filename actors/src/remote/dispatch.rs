@@ -3,9 +3,10 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
+use cluster::link::ReceivedMessage;
 use schema::ClientEvent;
 use schema::draft::Precondition;
-use schema::peer::{PeerMessage, PeerRequest, PeerResponse, UserChange};
+use schema::peer::{PeerMessage, PeerRequest, PeerResponse, Position, UserChange};
 use schema::refusal::RequestError;
 use schema::wire::{DecodeError, from_msgpack, to_msgpack};
 use tokio::time::Instant;
@@ -27,30 +28,13 @@ impl PeerReceiver for Inbound {
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
         LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
-            Ok(message @ PeerMessage::Requests { room, .. }) => ctx.early.handle_or_hold(ctx, ctx.reader.slot(room), frame, message),
-            Ok(message @ PeerMessage::Changed { user, change, .. }) => {
-                if !matches!(change, UserChange::Mentioned { .. }) {
-                    ctx.peers.tail_users.lock().on_notification(frame.from.node, frame.table, user);
-                }
-                ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
+            Ok(PeerMessage::Begin { .. }) => resync::on_link_session_started(ctx, frame.from.node, Position::from_begin(&frame.body)),
+            message => {
+                let from = frame.from.node;
+                let bytes = frame.body.len();
+                dispatch_message(ctx, frame, message);
+                ctx.peers.count_received(from, bytes);
             }
-            Ok(message @ PeerMessage::Marked { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
-            Ok(PeerMessage::Said { user, connection, event: event @ ClientEvent::Draft(_), beyond }) => {
-                let connection = ctx.peers.local_connection_id(frame.from.node, connection);
-                ctx.sessions.handle_client_event(user, connection, event, beyond, Precondition::from_peer(&frame.body));
-            }
-            Ok(message) => match RequestError::from_peer(&message, &frame.body) {
-                Some((token, error)) => {
-                    if let Some(responder) = ctx.rooms.forwards.complete(token) {
-                        responder.reject(error);
-                    }
-                }
-                None => messages::handle_message(ctx, frame.from.node, frame.table, message),
-            },
-            Err(error) => match from_msgpack(&frame.body) {
-                Ok(message) => extra::handle_message(ctx, frame.from.node, frame.table, message),
-                Err(_) => report_undecodable(frame.from.node, &error),
-            },
         },
         LinkEvent::Request(frame) => {
             let ctx = ctx.clone();
@@ -74,6 +58,35 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
         }
         LinkEvent::OutboundUp(node) => resync::on_link_up(ctx, node),
         LinkEvent::InboundEnded(node) => resync::on_link_session_ended(ctx, node),
+    }
+}
+
+fn dispatch_message(ctx: &Arc<Inbound>, frame: ReceivedMessage, message: Result<PeerMessage, DecodeError>) {
+    match message {
+        Ok(message @ PeerMessage::Requests { room, .. }) => ctx.early.handle_or_hold(ctx, ctx.reader.slot(room), frame, message),
+        Ok(message @ PeerMessage::Changed { user, change, .. }) => {
+            if !matches!(change, UserChange::Mentioned { .. }) {
+                ctx.peers.tail_users.lock().on_notification(frame.from.node, frame.table, user);
+            }
+            ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message);
+        }
+        Ok(message @ PeerMessage::Marked { user, .. }) => ctx.early.handle_or_hold(ctx, ctx.router.session_slot(user), frame, message),
+        Ok(PeerMessage::Said { user, connection, event: event @ ClientEvent::Draft(_), beyond }) => {
+            let connection = ctx.peers.local_connection_id(frame.from.node, connection);
+            ctx.sessions.handle_client_event(user, connection, event, beyond, Precondition::from_peer(&frame.body));
+        }
+        Ok(message) => match RequestError::from_peer(&message, &frame.body) {
+            Some((token, error)) => {
+                if let Some(responder) = ctx.rooms.forwards.complete(token) {
+                    responder.reject(error);
+                }
+            }
+            None => messages::handle_message(ctx, frame.from.node, frame.table, message),
+        },
+        Err(error) => match from_msgpack(&frame.body) {
+            Ok(message) => extra::handle_message(ctx, frame.from.node, frame.table, message),
+            Err(_) => report_undecodable(frame.from.node, &error),
+        },
     }
 }
 

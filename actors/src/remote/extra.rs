@@ -6,7 +6,7 @@ use cluster::NodeId;
 use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse};
 use tokio::time::Instant;
 
-use super::{messages, rescan};
+use super::{messages, rescan, resync};
 use crate::remote::Inbound;
 use crate::routing::UnconfirmedChanges;
 
@@ -18,6 +18,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Ext
         }
         ExtraMessage::MuteCounts { rooms } => rooms.into_iter().for_each(|room| ctx.subscribers.handle_mute(room, from)),
         ExtraMessage::UnmuteCounts { room } => ctx.subscribers.handle_unmute(room, from),
+        ExtraMessage::Received { process, through } => ctx.peers.ledger(from, |ledger, _| ledger.on_acknowledged(process, through)),
+        ExtraMessage::Renew { topics } => resync::renew(ctx, from, topics),
     }
 }
 

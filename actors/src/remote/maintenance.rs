@@ -8,7 +8,7 @@ use cluster::NodeId;
 use schema::peer::Audience;
 use tokio::time::Instant;
 
-use super::rescan;
+use super::{repairs, rescan, resync};
 use crate::remote::Inbound;
 
 /// The delay before forwarded requests are sent again after a failed or misdirected send.
@@ -20,6 +20,7 @@ pub(super) const LATE_NOTICE: &str = "node.late";
 pub(super) fn spawn(ctx: &Arc<Inbound>) {
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(measure_delay(ctx.clone()));
+    tokio::spawn(repairs::run(ctx.clone()));
     tokio::spawn(async move {
         let mut interval = crate::tick::interval(Duration::from_secs(1));
         let mut has_unsent = false;
@@ -65,7 +66,10 @@ fn tick(ctx: &Arc<Inbound>) {
     ctx.rooms.forwards.expire();
     ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
     if peers.is_clustered() {
+        peers.acknowledge();
         subscribers.retry_subscriptions();
+        resync::drop_expired_peers(ctx);
+        repairs::tick(ctx);
         subscribers.mute_ignored_counts();
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();

@@ -11,7 +11,7 @@ use schema::timing::Backoff;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 
 use super::maintenance::LATE_NOTICE;
-use super::{resubscriptions, resync};
+use super::resubscriptions;
 use crate::delivery::subscribers::{PRESSURE_NOTICE, Resubscription, SubscribeRequest};
 use crate::remote::Inbound;
 use crate::room::Request;
@@ -26,8 +26,8 @@ pub(super) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Dur
 pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: PeerMessage) {
     let subscribers = &ctx.subscribers;
     match message {
-        PeerMessage::Begin { .. } => resync::on_link_session_started(ctx, from),
-        PeerMessage::End {} => {}
+        // `dispatch.rs` handles `Begin`.
+        PeerMessage::Begin { .. } | PeerMessage::End {} => {}
         PeerMessage::Requests { room, requests, followed } => {
             requests.iter().for_each(|request| subscribers.tracer.record_forwarded(from.0, request.user, &request.order, &followed));
             handle_requests(ctx, from, room, requests);
@@ -82,7 +82,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             ctx.sessions.send_marker(user, room, ReadMarker { seq, ordinal, delivered: delivered.max(seq) }, again);
         }
         PeerMessage::Detached { user, connection } => {
-            crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, ctx.peers.local_connection_id(from, connection))
+            let connection = ctx.peers.local_connection_id(from, connection);
+            crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, connection, ctx.router.elapsed_ms());
         }
         PeerMessage::Watch { users } => {
             ctx.sessions.init_ownership();

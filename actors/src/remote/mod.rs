@@ -5,6 +5,7 @@ mod early;
 mod extra;
 mod maintenance;
 mod messages;
+mod repairs;
 mod rescan;
 mod resubscriptions;
 mod resync;
@@ -66,6 +67,8 @@ pub struct Inbound {
     pub subscribes: InFlightSubscribes,
     pub resubscriptions: Resubscriptions,
     pub rescans: Rescans,
+    /// Held while a peer's state is dropped, so that its `Begin`, and what it renews afterwards, wait until that is done.
+    pub link_changes: Mutex<()>,
     pub on_revoked: OnceLock<OnRevoked>,
     pub on_metrics: OnceLock<OnMetrics>,
     pub on_report: OnceLock<Box<dyn Fn() -> String + Send + Sync>>,

@@ -1,4 +1,4 @@
-//! Renews the subscriptions of other nodes after a slot has moved here or a link was reset. Most of the rooms are idle, so one task per
+//! Renews the subscriptions of other nodes after a slot has moved here or their messages were lost. Most of the rooms are idle, so one task per
 //! slot compares their heads in one scan and confirms them in one batch per node.
 //!
 //! Invariant: this work has at most `STORE_CALLS_MAX` store calls in flight, so it cannot crowd out takeovers and requests.
@@ -6,7 +6,6 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::{Arc, Weak};
-use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Work;
@@ -21,7 +20,6 @@ use crate::remote::Inbound;
 use crate::routing::MessageBatches;
 
 const STORE_CALLS_MAX: usize = 8;
-const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 pub struct Resubscriptions {
     /// A slot is listed for as long as its task runs.
@@ -99,16 +97,12 @@ async fn run(ctx: Weak<Inbound>, slot: SlotId) {
     loop {
         let Some(ctx) = ctx.upgrade() else { return };
         let Some(table) = ctx.resubscriptions.next_round(slot) else { return };
-        if !ctx.reader.wait_until_served(slot, table, SERVING_TIMEOUT).await {
+        // The takeover goes first. It also invalidates the views that are being loaded.
+        if !ctx.reader.wait_until_caught_up(slot, table, SERVING_TIMEOUT).await {
             if !ctx.ring.is_local(slot) {
                 // A subscriber that asked the wrong node asks again when it gets the new table.
                 drop(ctx.resubscriptions.take(slot));
             }
-            continue;
-        }
-        // The takeover goes first. It also invalidates the views that are being loaded.
-        if !ctx.reader.is_caught_up(slot) {
-            tokio::time::sleep(CATCH_UP_POLL_INTERVAL).await;
             continue;
         }
         let requests = ctx.resubscriptions.take(slot).into_iter().filter_map(|request| serve_if_active(&ctx, table, request)).collect();

@@ -1,32 +1,27 @@
-//! Resynchronisation with a peer after its link comes back, and with new owners after the slot table changes.
+//! Tells the reconciler about links and tables, and renews or drops what it names.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::HashSet;
 use std::sync::Arc;
+use std::time::Duration;
 
-use cluster::recovery::Work;
 use cluster::{NodeId, Table};
-use futures_util::{StreamExt, stream};
-use parking_lot::Mutex;
-use schema::peer::{PeerMessage, SessionRoom};
-use schema::{CloseCode, ConnectionId, ErrorCode, RoomId, SlotId, UserId};
+use schema::peer::{ExtraMessage, PeerMessage, Position, Topic};
+use schema::{ConnectionId, RoomId, SlotId, UserId};
 use tokio::time::Instant;
 
 use super::{TableDiff, rescan};
 use crate::journal::SlotMessage;
 use crate::remote::Inbound;
+use crate::routing::reconciler::{CHANGES_MAX, Details, Job, Ledger};
 use crate::session::Attachment;
 
-/// Maximum users that are reattached concurrently.
-const CONCURRENT_USERS_MAX: usize = 64;
-/// Maximum users whose room states are refreshed concurrently, and maximum concurrent rooms for each of them.
-const CONCURRENT_REFRESHES_MAX: usize = 8;
-/// How often a reattachment is attempted before the user's connections are closed. An attempt lasts 4 s or more.
-const REATTACH_ATTEMPTS: usize = 15;
+/// How long a peer's subscriptions outlive its link, unless its users are due to go offline sooner.
+const GRACE_MAX: Duration = Duration::from_secs(30);
 
 /// The outbound link to `node` is up. The node may have missed earlier messages.
 pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
-    ctx.peers.send(node, &PeerMessage::Begin { missed: false });
-    resync_peer(ctx, node, false);
+    ctx.peers.send_begin(node);
+    resync_peer(ctx, node);
     resend_membership_changes(ctx, |user| ctx.router.session_owner(user) == Some(node));
     rescan::retry_confirmations(ctx);
 }
@@ -37,48 +32,84 @@ fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool
 }
 
 /// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost.
-pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId) {
+pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, position: Option<Position>) {
     ctx.peers.tail_users.lock().forget_node(node);
-    let was_long_outage = ctx.peers.outages.lock().end(node, Instant::now().into_std());
-    resync_peer(ctx, node, was_long_outage);
-    ctx.peers.notifications.lock().on_link_session_started(node);
+    let links = ctx.link_changes.lock();
+    if let Some(since_ms) = ctx.peers.ledger(node, |ledger, now_ms| ledger.on_begin(position, now_ms)) {
+        drop_peer(ctx, node, since_ms);
+    }
+    drop(links);
+    resync_peer(ctx, node);
     update_notification_coverage(ctx);
     rescan::schedule_if_marked(ctx, node);
 }
 
 /// Tells the session cache whether notifications are being received from all slot owners.
 fn update_notification_coverage(ctx: &Inbound) {
-    let notifications = ctx.peers.notifications.lock();
-    let table = ctx.ring.table();
-    let is_receiving = |owner: NodeId| owner == ctx.ring.node() || notifications.is_receiving_from(owner);
-    ctx.sessions.asleep.set_coverage(table.slots.iter().all(|slot| is_receiving(slot.owner)), Instant::now());
+    // Orders concurrent updates.
+    let _notifications = ctx.peers.notifications.lock();
+    let senders = ctx.peers.nodes_where(Ledger::is_receiving);
+    let is_receiving = |owner: NodeId| owner == ctx.ring.node() || senders.contains(&owner);
+    ctx.sessions.asleep.set_coverage(ctx.ring.table().slots.iter().all(|slot| is_receiving(slot.owner)), Instant::now());
 }
 
-/// Recovers from lost responses and events of `node`. `was_long_outage` means that more was lost than the node replays by itself.
-fn resync_peer(ctx: &Arc<Inbound>, node: NodeId, was_long_outage: bool) {
+/// Recovers what was lost on the way to or from `node`.
+fn resync_peer(ctx: &Inbound, node: NodeId) {
     ctx.rooms.forwards.mark_for_resend(|to, _| to == node);
     ctx.delivery.fail_forwarded(|requests, _| requests.take_sent_to(node));
-    resync_slots(ctx, |slot| ctx.ring.placement(slot).owner == node, |_| was_long_outage);
+    let Some((own, peers)) = ctx.peers.ledger(node, Ledger::take_due) else { return };
+    for topics in peers.chunks(CHANGES_MAX) {
+        ctx.peers.send_extra(node, &ExtraMessage::Renew { topics: topics.to_vec() });
+    }
+    renew(ctx, node, own);
+    on_new_route(ctx, |slot| ctx.ring.placement(slot).owner == node);
 }
 
-/// The inbound link from `node` has ended. Drops the node's subscriptions, watches and attachments; it renews those that it still needs.
+fn on_new_route(ctx: &Inbound, is_affected: impl Fn(SlotId) -> bool) {
+    ctx.peers.jobs.lock().on_new_route(is_affected, ctx.router.elapsed_ms());
+    ctx.peers.jobs_changed.notify_one();
+    ctx.peers.routes_changed.notify_waiters();
+}
+
+/// The inbound link from `node` has ended. Its subscriptions stay for now.
 pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
-    ctx.peers.notifications.lock().on_link_session_ended(node);
-    // A node that has handed its slots over may never return, and no takeover reads its mark.
-    if ctx.ring.table().slots.iter().all(|slot| slot.owner != node) {
-        rescan::schedule_if_marked(ctx, node);
-    }
-    ctx.peers.outages.lock().start(node, Instant::now().into_std());
+    ctx.peers.ledger(node, Ledger::on_inbound_ended);
     // Must follow the previous line, so that a response still in flight is no longer trusted.
     ctx.peers.tail_users.lock().forget_node(node);
     update_notification_coverage(ctx);
+    if ctx.ring.table().slots.iter().all(|slot| slot.owner != node) {
+        // A node that has handed its slots over may never return, and no takeover reads its mark.
+        rescan::schedule_if_marked(ctx, node);
+        drop_counts(ctx, node);
+    }
+}
+
+/// Must be called once a second.
+pub(super) fn drop_expired_peers(ctx: &Inbound) {
+    let grace_ms = GRACE_MAX.min(ctx.connector.config.offline_after).as_millis() as u64;
+    for node in ctx.peers.nodes_where(Ledger::is_keeping) {
+        let _links = ctx.link_changes.lock();
+        if let Some(since_ms) = ctx.peers.ledger(node, |ledger, now_ms| ledger.expire(grace_ms, now_ms)) {
+            drop_peer(ctx, node, since_ms);
+        }
+    }
+}
+
+/// Drops the node's subscriptions, watches, counts and attachments. `since_ms` is when its link ended.
+fn drop_peer(ctx: &Inbound, node: NodeId, since_ms: u64) {
+    let is_on_node = |connection: ConnectionId| ctx.peers.remote_connection(connection).is_some_and(|(owner, _)| owner == node);
+    for (user, Attachment { connection, .. }) in ctx.presence.attachments_matching(is_on_node) {
+        crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, connection, since_ms);
+    }
     ctx.subscribers.remove_node(node);
     ctx.presence.remove_node_watches(node);
     ctx.relay.remove_node(node);
-    let is_on_node = |connection: ConnectionId| ctx.peers.remote_connection(connection).is_some_and(|(owner, _)| owner == node);
-    for (user, Attachment { connection, .. }) in ctx.presence.attachments_matching(is_on_node) {
-        crate::connect::disconnect::detach_at_session_owner(&ctx.connector, user, connection);
-    }
+}
+
+/// For a silent node whose sessions have moved. Their new owners count the same users.
+fn drop_counts(ctx: &Inbound, node: NodeId) {
+    ctx.relay.remove_node(node);
+    ctx.peers.ledger(node, |ledger, _| ledger.invalidate(Topic::Counts));
 }
 
 /// Acts on the differences between `previous` and the ring's current table. It notifies the actors of slots that this node gained or lost.
@@ -86,144 +117,96 @@ pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
 pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
     ctx.peers.set_table_version(ctx.ring.version());
     let TableDiff { changed, lost, placed } = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());
+    let previous_owner = |slot: SlotId| previous.slots[usize::from(slot.0)].owner;
     // Slots go first, because rooms are waiting for them.
     for slot in placed {
-        let _ = ctx.router.slot(slot).cast(SlotMessage::Placed { before: previous.slots[usize::from(slot.0)].owner });
+        let _ = ctx.router.slot(slot).cast(SlotMessage::Placed { before: previous_owner(slot) });
     }
     ctx.sessions.init_ownership();
     ctx.early.release_ready(ctx);
     update_notification_coverage(ctx);
-    if !changed.is_empty() {
-        ctx.peers.unserved_slots.lock().retain(|slot, _| !changed.contains(slot));
-        ctx.relay.on_sessions_moved();
-        // State that was reported under a later table is preserved.
-        ctx.relay.release_rooms(previous.version, &|room| changed.contains(&ctx.reader.slot(room)));
-        ctx.sessions.stage_for_handover(&lost, |slot| previous.slots[usize::from(slot.0)].grant);
-        let is_local = |connection| ctx.peers.remote_connection(connection).is_none();
-        ctx.delivery.update_online_counts(ctx.presence.release_sessions(|user| lost.contains(&ctx.router.session_slot(user)), is_local));
-        ctx.rooms.forwards.mark_for_resend(|_, slot| changed.contains(&slot));
-        let long_outages = ctx.peers.outages.lock().long_outages(Instant::now().into_std());
-        resync_slots(ctx, |slot| changed.contains(&slot), |slot| long_outages.contains(&previous.slots[usize::from(slot.0)].owner));
-        let table = ctx.ring.table();
-        ctx.peers.outages.lock().retain(|node| table.slots.iter().any(|slot| slot.owner == node));
-        // An owner that did not hand its slot over may have failed with unconfirmed changes.
-        let taken_over = changed.iter().filter(|slot| table.slots[usize::from(slot.0)].from.is_none());
-        let failed = taken_over.map(|slot| previous.slots[usize::from(slot.0)].owner).filter(|node| *node != ctx.ring.node());
-        ctx.peers.failed_owners.send_replace(failed.clone().collect());
-        failed.for_each(|node| rescan::schedule_if_marked(ctx, node));
-        // Notifications to the former session owners were lost if those had the new table first.
-        resend_membership_changes(ctx, |user| changed.contains(&ctx.router.session_slot(user)));
+    if changed.is_empty() {
+        return;
+    }
+    ctx.relay.on_sessions_moved();
+    // State that was reported under a later table is preserved.
+    ctx.relay.release_rooms(previous.version, &|room| changed.contains(&ctx.reader.slot(room)));
+    let previous_owners: HashSet<NodeId> = changed.iter().copied().map(previous_owner).collect();
+    {
+        let _links = ctx.link_changes.lock();
+        let silent = ctx.peers.nodes_where(Ledger::is_keeping);
+        silent.into_iter().filter(|node| previous_owners.contains(node)).for_each(|node| drop_counts(ctx, node));
+    }
+    ctx.sessions.stage_for_handover(&lost, |slot| previous.slots[usize::from(slot.0)].grant);
+    let is_local = |connection| ctx.peers.remote_connection(connection).is_none();
+    ctx.delivery.update_online_counts(ctx.presence.release_sessions(|user| lost.contains(&ctx.router.session_slot(user)), is_local));
+    ctx.rooms.forwards.mark_for_resend(|_, slot| changed.contains(&slot));
+    let now_ms = ctx.router.elapsed_ms();
+    let long_outages = ctx.peers.nodes_where(|ledger| ledger.is_outage_long(now_ms));
+    renew_slots(ctx, &changed, |slot| long_outages.contains(&previous_owner(slot)));
+    let table = ctx.ring.table();
+    // An owner that did not hand its slot over may have failed with unconfirmed changes.
+    let taken_over = changed.iter().filter(|slot| table.slots[usize::from(slot.0)].from.is_none());
+    let failed = taken_over.copied().map(previous_owner).filter(|node| *node != ctx.ring.node());
+    ctx.peers.failed_owners.send_replace(failed.clone().collect());
+    failed.for_each(|node| rescan::schedule_if_marked(ctx, node));
+    on_new_route(ctx, |slot| changed.contains(&slot));
+    // Notifications to the former session owners were lost if those had the new table first.
+    resend_membership_changes(ctx, |user| changed.contains(&ctx.router.session_slot(user)));
+}
+
+/// Registers this node's state in these topics at `owner` again.
+pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
+    let is_outage_long = ctx.peers.ledger(owner, |ledger, now_ms| ledger.is_outage_long(now_ms));
+    let mut rooms = Vec::new();
+    let mut watched = Vec::new();
+    let mut users = HashSet::new();
+    let mut connections = HashSet::new();
+    for topic in topics {
+        match topic {
+            Topic::Everything => {
+                let slots = (0..ctx.ring.slots()).map(SlotId).filter(|slot| ctx.ring.placement(*slot).owner == owner);
+                renew_slots(ctx, &slots.collect(), |_| is_outage_long);
+            }
+            Topic::Counts => ctx.relay.resend_counts(&|room| ctx.reader.owner(room) == Some(owner)),
+            Topic::Room(room) => rooms.push(room),
+            Topic::Online(room) => ctx.relay.schedule_count(room),
+            Topic::Viewers(room) => ctx.relay.add_viewers(room, 0),
+            Topic::Status(user) => watched.push(user),
+            Topic::Session(user) => _ = users.insert(user),
+            Topic::Connection(connection) => _ = connections.insert(connection),
+            Topic::Detached(user, connection) if ctx.presence.has(user, connection) => {}
+            Topic::Detached(user, connection) => _ = ctx.peers.send(owner, &PeerMessage::Detached { user, connection }),
+        }
+    }
+    ctx.subscribers.renew_rooms(&ctx.reader, owner, rooms);
+    // This also watches again those who still have a watcher.
+    ctx.delivery.unwatch(watched);
+    if !users.is_empty() || !connections.is_empty() {
+        users.extend(ctx.presence.attachments_matching(|connection| connections.contains(&connection)).into_iter().map(|(user, _)| user));
+        reattach(ctx, |user| users.contains(&user), |_| is_outage_long);
     }
 }
 
-/// For the affected slots, resubscribes to rooms, reattaches and rewatches users, and resends read markers and online counts.
-/// `needs_refresh` selects the slots whose session owner was unreachable for long.
-fn resync_slots(ctx: &Arc<Inbound>, is_affected: impl Fn(SlotId) -> bool, needs_refresh: impl Fn(SlotId) -> bool) {
-    let is_affected_room = |room: RoomId| is_affected(ctx.reader.slot(room));
-    ctx.subscribers.resubscribe(&ctx.reader, &is_affected_room);
-    ctx.relay.resend_counts(&is_affected_room);
-    ctx.delivery.watch(ctx.presence.watched(|user| is_affected(ctx.router.session_slot(user))));
-    let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());
-    let mut users: HashSet<UserId> =
-        attached.into_iter().map(|(user, _)| user).filter(|user| is_affected(ctx.router.session_slot(*user))).collect();
+/// Renews everything in these slots. `needs_refresh` selects those whose session owner was unreachable for long.
+fn renew_slots(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(SlotId) -> bool) {
+    let is_affected = |user| slots.contains(&ctx.router.session_slot(user));
+    ctx.subscribers.renew_slots(&ctx.reader, slots.iter().copied());
+    ctx.relay.resend_counts(&|room: RoomId| slots.contains(&ctx.reader.slot(room)));
+    ctx.delivery.watch(ctx.presence.watched(is_affected));
+    reattach(ctx, is_affected, needs_refresh);
+}
+
+/// Queues a reattachment for each matching user who has a local connection or a recent read marker.
+fn reattach(ctx: &Inbound, is_affected: impl Fn(UserId) -> bool, needs_refresh: impl Fn(SlotId) -> bool) {
     // Collected now, because they may expire before each user is handled.
-    let markers = ctx.peers.forwarded_markers.lock().matching(|user| is_affected(ctx.router.session_slot(user)));
-    users.extend(markers.keys());
-    let mut stale: HashSet<UserId> = users.iter().copied().filter(|user| needs_refresh(ctx.router.session_slot(*user))).collect();
-    if !users.is_empty() {
-        let ctx = ctx.clone();
-        tokio::spawn(async move {
-            // The connections stay open meanwhile, because they receive their rooms' events without the session.
-            for _ in 0..REATTACH_ATTEMPTS {
-                let failed = Mutex::new(HashSet::<UserId>::new());
-                let resync_user = async |user| {
-                    if !reattach(&ctx, user).await {
-                        failed.lock().insert(user);
-                    }
-                    // Markers are resent even if the user has disconnected meanwhile.
-                    let markers = markers.get(&user).into_iter().flatten();
-                    markers.for_each(|entry| _ = ctx.sessions.send_marker(user, entry.room, entry.marker, true));
-                };
-                stream::iter(users).for_each_concurrent(CONCURRENT_USERS_MAX, resync_user).await;
-                users = failed.into_inner();
-                let due: Vec<UserId> = stale.difference(&users).copied().collect();
-                stream::iter(due).for_each_concurrent(CONCURRENT_REFRESHES_MAX, async |user| refresh_room_states(&ctx, user).await).await;
-                if users.is_empty() {
-                    return;
-                }
-                // These users may miss more than their sessions replay.
-                stale.clone_from(&users);
-            }
-            users.into_iter().for_each(|user| close_connections(&ctx, user));
-        });
+    let mut users = ctx.peers.forwarded_markers.lock().matching(&is_affected);
+    let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());
+    attached.into_iter().filter(|(user, _)| is_affected(*user)).for_each(|(user, _)| _ = users.entry(user).or_default());
+    let mut jobs = ctx.peers.jobs.lock();
+    for (user, markers) in users {
+        let slot = ctx.router.session_slot(user);
+        jobs.add(slot, Job::Reattach(user), Details { needs_refresh: needs_refresh(slot), markers });
     }
-}
-
-/// Sends the current state of all the user's rooms to the user's local connections.
-async fn refresh_room_states(ctx: &Arc<Inbound>, user: UserId) {
-    let _permit = ctx.peers.recovery.admit(Work::Reattachment, ctx.presence.rooms_of(user).len()).await;
-    let attachments = local_attachments(ctx, user);
-    let Some(first) = attachments.first() else { return };
-    // Membership is verified first: the session owner's list may be stale, and its response is sent on without delay.
-    let rooms = ctx.presence.rooms_of(user);
-    let verified = stream::iter(rooms).map(|room| async move {
-        let view = ctx.subscribers.view(room)?;
-        matches!(ctx.reader.has_member(room, &view, user).await, Ok(true)).then_some((room, view.removed))
-    });
-    let verified: HashMap<RoomId, Option<u64>> =
-        verified.buffer_unordered(CONCURRENT_REFRESHES_MAX).filter_map(std::future::ready).collect().await;
-    for session_room in crate::connect::initial_sync::attach(&ctx.connector, user, *first, false).await.unwrap_or_default() {
-        if let Some(removed) = verified.get(&session_room.room) {
-            let session_room = ctx.delivery.with_mentions(user, session_room).await;
-            attachments.iter().for_each(|attachment| ctx.subscribers.send_room_state(user, &session_room, attachment.connection, *removed));
-        }
-    }
-}
-
-fn local_attachments(ctx: &Inbound, user: UserId) -> Vec<Attachment> {
-    ctx.presence.attachments(user).into_iter().filter(|attachment| ctx.peers.remote_connection(attachment.connection).is_none()).collect()
-}
-
-/// Attaches the user's local connections to the session again, and updates their subscriptions to the user's current rooms.
-/// Returns false if the session owner was unavailable.
-async fn reattach(ctx: &Arc<Inbound>, user: UserId) -> bool {
-    let _permit = ctx.peers.recovery.admit(Work::Reattachment, ctx.presence.rooms_of(user).len()).await;
-    let attachments = local_attachments(ctx, user);
-    if attachments.is_empty() {
-        return true;
-    }
-    let subscribed: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
-    let mut rooms: Vec<SessionRoom> = Vec::new();
-    for attachment in &attachments {
-        let mut result = crate::connect::initial_sync::attach(&ctx.connector, user, *attachment, true).await;
-        if result.as_ref().is_ok_and(|rooms| rooms.iter().any(|session_room| !subscribed.contains(&session_room.room))) {
-            result = crate::connect::initial_sync::attach(&ctx.connector, user, *attachment, false).await;
-        }
-        match result {
-            Ok(current) => rooms = current,
-            // This connection has closed, which does not affect the others.
-            Err(_) if !ctx.presence.has(user, attachment.connection) => {}
-            Err(ErrorCode::Unavailable) => return false,
-            Err(_) => {
-                close_connections(ctx, user);
-                return true;
-            }
-        }
-    }
-    for joined in rooms.iter().filter(|joined| !subscribed.contains(&joined.room)) {
-        ctx.delivery.add_room_to_connections(user, joined, attachments.iter().map(|attachment| attachment.connection).collect()).await;
-    }
-    let mut current_rooms: HashSet<RoomId> = rooms.iter().map(|session_room| session_room.room).collect();
-    let departed = ctx.reader.departed_rooms(user, subscribed.difference(&current_rooms).copied()).await;
-    current_rooms.extend(subscribed.into_iter().filter(|room| !departed.contains(room)));
-    // For a local session, the session actor updates the presence rooms itself.
-    if ctx.router.session_owner(user).is_some() {
-        ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, current_rooms));
-    }
-    true
-}
-
-/// The clients reconnect and find the session owner.
-fn close_connections(ctx: &Inbound, user: UserId) {
-    local_attachments(ctx, user).iter().for_each(|attachment| ctx.subscribers.close(attachment.connection, CloseCode::Busy));
+    ctx.peers.jobs_changed.notify_one();
 }

@@ -7,6 +7,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::{Event, RoomId, SlotId, UserId};
+use tokio::time::Instant;
 
 use crate::history::{ALL_MESSAGES, Confirmation, Reader};
 use crate::remote::Inbound;
@@ -17,7 +18,6 @@ use crate::session::Attachment;
 const SERVING_TIMEOUT: Duration = Duration::from_millis(1_500);
 /// How long an `Attach` request waits for the caller's newer table.
 const TABLE_TIMEOUT: Duration = Duration::from_millis(250);
-const TABLE_POLL_INTERVAL: Duration = Duration::from_millis(5);
 /// Maximum membership changes of batched users in one response.
 const CHANGES_MAX: usize = 4_096;
 
@@ -25,12 +25,8 @@ const CHANGES_MAX: usize = 4_096;
 pub async fn handle_request(ctx: &Arc<Inbound>, from: NodeId, table: u64, request: PeerRequest) -> PeerResponse {
     if let PeerRequest::Attach { user, .. } = request {
         // An attachment made under an older grant would be discarded with the new table, and the caller would not retry.
-        let table_arrived = async {
-            while ctx.router.session_owner(user).is_none() && ctx.ring.version() < table {
-                tokio::time::sleep(TABLE_POLL_INTERVAL).await;
-            }
-        };
-        if tokio::time::timeout(TABLE_TIMEOUT, table_arrived).await.is_err() {
+        let has_table = || ctx.router.session_owner(user).is_some() || ctx.ring.version() >= table;
+        if !ctx.reader.wait_for_slot(ctx.router.session_slot(user), Instant::now() + TABLE_TIMEOUT, has_table).await {
             return PeerResponse::Elsewhere;
         }
     }

@@ -1,4 +1,4 @@
-//! Pure. Tracks the peers whose notifications arrive, and the membership lookups that a peer did not answer.
+//! Pure. Tracks the membership lookups that a peer did not answer.
 
 use std::collections::HashSet;
 
@@ -7,8 +7,6 @@ use schema::UserId;
 
 #[derive(Debug, Default)]
 pub struct NotificationTracker {
-    /// Peers whose notifications this node is receiving.
-    receiving: HashSet<NodeId>,
     /// Peers that did not respond to a membership lookup.
     unreachable: HashSet<NodeId>,
     /// The users of those lookups.
@@ -31,16 +29,6 @@ impl NotificationTracker {
         self.unreachable.clear();
         std::mem::take(&mut self.incomplete)
     }
-
-    pub fn on_link_session_ended(&mut self, node: NodeId) {
-        self.receiving.remove(&node);
-    }
-    pub fn is_receiving_from(&self, node: NodeId) -> bool {
-        self.receiving.contains(&node)
-    }
-    pub fn on_link_session_started(&mut self, node: NodeId) {
-        self.receiving.insert(node);
-    }
 }
 
 #[cfg(test)]
@@ -48,16 +36,6 @@ mod tests {
     use super::*;
 
     const NODE: NodeId = NodeId(1);
-
-    #[test]
-    fn peer_counts_as_received_for_its_whole_link_session() {
-        let mut tracker = NotificationTracker::default();
-        assert!(!tracker.is_receiving_from(NODE));
-        tracker.on_link_session_started(NODE);
-        assert!(tracker.is_receiving_from(NODE) && !tracker.is_receiving_from(NodeId(2)));
-        tracker.on_link_session_ended(NODE);
-        assert!(!tracker.is_receiving_from(NODE));
-    }
 
     #[test]
     fn incomplete_lookup_is_due_once_its_peer_returns_or_is_replaced() {

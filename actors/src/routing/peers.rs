@@ -1,6 +1,5 @@
 //! The link to other nodes: sends peer messages and RPCs, and passes what arrives to a handler.
 
-use std::collections::HashMap;
 use std::sync::{Arc, OnceLock, Weak};
 use std::time::Duration;
 
@@ -9,21 +8,23 @@ use cluster::NodeId;
 use cluster::link::{ConnectionObserver, LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use cluster::recovery::Recovery;
 use schema::client::RoomCommand;
-use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
+use schema::peer::{ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerResponse, ReadMarker, RoomSnapshot};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 use serde::de::DeserializeOwned;
 use store::locks::NodeMutex;
-use tokio::sync::{oneshot, watch};
+use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
 
 use super::forwarded_changes::{ForwardedChanges, affected_users};
 use super::forwarded_markers::ForwardedMarkers;
 use super::handovers::{HandoverBudget, RoomHandovers};
+use super::links::Ledgers;
 use super::lookup_batches::LookupBatches;
 use super::notifications::NotificationTracker;
-use super::outages::{PeerOutages, UnreachableOwners};
+use super::outages::UnreachableOwners;
 use super::owners::OwnerCache;
+use super::reconciler::{Jobs, Ledger};
 use super::remote_connections::RemoteConnections;
 use super::session_requests::PendingSessionRequests;
 use super::tail_users::TailUsers;
@@ -47,7 +48,7 @@ const TAIL_DEADLINE: Duration = Duration::from_secs(4);
 /// One per node. Buffers what the link receives until the node has started.
 #[derive(Default)]
 pub struct Peers {
-    transport: OnceLock<Arc<dyn PeerTransport>>,
+    pub(super) transport: OnceLock<Arc<dyn PeerTransport>>,
     /// Set once `buffered` has been handled.
     receiver: OnceLock<Weak<dyn PeerReceiver>>,
     /// Events that arrived before start-up. The link's flow control limits their size.
@@ -61,10 +62,13 @@ pub struct Peers {
     pub(crate) uptime: Uptime,
     pub(crate) session_requests: NodeMutex<PendingSessionRequests>,
     pub(crate) forwarded_markers: NodeMutex<ForwardedMarkers>,
-    pub(crate) outages: NodeMutex<PeerOutages>,
+    pub(super) ledgers: Ledgers,
+    pub(crate) jobs: NodeMutex<Jobs>,
+    /// Notified when a job may have become ready.
+    pub(crate) jobs_changed: Arc<Notify>,
+    /// Notified when a link has come up or a table has been applied.
+    pub(crate) routes_changed: Notify,
     pub(crate) unreachable_owners: NodeMutex<UnreachableOwners>,
-    /// The slots that the last probe for a deferred room found unserved, with their grants at that time.
-    pub(crate) unserved_slots: NodeMutex<HashMap<SlotId, u64>>,
     pub(crate) notifications: NodeMutex<NotificationTracker>,
     pub(crate) received_changes: NodeMutex<ReceivedChanges>,
     pub(crate) tail_users: NodeMutex<TailUsers>,
@@ -104,18 +108,6 @@ impl Peers {
         let mut buffered = self.buffered.lock();
         std::mem::take(&mut *buffered).into_iter().for_each(|event| handler.clone().handle(event));
         assert!(self.receiver.set(Arc::downgrade(handler)).is_ok(), "node was started twice");
-    }
-
-    /// Sends a message, ordered after earlier ones to the same node. `false`: it was not sent and will never arrive.
-    pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
-        self.send_bytes(to, to_msgpack(message))
-    }
-    /// Like [`Self::send`].
-    pub(crate) fn send_extra(&self, to: NodeId, message: &ExtraMessage) -> bool {
-        self.send_bytes(to, to_msgpack(message))
-    }
-    pub(crate) fn send_bytes(&self, to: NodeId, message: Bytes) -> bool {
-        self.transport.get().is_some_and(|transport| transport.say(to, message))
     }
 
     /// Sends a room's snapshot to its new owner, unless the handover budget is used up.
@@ -193,13 +185,6 @@ impl Peers {
     pub(crate) fn reachable_nodes(&self) -> Vec<NodeId> {
         self.transport.get().map(|transport| transport.up()).unwrap_or_default()
     }
-    /// The nodes with a link in both directions, which a subscription needs.
-    pub(crate) fn linked_nodes(&self) -> Vec<NodeId> {
-        let mut nodes = self.reachable_nodes();
-        let notifications = self.notifications.lock();
-        nodes.retain(|node| notifications.is_receiving_from(*node));
-        nodes
-    }
     /// For how long a node that owns slots has been unreachable, or 0.
     pub(crate) fn unreachable_seconds(&self, owner: NodeId) -> u32 {
         self.unreachable_owners.lock().seconds(owner)
@@ -255,6 +240,7 @@ impl ConnectionObserver for Peers {
     fn away(&self, node: NodeId) {
         // Waits for a start that is in progress.
         drop(self.buffered.lock());
+        self.ledger(node, Ledger::on_outbound_ended);
         if let Some(handler) = self.receiver.get().and_then(Weak::upgrade) {
             handler.unreachable(node);
         }

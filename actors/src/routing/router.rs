@@ -7,11 +7,10 @@ use cluster::{Kind, NodeId, Ring};
 use parking_lot::RwLock;
 use ractor::ActorRef;
 use schema::{SlotId, UserId};
+use tokio::time::timeout;
 
 use crate::journal::SlotMessage;
 use crate::routing::{Peers, STALL_SECONDS};
-
-const OWNER_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Locates slot actors and sessions. A room's slot and owner come from `Reader::slot` and `Reader::owner` instead.
 pub struct Router {
@@ -32,10 +31,10 @@ impl Router {
     /// Waits while the slot's owner is unreachable and a failover is still likely. Returns false if the slot is known to be unavailable.
     pub(crate) async fn wait_for_owner(&self, slot: SlotId) -> bool {
         loop {
-            let placement = self.ring.placement(slot);
-            match self.peers.unreachable_seconds(placement.owner) {
-                0 => return self.peers.unserved_slots.lock().get(&slot) != Some(&placement.grant),
-                1..STALL_SECONDS => tokio::time::sleep(OWNER_POLL_INTERVAL).await,
+            let new_route = self.peers.routes_changed.notified();
+            match self.peers.unreachable_seconds(self.ring.placement(slot).owner) {
+                0 => return !self.peers.jobs.lock().is_unserved(slot),
+                seconds @ 1..STALL_SECONDS => _ = timeout(Duration::from_secs((STALL_SECONDS - seconds).into()), new_route).await,
                 _ => return false,
             }
         }

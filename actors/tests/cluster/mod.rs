@@ -4,6 +4,7 @@ mod budget;
 mod connect_cost;
 mod failover_cost;
 mod hundred_nodes;
+mod interruptions;
 mod long_tails;
 mod lookups;
 mod many_rooms;

@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use cluster::{Kind, slot_of};
 use schema::client::Resume;
-use schema::peer::PeerMessage;
 use schema::{RoomId, ServerEvent, UserId};
 
 use crate::support::{SLOTS, TestCluster};
@@ -42,11 +41,11 @@ async fn resume_waits_for_a_listed_room_that_is_between_owners() {
     let mut cluster = TestCluster::without_projection(3).await;
     let ada = cluster.user_owned_by(2);
     let room = cluster.create_group(3, 3, ada, &[]).await;
-    // The active session lists the room, so node 1 subscribes without reading the tail first.
+    // The active session lists the room, so node 1 does not look for Ada in its tail.
     assert_eq!(cluster.node(2).node.rooms(ada).await.unwrap().len(), 1);
     cluster.crash(3);
-    let subscribing = cluster.node(1).wait_for_sent(|_, message| matches!(message, PeerMessage::Follow { room: id, .. } if *id == room));
-    check_resume_waits_for_failover(&cluster, ada, room, subscribing).await;
+    let waiting = tokio::time::sleep(Duration::from_millis(500)); // poll: paused time, less than a sync waits for a new owner
+    check_resume_waits_for_failover(&cluster, ada, room, waiting).await;
 }
 
 /// Resumes the room on node 1, and fails node 3 over once `blocked` shows that the sync is waiting for it.

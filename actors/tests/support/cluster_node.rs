@@ -20,6 +20,7 @@ use store::sim::SimStore;
 use tokio::sync::watch;
 
 use super::TestNode;
+use super::limited_cpu::LimitedCpu;
 
 pub struct ClusterNode {
     pub id: NodeId,
@@ -27,6 +28,7 @@ pub struct ClusterNode {
     pub mesh: Arc<Mesh>,
     inner: TestNode,
     traffic: Arc<Traffic>,
+    cpu: Arc<LimitedCpu>,
     _listener: Listener,
 }
 
@@ -114,13 +116,19 @@ impl ClusterNode {
         let transport = Arc::new(net.join(id, &addresses[&id]));
         let peers = Arc::<Peers>::default();
         let mesh = Arc::new(Mesh::new(transport.clone(), id, Lane::Chat, Limits::default(), peers.clone()));
-        let listener = Listener::listen(transport, id, Limits::default(), peers.clone());
+        let cpu = Arc::new(LimitedCpu::new(peers.clone()));
+        let listener = Listener::listen(transport, id, Limits::default(), cpu.clone());
         let traffic = Arc::<Traffic>::default();
         peers.set_transport(Arc::new(RecordingTransport { mesh: mesh.clone(), traffic: traffic.clone() }));
         mesh.set_peers(addresses);
         let ring = Arc::new(Ring::new(id, table.clone()));
         let inner = TestNode::start(ClusterContext { ring: ring.clone(), peers }, config, store.clone()).await;
-        Self { id, ring, mesh, inner, traffic, _listener: listener }
+        Self { id, ring, mesh, inner, traffic, cpu, _listener: listener }
+    }
+
+    /// From now on, each byte from a peer takes this long to handle.
+    pub fn limit_cpu(&self, per_byte: Duration) {
+        self.cpu.limit(per_byte);
     }
 
     pub fn apply_table(&self, table: &Table) {

@@ -2,6 +2,7 @@
 
 mod cluster;
 mod cluster_node;
+mod limited_cpu;
 mod node;
 mod viewers;
 

@@ -116,7 +116,7 @@ impl TestNode {
     }
     /// Sends `read` from a connection that is not attached.
     pub fn mark_read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) {
-        self.node.handle_client_event(user, connection_id(u32::MAX), ClientEvent::Read(Read { id: 1, room, seq, ordinal }));
+        self.node.handle_client_event(user, connection_id(1_000_000), ClientEvent::Read(Read { id: 1, room, seq, ordinal }));
     }
     pub async fn create_group(&self, owner: UserId, members: &[UserId]) -> RoomId {
         let room = RoomId(Uuid::now_v7());

@@ -3,7 +3,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::{PeerMessage, RoomView};
+use super::{PeerMessage, RoomView, Topic};
 use crate::event::Event;
 use crate::id::{RoomId, SlotId, UserId};
 
@@ -17,6 +17,11 @@ pub enum ExtraMessage {
     MuteCounts { rooms: Vec<RoomId> },
     /// To a room's owner: ends `MuteCounts`. The owner replies with the current count, as `Told`.
     UnmuteCounts { room: RoomId },
+    /// The sender has received the one-way messages of the recipient's `process` up to this number. Like `Renew`, it is sent only to a
+    /// node whose `Begin` had a `Position`.
+    Received { process: u64, through: u64 },
+    /// To a subscriber: the sender has dropped these topics or missed a request about them.
+    Renew { topics: Vec<Topic> },
 }
 
 /// The response is the [`ExtraResponse`] variant of the same name, or `Unavailable`.

@@ -5,6 +5,7 @@
 
 mod extra;
 mod message;
+mod position;
 mod receipts;
 mod refused;
 mod rpc;
@@ -13,6 +14,8 @@ pub mod trace;
 #[doc(hidden)]
 pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin};
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
+#[doc(hidden)]
+pub use position::{Position, Topic, TopicChange};
 pub use receipts::{MessageReceipts, ReceiptAdvance, ReceiptBatch};
 pub use rpc::{PeerRequest, PeerResponse, RoomRpc};
 

@@ -4,8 +4,8 @@ use schema::client::{ClientEvent, Read, RequestHeader, RoomCommand, Status};
 use schema::peer::trace::{Parent, Step, Trace, TraceQuery, TraceStep, TraceTarget, TracedMessage};
 use schema::peer::{
     DraftState, ExtraMessage, ExtraRequest, ExtraResponse, Forwarded, JoinedRoom, MessageReceipts, Outcome, PeerMessage, PeerRequest,
-    PeerResponse, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot, RoomUpdates, RoomView, SessionRoom, SessionSnapshot,
-    UserChange, UserState,
+    PeerResponse, Position, ReadMarker, ReceiptAdvance, ReceiptBatch, RoomJoin, RoomSnapshot, RoomUpdates, RoomView, SessionRoom,
+    SessionSnapshot, Topic, TopicChange, UserChange, UserState,
 };
 use schema::rest::Committed;
 use schema::server::{Done, Refusal, UserStatus};
@@ -204,12 +204,26 @@ fn responses() -> Vec<(&'static str, PeerResponse)> {
     })
 }
 
+fn topics() -> Vec<Topic> {
+    let of_rooms = [Topic::Room, Topic::Online, Topic::Viewers].map(|topic| topic(room()));
+    let of_users = [Topic::Status(ann()), Topic::Session(ann()), Topic::Connection(CONNECTION), Topic::Detached(ann(), CONNECTION)];
+    [Topic::Everything, Topic::Counts].into_iter().chain(of_rooms).chain(of_users).collect()
+}
+
+#[test]
+fn position_matches_its_golden_file() {
+    let changes = vec![(TopicChange::Request(Topic::Room(room())), 510), (TopicChange::Update(Topic::Status(ann())), 512)];
+    files::check_msgpack("peer_position", "position", &Position { process: 77, sent: 512, outage_ms: 40, changes });
+}
+
 fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
     let room = room();
     samples!(ExtraMessage {
         Batch "batch" => ExtraMessage::Batch { messages: vec![PeerMessage::Unfollow { room }, PeerMessage::Online { room, count: 3 }] },
         MuteCounts "mute_counts" => ExtraMessage::MuteCounts { rooms: vec![room] },
         UnmuteCounts "unmute_counts" => ExtraMessage::UnmuteCounts { room },
+        Received "received" => ExtraMessage::Received { process: 77, through: 512 },
+        Renew "renew" => ExtraMessage::Renew { topics: topics() },
     })
 }
 

@@ -62,6 +62,9 @@ struct UserEntry {
     status: Option<Status>,
     /// Whether the user is included in the online counts of their rooms. Only the session owner counts a user.
     is_counted: bool,
+    /// Whether `rooms` were set for the current attachments. They then tell what the connections have been sent, so the rooms in a
+    /// status from the session owner must not replace them.
+    has_synced_rooms: bool,
     /// Stored here because the session may passivate or fail.
     attachments: Attachments,
     /// The session sets the rooms before it sets a status.
@@ -159,6 +162,7 @@ impl Presence {
         shard.disconnected.remove(user);
         let entry = shard.users.entry(user).or_default();
         let mut attachments = entry.attachments.take();
+        entry.has_synced_rooms &= !attachments.is_empty();
         // An attachment may be repeated, for example after a node was unreachable.
         attachments.retain(|existing| existing.connection != attachment.connection);
         attachments.push(attachment);
@@ -236,7 +240,10 @@ impl Presence {
 
     pub fn set_rooms(&self, subscribers: &Subscribers, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> OnlineDeltas {
         let rooms = self.interner.acquire(rooms);
-        self.change_visibility(subscribers, user, |shard| shard.replace_rooms(subscribers, user, rooms))
+        self.change_visibility(subscribers, user, |shard| {
+            shard.users.entry(user).and_modify(|entry| entry.has_synced_rooms = true);
+            shard.replace_rooms(subscribers, user, rooms)
+        })
     }
     pub fn add_room(&self, subscribers: &Subscribers, user: UserId, room: RoomId) -> OnlineDeltas {
         self.change_visibility(subscribers, user, |shard| {

@@ -126,7 +126,8 @@ impl Presence {
             if !shard.watchers.contains_key(&user) || !is_from_session_owner() {
                 return OnlineDeltas::new();
             }
-            let rooms = self.interner.acquire(rooms);
+            let has_synced_rooms = shard.users.get(&user).is_some_and(|entry| entry.has_synced_rooms && !entry.attachments.is_empty());
+            let rooms = self.interner.acquire(if has_synced_rooms { shard.rooms_of(user) } else { rooms });
             if status == Status::Offline {
                 // A user who has left comes without rooms, so the watchers are told while they may still see that user.
                 shard.store_status(subscribers, user, status, last_seen);

@@ -90,6 +90,7 @@ impl Subscribers {
                 } else {
                     entry.disconnect_all(room, &mut outgoing);
                 }
+                entry.wake_joins();
             }
         }
         // Pushed under the lock, so that a concurrent join is queued after these events.

@@ -7,6 +7,7 @@ use schema::peer::SessionRoom;
 use schema::{ConnectionId, RoomId, UserId};
 
 use super::ReplayBudget;
+use crate::routing::directory::shrink_if_sparse;
 
 #[derive(Clone, Debug)]
 pub(crate) struct DeferredRoom {
@@ -22,13 +23,12 @@ pub(crate) struct WaitingConnection {
     pub budget: Arc<ReplayBudget>,
 }
 
-/// Limited by the rooms of the open connections. One task retries them all, and runs while there are any.
+/// Limited by the rooms of the open connections.
 #[derive(Default)]
 pub(crate) struct DeferredJoins {
     connections: HashMap<ConnectionId, WaitingConnection>,
     /// The rooms that initial syncs in progress have found unavailable.
     reserved: HashMap<ConnectionId, HashSet<RoomId>>,
-    has_task: bool,
 }
 
 impl DeferredJoins {
@@ -41,11 +41,9 @@ impl DeferredJoins {
         self.reserved.remove(&connection);
     }
 
-    /// Returns whether the caller must start the task.
-    pub fn add(&mut self, connection: ConnectionId, waiting: WaitingConnection) -> bool {
+    pub fn add(&mut self, connection: ConnectionId, waiting: WaitingConnection) {
         self.reserved.remove(&connection);
         self.connections.insert(connection, waiting);
-        !std::mem::replace(&mut self.has_task, true)
     }
 
     pub fn contains(&self, connection: ConnectionId, room: RoomId) -> bool {
@@ -59,31 +57,19 @@ impl DeferredJoins {
         }
     }
 
-    /// Forgets the connections that have closed or lack no room. If this returns false, the task must end.
-    pub fn prune(&mut self, is_open: impl Fn(UserId, ConnectionId) -> bool) -> bool {
-        self.connections.retain(|connection, waiting| !waiting.rooms.is_empty() && is_open(waiting.user, *connection));
-        self.has_task = !self.connections.is_empty();
-        if !self.has_task {
-            self.connections.shrink_to_fit();
-        }
-        self.has_task
+    /// Forgets the connections that have closed or lack no room, and returns them.
+    pub fn prune(&mut self, is_open: impl Fn(UserId, ConnectionId) -> bool) -> Vec<ConnectionId> {
+        let ended = self.connections.extract_if(|connection, waiting| waiting.rooms.is_empty() || !is_open(waiting.user, *connection));
+        let ended = ended.map(|(connection, _)| connection).collect();
+        shrink_if_sparse(&mut self.connections);
+        ended
     }
 
-    /// Yields a room once for each connection that waits for it.
-    pub fn rooms(&self) -> impl Iterator<Item = RoomId> {
-        self.connections.values().flat_map(|waiting| waiting.rooms.keys().copied())
-    }
-
-    /// Copies the matching rooms of each connection that has any.
-    pub fn matching(&self, filter: impl Fn(RoomId) -> bool) -> Vec<(ConnectionId, WaitingConnection)> {
-        let mut found = Vec::new();
-        for (connection, waiting) in &self.connections {
-            let rooms = waiting.rooms.iter().filter(|(room, _)| filter(**room));
-            let rooms: HashMap<RoomId, DeferredRoom> = rooms.map(|(room, deferred)| (*room, deferred.clone())).collect();
-            if !rooms.is_empty() {
-                found.push((*connection, WaitingConnection { user: waiting.user, rooms, budget: waiting.budget.clone() }));
-            }
-        }
-        found
+    /// Copies the connection's matching rooms, if it has any.
+    pub fn matching(&self, connection: ConnectionId, filter: impl Fn(RoomId) -> bool) -> Option<WaitingConnection> {
+        let waiting = self.connections.get(&connection)?;
+        let rooms = waiting.rooms.iter().filter(|(room, _)| filter(**room));
+        let rooms: HashMap<RoomId, DeferredRoom> = rooms.map(|(room, deferred)| (*room, deferred.clone())).collect();
+        (!rooms.is_empty()).then(|| WaitingConnection { user: waiting.user, rooms, budget: waiting.budget.clone() })
     }
 }

@@ -86,7 +86,7 @@ impl Subscribers {
         {
             let request_id = self.next_request_id();
             remote.subscriptions.reset(Some(owner), request_id);
-            self.retries.add(room, remote);
+            self.start_deadline(room, owner);
             self.peers.send(owner, &entry.subscribe_message(room, request_id));
         }
     }

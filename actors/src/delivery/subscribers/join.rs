@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use schema::peer::SessionRoom;
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
-use tokio::time::Instant;
+use tokio::time::{Instant, timeout_at};
 
 use super::replay::{Replay, ReplayBudget};
 use super::{DeferredRoom, Entry, Subscribers};
@@ -14,7 +14,6 @@ use crate::history::{Reader, View};
 
 /// How long a join waits for the local broadcast head to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
-const CATCH_UP_POLL_INTERVAL: Duration = Duration::from_millis(10);
 
 impl Subscribers {
     /// Subscribes the connection to the events after the returned view. Returns `None` if the room does not exist or the user is no longer
@@ -72,10 +71,8 @@ impl Subscribers {
             let Some(join_point) = reader.join_point(room, user, is_member, state.last_removal).await? else { return Ok(None) };
             // The join point is invalid once the room has moved to or from this node.
             let is_owner_unchanged = || join_point.is_local == reader.owner(room).is_none();
-            while is_owner_unchanged() && (join_point.is_local && !reader.is_room_caught_up(room) || !pending.has_reached(join_point.since))
-            {
-                wait_for_events(deadline).await?;
-            }
+            let is_caught_up = || (!join_point.is_local || reader.is_room_caught_up(room)) && pending.has_reached(join_point.since);
+            pending.wait_until(reader, deadline, || !is_owner_unchanged() || is_caught_up()).await?;
             if let Some(replay) = &mut replay {
                 // Boxed, so that the future of an ordinary join is small.
                 Box::pin(replay.read(reader, &pending)).await?;
@@ -103,15 +100,6 @@ impl Subscribers {
         shard.entry(room).or_default().pending_joins += 1;
         PendingJoin { subscribers: self, room }
     }
-}
-
-/// The missing events are in flight, unless the owner is unreachable.
-async fn wait_for_events(deadline: Instant) -> Result<(), store::Error> {
-    if Instant::now() >= deadline {
-        return Err(store::Error::Unknown("this node has not caught up with the room yet".into()));
-    }
-    tokio::time::sleep(CATCH_UP_POLL_INTERVAL).await;
-    Ok(())
 }
 
 /// Keeps a room's entry alive during a join. Dropping it releases the entry, even if the join is cancelled.
@@ -173,11 +161,32 @@ impl PendingJoin<'_> {
 
     /// Waits until this node has broadcast the room up to `head`. Fails with `Unknown` if that takes too long.
     pub(super) async fn catch_up(&self, reader: &Reader, head: u64) -> Result<(), store::Error> {
-        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
-        while reader.owner(self.room).is_none() && !reader.is_room_caught_up(self.room) || !self.has_reached(head) {
-            wait_for_events(deadline).await?;
+        let is_caught_up = || (reader.owner(self.room).is_some() || reader.is_room_caught_up(self.room)) && self.has_reached(head);
+        self.wait_until(reader, Instant::now() + CATCH_UP_TIMEOUT, is_caught_up).await
+    }
+
+    /// Waits for a condition on the room's broadcast head or its slot. The missing events are in flight, unless the owner is unreachable.
+    async fn wait_until(&self, reader: &Reader, deadline: Instant, is_done: impl Fn() -> bool + Send + Sync) -> Result<(), store::Error> {
+        if is_done() {
+            return Ok(());
         }
-        Ok(())
+        let wait = || async {
+            loop {
+                let slot = reader.slot_changed(reader.slot(self.room));
+                let room = self.with(|entry| entry.remote.get_or_insert_default().progress.clone().notified_owned());
+                if is_done() {
+                    return;
+                }
+                tokio::select! {
+                    biased;
+                    () = slot => {}
+                    () = room => {}
+                }
+            }
+        };
+        // Boxed, because few joins wait.
+        let result = Box::pin(timeout_at(deadline, wait())).await;
+        result.map_err(|_| store::Error::Unknown("this node has not caught up with the room yet".into()))
     }
 
     /// Stores a loaded view, unless the room has one or has been broadcast to since `broadcasts` was read.

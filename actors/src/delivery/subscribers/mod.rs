@@ -21,9 +21,9 @@ mod receipt_log;
 mod receipts;
 mod remote;
 pub mod remote_state;
+mod renewal;
 mod replay;
 mod resubscribe;
-mod retry;
 mod snapshot;
 mod subscribe;
 mod summary;
@@ -33,7 +33,7 @@ mod window;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
-use cluster::NodeId;
+use cluster::{Kind, NodeId, slot_of};
 use parking_lot::Mutex;
 use schema::hash::FastMap;
 use schema::peer::{Outcome, PeerMessage};
@@ -45,6 +45,7 @@ use store::locks::NodeMutex;
 pub use crate::compat::aliases::subscribers::*;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use crate::history::View;
+use crate::routing::reconciler::Deadline;
 use crate::routing::{MessageBatches, Peers};
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
@@ -62,10 +63,10 @@ use remote::RemoteEntry;
 pub use remote::SubscribeRequest;
 pub(crate) use replay::ReplayBudget;
 pub(crate) use resubscribe::Resubscription;
-use retry::Retries;
 pub use subscribe::ViewerRequest;
 
-const SHARDS: usize = 64;
+/// Until `with_slots` sets the ring's count.
+const DEFAULT_SLOTS: u16 = 64;
 
 pub struct Subscribers {
     queues: Vec<WorkerQueue>,
@@ -73,10 +74,14 @@ pub struct Subscribers {
     /// Numbers the subscription requests to room owners.
     last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
+    /// By slot, so that a move or a takeover visits only its own rooms.
     shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
+    /// By slot. Locked after the shard.
+    deadlines: Vec<Mutex<Deadline>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
-    retries: Retries,
+    /// The rooms whose requests did not fit in a burst.
+    postponed: NodeMutex<Vec<RoomId>>,
     /// The remote rooms that have received an online count in the current second.
     counted_rooms: NodeMutex<Vec<RoomId>>,
     pub(crate) pressure: Pressure,
@@ -126,6 +131,7 @@ impl Entry {
         self.removals += 1;
         (self.view, self.receipts) = (None, None);
         self.audience.iter_mut().for_each(|audience| audience.reset());
+        self.wake_joins();
     }
     fn is_idle(&self) -> bool {
         self.workers.is_empty()
@@ -141,22 +147,31 @@ impl Subscribers {
             peers,
             last_request_id: AtomicU64::new(0),
             tracer: Arc::default(),
-            shards: (0..SHARDS).map(|_| Mutex::default()).collect(),
+            shards: Vec::new(),
+            deadlines: Vec::new(),
             buffered: Arc::default(),
             idle: IdleRooms::default(),
-            retries: Retries::default(),
+            postponed: NodeMutex::default(),
             counted_rooms: NodeMutex::default(),
             pressure: Pressure::default(),
             deferred: NodeMutex::default(),
         }
+        .with_slots(DEFAULT_SLOTS)
+    }
+    pub(crate) fn with_slots(mut self, slots: u16) -> Self {
+        self.shards.resize_with(slots.into(), Mutex::default);
+        self.deadlines.resize_with(slots.into(), Mutex::default);
+        self
     }
     pub fn with_tracer(self, tracer: Tracer) -> Self {
         Self { tracer: Arc::new(tracer), ..self }
     }
 
+    fn shard_index(&self, room: RoomId) -> usize {
+        slot_of(Kind::Room, room.as_bytes(), self.shards.len() as u16).0.into()
+    }
     fn shard(&self, room: RoomId) -> &Mutex<FastMap<RoomId, Entry>> {
-        let id = room.as_bytes();
-        &self.shards[(usize::from(id[15]) ^ usize::from(id[7])) % SHARDS]
+        &self.shards[self.shard_index(room)]
     }
 
     pub fn worker_queue(&self, connection: ConnectionId) -> &WorkerQueue {

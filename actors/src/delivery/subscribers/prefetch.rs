@@ -16,12 +16,12 @@ use schema::client::Resume;
 use schema::hash::FastMap;
 use schema::peer::{ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, SessionRoom};
 use schema::{RoomId, SlotId};
-use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::Subscribers;
 use super::join::PendingJoin;
 use crate::history::{PrefetchedTail, Reader, View, replayed_range};
-use crate::routing::FRAME_BYTES;
+use crate::routing::{FRAME_BYTES, STALL_SECONDS};
 
 /// Maximum rooms in one request.
 const ROOMS_MAX: usize = 2_048;
@@ -29,7 +29,8 @@ const ROOMS_MAX: usize = 2_048;
 const SLOT_TIMEOUT: Duration = Duration::from_secs(2);
 /// No release omits a room for lack of time before this.
 const LATE_RESPONSE: Duration = Duration::from_secs(1);
-const TAKEOVER_POLL_INTERVAL: Duration = Duration::from_millis(20);
+/// For how long rooms whose owner has no link wait for a new link or table.
+const ROUTE_TIMEOUT: Duration = Duration::from_secs(1);
 /// An owner responds with the rooms that are ready this long before the caller's deadline.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(1);
 const CONCURRENT_SLOTS: usize = 64;
@@ -51,6 +52,8 @@ pub(crate) enum Omission {
     Refused,
     /// The owner ran out of time or lacks the slot, and must not be given more work.
     Late,
+    /// The owner has no link, or did not respond.
+    Unanswered,
 }
 
 impl PreparedJoins<'_> {
@@ -69,34 +72,53 @@ struct AwaitedView {
 
 /// The subscriber's side.
 impl Subscribers {
-    pub(crate) async fn prepare_joins<'a>(&'a self, reader: &'a Reader, rooms: &[SessionRoom], resume: &[Resume]) -> PreparedJoins<'a> {
+    /// Rooms for which `is_unserved` holds are omitted without a request.
+    pub(crate) async fn prepare_joins<'a>(
+        &'a self,
+        reader: &'a Reader,
+        rooms: &[SessionRoom],
+        resume: &[Resume],
+        is_unserved: impl Fn(SlotId) -> bool + Send,
+    ) -> PreparedJoins<'a> {
         let mut tails = FastMap::default();
         let mut omitted = HashMap::new();
         let mut entries = Vec::new();
-        // Further rounds are for rooms that have moved meanwhile. No node is asked twice for a room.
+        let route_deadline = Instant::now() + ROUTE_TIMEOUT;
+        // Further rounds are for rooms that have a new owner or a new link. No node is asked twice for a room on one link.
         loop {
+            let new_route = self.peers.routes_changed.notified();
             let linked = self.peers.linked_nodes();
             let mut batches: BTreeMap<NodeId, Vec<PendingJoin<'a>>> = BTreeMap::new();
             for room in rooms.iter().map(|entry| entry.room).filter(|room| !tails.contains_key(room)) {
-                if let Some(owner) = reader.owner(room).filter(|owner| linked.contains(owner) && !omitted.contains_key(&(room, *owner))) {
-                    if self.peers.unserved_slots.lock().contains_key(&reader.slot(room)) {
-                        omitted.insert((room, owner), Omission::Late);
-                    } else {
-                        batches.entry(owner).or_default().push(self.start_join(room));
-                    }
+                match reader.owner(room).filter(|owner| !omitted.contains_key(&(room, *owner))) {
+                    None => {}
+                    Some(owner) if !linked.contains(&owner) => _ = omitted.insert((room, owner), Omission::Unanswered),
+                    Some(owner) if is_unserved(reader.slot(room)) => _ = omitted.insert((room, owner), Omission::Late),
+                    Some(owner) => batches.entry(owner).or_default().push(self.start_join(room)),
                 }
             }
-            if batches.is_empty() {
+            let has_asked = !batches.is_empty();
+            if has_asked {
+                let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
+                let fetches: Vec<_> = batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions)).collect();
+                let responses = join_all(fetches).await;
+                for ((owner, joins), (fetched, omission)) in batches.into_iter().zip(responses) {
+                    tails.extend(fetched);
+                    omitted.extend(joins.iter().filter(|join| !tails.contains_key(&join.room)).map(|join| ((join.room, owner), omission)));
+                    entries.extend(joins);
+                }
+            }
+            let may_return = |((room, owner), omission): (&(RoomId, NodeId), &Omission)| {
+                *omission == Omission::Unanswered
+                    && reader.owner(*room) == Some(*owner)
+                    && self.peers.unreachable_seconds(*owner) < STALL_SECONDS
+            };
+            let must_wait = Instant::now() < route_deadline && omitted.iter().any(may_return);
+            if must_wait && Box::pin(timeout_at(route_deadline, new_route)).await.is_ok() {
+                omitted.retain(|_, omission| *omission != Omission::Unanswered);
+            } else if !has_asked {
                 let reader = if tails.is_empty() { Cow::Borrowed(reader) } else { Cow::Owned(reader.with_prefetched(tails)) };
                 return PreparedJoins { reader, omitted, _entries: entries };
-            }
-            let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
-            let fetches: Vec<_> = batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions)).collect();
-            let responses = join_all(fetches).await;
-            for ((owner, joins), (fetched, omission)) in batches.into_iter().zip(responses) {
-                tails.extend(fetched);
-                omitted.extend(joins.iter().filter(|join| !tails.contains_key(&join.room)).map(|join| ((join.room, owner), omission)));
-                entries.extend(joins);
             }
         }
     }
@@ -122,7 +144,8 @@ impl Subscribers {
             }
             let rooms = match self.peers.rpc_extra(owner, &ExtraRequest::Join { rooms: requested }).await {
                 Some(ExtraResponse::Join { rooms }) if !rooms.is_empty() => rooms,
-                _ => break,
+                Some(_) => break,
+                None => return (tails, Omission::Unanswered),
             };
             done += rooms.len();
             for ((pending, (awaited, muted_at)), joined) in batch.iter().zip(awaited).zip(rooms) {
@@ -150,7 +173,7 @@ impl PendingJoin<'_> {
             }
             let remote = entry.remote.get_or_insert_default();
             let request_id = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id())?;
-            self.subscribers.retries.add(self.room, remote);
+            self.subscribers.start_deadline(self.room, owner);
             Some(AwaitedView { request_id, broadcasts: entry.broadcasts })
         })
     }
@@ -210,9 +233,7 @@ impl Subscribers {
 /// Confirms the slot's ownership and loads its rooms' views. `table` is the caller's table version.
 async fn load_slot(reader: &Reader, slot: SlotId, table: u64, joins: &[&PendingJoin<'_>]) -> Result<(), store::Error> {
     let confirmation = async {
-        while !reader.is_caught_up(slot) && reader.wait_until_served(slot, table, SLOT_TIMEOUT).await {
-            sleep(TAKEOVER_POLL_INTERVAL).await;
-        }
+        reader.wait_until_caught_up(slot, table, SLOT_TIMEOUT).await;
         reader.ensure_ownership_confirmed(slot).await
     };
     if timeout(SLOT_TIMEOUT, confirmation).await.unwrap_or(Ok(false))? {

@@ -7,18 +7,19 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Work;
-use schema::peer::PeerMessage;
-use schema::server::{Online, Typing};
+use schema::hash::FastMap;
+use schema::peer::{PeerMessage, Topic, TopicChange};
+use schema::server::Online;
 use schema::timing::Backoff;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, SlotId, limits};
 use tokio::sync::Notify;
 
 use super::join::PendingJoin;
 use super::muting::Muting;
-use super::remote_state::{EventsAction, RemoteSubscriptions, StallTimer, ViewAction};
+use super::remote_state::{EventsAction, RemoteSubscriptions, ViewAction};
 use super::{Entry, Outgoing, Subscribers};
 use crate::history::{Confirmation, Reader, View};
-use crate::routing::{FRAME_BYTES, MessageBatches, Peers};
+use crate::routing::{FRAME_BYTES, Peers};
 use crate::telemetry::metrics::metrics;
 use crate::telemetry::trace::Tracer;
 
@@ -42,15 +43,11 @@ pub struct SubscribeRequest {
 #[derive(Default)]
 pub(super) struct RemoteEntry {
     pub subscriptions: RemoteSubscriptions,
-    /// Notified when the owner responds or the room becomes local.
-    responded: Arc<Notify>,
-    pub stall: StallTimer,
-    pub pending_seconds: u8,
-    /// Whether the room is in `Retries`.
-    pub is_queued: bool,
+    /// Notified when the owner responds, the room becomes local, or the broadcast head moves.
+    pub progress: Arc<Notify>,
     pub muting: Muting,
     /// The latest request that was sent as `Follow`.
-    sent_request: u64,
+    pub sent_request: u64,
 }
 
 /// Sends applied events to remote subscribers, in frames of bounded size that are encoded once.
@@ -70,8 +67,7 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
         let message = PeerMessage::Shown { room, events: frame.iter().map(|event| (***event).clone()).collect(), followed };
         let message = schema::wire::to_msgpack(&message);
         for node in subscribers {
-            // If the send fails, the link is down, and the node subscribes again on the next one.
-            peers.send_bytes(*node, message.clone());
+            peers.send_change(*node, TopicChange::Update(Topic::Room(room)), message.clone());
         }
     }
     metrics().remote_frames.increment(subscribers.len() as u64);
@@ -177,11 +173,11 @@ impl PendingJoin<'_> {
             }
             let remote = entry.remote.get_or_insert_default();
             let request_id = remote.subscriptions.subscribe(owner, self.subscribers.next_request_id()).ok_or(false)?;
-            self.subscribers.retries.add(room, remote);
+            self.subscribers.start_deadline(room, owner);
             if std::mem::replace(&mut remote.sent_request, request_id) != request_id {
                 self.subscribers.peers.send(owner, &PeerMessage::Follow { room, known: None, ask: request_id, view: None });
             }
-            Ok(remote.responded.clone().notified_owned())
+            Ok(remote.progress.clone().notified_owned())
         });
         let timed_out = |_| {
             // The next join asks again, because an owner of an older release drops requests silently.
@@ -244,10 +240,8 @@ impl Subscribers {
         let mut shard = self.shard(room).lock();
         let (first, request_id) = (events.first().map(|event| event.seq), self.next_request_id());
         let action = shard.get_mut(&room).and_then(|entry| entry.on_events(owner, first, request_id)).unwrap_or(EventsAction::Unwanted);
-        if matches!(action, EventsAction::Ask(_))
-            && let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_deref_mut())
-        {
-            self.retries.add(room, remote);
+        if matches!(action, EventsAction::Ask(_)) {
+            self.start_deadline(room, owner);
         }
         drop(shard);
         match action {
@@ -261,45 +255,6 @@ impl Subscribers {
                 self.report_pressure();
             }
         }
-    }
-
-    /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped. For a room that
-    /// is now local, the slot actor broadcasts the missed events instead (`catch_up_subscribers`).
-    pub fn resubscribe(&self, reader: &Reader, is_affected: &impl Fn(RoomId) -> bool) {
-        let mut batches = MessageBatches::default();
-        for shard in &self.shards {
-            shard.lock().retain(|room, entry| !is_affected(*room) || self.resubscribe_room(reader, *room, entry, &mut batches));
-        }
-        self.send_requests(batches);
-    }
-
-    /// Returns whether the room's entry is still needed.
-    fn resubscribe_room(&self, reader: &Reader, room: RoomId, entry: &mut Entry, batches: &mut MessageBatches) -> bool {
-        if entry.is_typing {
-            // The previous owner may never send the stop event. Users who are still typing send a new notice.
-            let ended = Typing { room, users: Vec::new(), count: 0 };
-            self.push_ephemeral(entry, room, ServerEvent::Typing(ended), None);
-        }
-        // Another owner may have received receipts meanwhile.
-        entry.receipts = None;
-        let request_id = self.next_request_id();
-        let remote = entry.remote.get_or_insert_default();
-        remote.muting = Muting::default();
-        remote.pending_seconds = 0;
-        remote.sent_request = request_id;
-        let subscriptions = &mut remote.subscriptions;
-        let before = subscriptions.owner();
-        let owner = subscriptions.reset(reader.owner(room), request_id);
-        self.retries.add(room, remote);
-        // An entry that served only remote subscribers is not needed, because they move to the new owner.
-        let is_needed = !entry.is_idle();
-        match owner {
-            Some(owner) if is_needed => batches.add(owner, entry.subscribe_message(room, request_id)),
-            Some(owner) if before == Some(owner) => _ = self.peers.send(owner, &PeerMessage::Unfollow { room }),
-            Some(_) => {}
-            None => entry.wake_joins(),
-        }
-        is_needed
     }
 
     /// Returns those of a local slot's rooms that may have events after their broadcast heads.
@@ -346,19 +301,23 @@ impl Subscribers {
 
     /// Returns the matching rooms that have a view and subscribers. Drops idle entries, and invalidates views that are being loaded.
     pub fn subscribed_rooms(&self, filter: impl Fn(RoomId) -> bool) -> Vec<RoomId> {
-        let mut rooms = Vec::new();
-        for shard in &self.shards {
-            let mut shard = shard.lock();
-            shard.retain(|room, entry| !filter(*room) || !entry.is_idle());
-            for (room, entry) in shard.iter_mut().filter(|(room, _)| filter(**room)) {
-                match entry.view {
-                    Some(_) => rooms.push(*room),
-                    None => entry.broadcasts += 1,
-                }
-            }
-        }
-        rooms
+        self.shards.iter().flat_map(|shard| subscribed_rooms(&mut shard.lock(), &filter)).collect()
     }
+    pub(crate) fn subscribed_rooms_of(&self, slot: SlotId) -> Vec<RoomId> {
+        subscribed_rooms(&mut self.shards[usize::from(slot.0)].lock(), &|_| true)
+    }
+}
+
+fn subscribed_rooms(shard: &mut FastMap<RoomId, Entry>, filter: &impl Fn(RoomId) -> bool) -> Vec<RoomId> {
+    let mut rooms = Vec::new();
+    shard.retain(|room, entry| !filter(*room) || !entry.is_idle());
+    for (room, entry) in shard.iter_mut().filter(|(room, _)| filter(**room)) {
+        match entry.view {
+            Some(_) => rooms.push(*room),
+            None => entry.broadcasts += 1,
+        }
+    }
+    rooms
 }
 
 impl Entry {
@@ -378,6 +337,6 @@ impl Entry {
         Some(self.remote.as_mut()?.subscriptions.on_events(sender, local_head, first, request_id))
     }
     pub(super) fn wake_joins(&self) {
-        self.remote.as_ref().inspect(|remote| remote.responded.notify_waiters());
+        self.remote.as_ref().filter(|_| self.pending_joins > 0).inspect(|remote| remote.progress.notify_waiters());
     }
 }

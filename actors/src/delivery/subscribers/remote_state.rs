@@ -7,22 +7,6 @@
 use cluster::NodeId;
 
 pub use crate::compat::aliases::subscribers_remote_state::*;
-use crate::routing::STALL_SECONDS;
-
-/// A stall is reported again at this interval, for clients that subscribed later or were too slow to get the notice.
-const REPORT_INTERVAL_SECONDS: u32 = 30;
-
-/// Counts the consecutive seconds for which a subscription has been stalled. A pause of this process counts as one.
-#[derive(Default)]
-pub(super) struct StallTimer(u32);
-
-impl StallTimer {
-    /// Returns whether the stall must be reported now.
-    pub fn tick(&mut self, is_stalled: bool) -> bool {
-        self.0 = if is_stalled { self.0 + 1 } else { 0 };
-        self.0 % REPORT_INTERVAL_SECONDS == STALL_SECONDS
-    }
-}
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct RemoteSubscriptions {

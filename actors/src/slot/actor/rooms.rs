@@ -2,7 +2,6 @@
 
 use std::pin::pin;
 use std::sync::Weak;
-use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 use ractor::{Actor, ActorCell, ActorId, ActorRef};
@@ -15,7 +14,6 @@ use crate::room::RoomActor;
 use crate::session::SessionActor;
 
 const CONCURRENT_CATCH_UPS: usize = 32;
-const TABLE_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 impl State {
     pub(super) async fn activate_pending_rooms(&mut self, myself: &ActorRef<SlotMessage>) {
@@ -63,7 +61,7 @@ impl State {
     /// false if the grant changes first; the next activation then completes it.
     pub(super) async fn catch_up_subscribers(&self, grant: u64) -> bool {
         let ctx = &self.ctx;
-        let rooms = ctx.subscribers.subscribed_rooms(|room| ctx.reader.slot(room) == self.slot);
+        let rooms = ctx.subscribers.subscribed_rooms_of(self.slot);
         let rooms = tokio::select! {
             biased;
             () = self.wait_until_replaced() => return false,
@@ -112,8 +110,12 @@ impl State {
 
     /// Returns when the table's owner or grant for the slot differs from this activation's.
     async fn wait_until_replaced(&self) {
-        while self.grant == self.granted() {
-            tokio::time::sleep(TABLE_POLL_INTERVAL).await;
+        loop {
+            let table = self.ctx.ring.changed();
+            if self.grant != self.granted() {
+                return;
+            }
+            table.await;
         }
     }
 

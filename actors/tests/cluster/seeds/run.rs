@@ -20,6 +20,8 @@ const USERS: usize = 6;
 const ROOMS: usize = 3;
 /// How long a node may lack the newest table.
 const STALE_TABLE_MAX: Duration = Duration::from_secs(4);
+/// With odd seeds, a node handles about 50 frames a second.
+const SLOW_CPU_PER_BYTE: Duration = Duration::from_micros(100);
 /// The possible pauses after a step, in milliseconds.
 const PAUSES: [u64; 8] = [0, 0, 1, 5, 60, 300, 2_000, 12_000];
 
@@ -64,6 +66,9 @@ pub struct SimUser {
 impl Run {
     pub async fn new(seed: u64) -> Self {
         let (cluster, mut rng) = (TestCluster::new(NODES).await, Rng::new(seed));
+        if seed % 2 == 1 {
+            cluster.nodes.iter().for_each(|node| node.limit_cpu(SLOW_CPU_PER_BYTE));
+        }
         let mut ids: Vec<UserId> = Vec::new();
         while ids.len() < USERS {
             let id = user(rng.below(255) as u8 + 1);

@@ -1,0 +1,59 @@
+//! Makes a node handle its peers' frames one after another, each in a time that grows with its size.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use actors::peer::Peers;
+use cluster::link::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
+use parking_lot::Mutex;
+use tokio::sync::mpsc;
+
+type Work = (Duration, Box<dyn FnOnce(&Peers) + Send>);
+
+pub struct LimitedCpu {
+    peers: Arc<Peers>,
+    /// The time per byte, and the queue. Without a limit, frames are handled at once.
+    limit: Mutex<Option<(Duration, mpsc::UnboundedSender<Work>)>>,
+}
+
+impl LimitedCpu {
+    pub fn new(peers: Arc<Peers>) -> Self {
+        Self { peers, limit: Mutex::default() }
+    }
+
+    /// Must be called at most once.
+    pub fn limit(&self, per_byte: Duration) {
+        let (sender, mut queue) = mpsc::unbounded_channel::<Work>();
+        *self.limit.lock() = Some((per_byte, sender));
+        let peers = self.peers.clone();
+        tokio::spawn(async move {
+            while let Some((cost, work)) = queue.recv().await {
+                tokio::time::sleep(cost).await; // poll: paused time
+                work(&peers);
+            }
+        });
+    }
+
+    fn run(&self, bytes: usize, work: impl FnOnce(&Peers) + Send + 'static) {
+        let limit = self.limit.lock().clone();
+        match limit {
+            Some((per_byte, queue)) => drop(queue.send((per_byte * bytes as u32, Box::new(work)))),
+            None => work(&self.peers),
+        }
+    }
+}
+
+impl LinkHandler for LimitedCpu {
+    fn arrived(&self, from: SenderInfo) {
+        self.run(0, move |peers| peers.arrived(from));
+    }
+    fn said(&self, message: ReceivedMessage) {
+        self.run(message.body.len(), move |peers| peers.said(message));
+    }
+    fn asked(&self, request: ReceivedRequest) {
+        self.run(request.body.len(), move |peers| peers.asked(request));
+    }
+    fn gone(&self, from: SenderInfo) {
+        self.run(0, move |peers| peers.gone(from));
+    }
+}
