@@ -4,7 +4,7 @@
 //! A connection subscribes first and then reads missed events up to the head that the subscription returned, which leaves no gap. The I/O
 //! worker buffers live events until the initial sync has been written.
 //!
-//! Clients leave every room that `ready` omits. An unavailable room is therefore listed with its last known state and marked with `behind`,
+//! Clients leave every room that `ready` omits. An unavailable or damaged room is therefore listed with its last known state and marked with `behind`,
 //! and `deferred.rs` subscribes the connection later.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
@@ -29,7 +29,7 @@ use crate::delivery::room_state;
 use crate::delivery::subscribers::{DeferredRoom, PreparedJoins, WaitingConnection};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::error::code_of;
-use crate::history::{Confirmation, Reader, View};
+use crate::history::{Confirmation, Reader, View, empty_if_damaged};
 use crate::limits::RETRY_NODE_MS;
 use crate::session::core::{Core, Loaded, SessionRoom};
 use crate::session::{Attachment, SessionMessage, load, load_rooms};
@@ -197,8 +197,8 @@ async fn join_or_defer(
     let reader: &Reader = &prepared.reader;
     let room = session_room.room;
     let omission = prepared.omission(room);
-    let joined = slots.attempt(ctx, room, omission, pin!(ctx.delivery.join_with(reader, user, &session_room, connection))).await?;
-    match joined {
+    let joined = slots.attempt(ctx, room, omission, pin!(ctx.delivery.join_with(reader, user, &session_room, connection))).await;
+    match empty_if_damaged(joined)? {
         Some(Some(view)) => {
             let session_room = reader.with_mentions(user, session_room, &view).await;
             Ok(Some(ListedRoom { state: room_state(user, &session_room, &view), deferred: None }))
@@ -206,7 +206,10 @@ async fn join_or_defer(
         Some(None) => Ok(None),
         None => {
             ctx.subscribers.deferred.lock().reserve(connection, session_room.room);
-            let view = unavailable::last_known_view(ctx, user, &session_room).await?;
+            let view = match unavailable::last_known_view(ctx, user, &session_room).await {
+                Err(store::Error::Corrupt(_)) => unavailable::blank_view(),
+                view => view?,
+            };
             Ok(Some(ListedRoom::deferred(user, session_room, &view)))
         }
     }
@@ -226,7 +229,7 @@ async fn unlisted(
     let missing: BTreeSet<RoomId> = missing.take(UNLISTED_MAX).collect();
     let lookups = missing.clone().into_iter().map(|room| async move {
         let lookup = pin!(ctx.reader.visible_role(room, user));
-        slots.attempt(ctx, room, None, lookup).await
+        empty_if_damaged(slots.attempt(ctx, room, None, lookup).await)
     });
     let roles = try_join_all(lookups).await?;
     let mut rooms = BTreeMap::new();
@@ -362,8 +365,8 @@ fn attach_if_active(ctx: &Connector, user: UserId, attachment: Attachment, again
     ctx.sessions.directory.send_if_active(user, SessionMessage::Attach { attachment, again, answer: reply }).then_some(response)
 }
 
-/// Returns what the client missed in the rooms that it resumes: the events if there are few, otherwise a gap. Fails if the client is ahead
-/// of this node and the room's confirmed head is too.
+/// Returns what the client missed in the rooms that it resumes: the events if they are few and readable, otherwise a gap. Fails if the
+/// client is ahead of this node and the room's confirmed head is too.
 async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>) -> Result<Vec<EncodedEvent>, store::Error> {
     let heads: HashMap<RoomId, u64> = rooms.iter().map(|room| (room.room, room.head)).collect();
     let mut missed = Vec::new();
@@ -381,7 +384,7 @@ async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>
         let fits = count <= limits::RESUME_ROOM_EVENTS_MAX && count <= events_left;
         let events = if fits { reader.resumed_events(room, seq + 1, head).await? } else { Vec::new() };
         let bytes: usize = events.iter().map(|event| crate::journal::weight(event)).sum();
-        if !fits || bytes > bytes_left {
+        if events.is_empty() || bytes > bytes_left {
             metrics().resumed(Resumed::Gap).increment(1);
             missed.push(EncodedEvent::new(ServerEvent::Gap(Gap { room, from: seq + 1, to: head })));
             continue;

@@ -122,7 +122,7 @@ pub(super) fn unverified(room: RoomId) -> (SessionRoom, View) {
     (session_room, blank_view())
 }
 
-fn blank_view() -> View {
+pub(super) fn blank_view() -> View {
     View {
         kind: RoomKind::Group,
         pair: None,

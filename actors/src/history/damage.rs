@@ -4,12 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use quick_cache::sync::Cache;
-use schema::record::Table;
 use schema::{Event, RoomId};
 use store::{Error, Range, Records, Row};
 use tokio::time::Instant;
 
-use super::project::StoredRoom;
+use super::project::readable_events;
 use super::{Confirmation, Reader};
 use crate::telemetry::metrics::metrics;
 
@@ -33,19 +32,22 @@ pub fn empty_if_damaged<T: Default>(result: Result<T, Error>) -> Result<T, Error
     }
 }
 
-/// Like `Records::scan_all`, but a range of `table` is empty if it has a row that cannot be decrypted or fails its checksum.
-pub(super) async fn scan_readable(records: &dyn Records, ranges: Vec<Range>, table: Table) -> Result<Vec<Vec<Row>>, Error> {
+/// Like `Records::scan_all`, but a range is `None` if it has a row that cannot be decrypted or fails its checksum.
+pub(super) async fn scan_each(records: &dyn Records, ranges: Vec<Range>) -> Result<Vec<Option<Vec<Row>>>, Error> {
     match records.scan_all(ranges.clone()).await {
         Err(Error::Corrupt(error)) => tracing::warn!(%error, "skipping unreadable rows"),
-        result => return result,
+        result => return Ok(result?.into_iter().map(Some).collect()),
     }
     let mut pages = Vec::new();
     for range in ranges {
-        let may_skip = range.partition.table == table;
-        let page = records.scan(range).await;
-        pages.push(if may_skip { empty_if_damaged(page)? } else { page? });
+        pages.push(empty_if_damaged(records.scan(range).await.map(Some))?);
     }
     Ok(pages)
+}
+
+/// Like `scan_each`, but an unreadable range is empty.
+pub(super) async fn scan_readable(records: &dyn Records, ranges: Vec<Range>) -> Result<Vec<Vec<Row>>, Error> {
+    Ok(scan_each(records, ranges).await?.into_iter().map(Option::unwrap_or_default).collect())
 }
 
 impl Reader {
@@ -80,9 +82,9 @@ impl Reader {
     async fn read_around_gaps(&self, room: RoomId, from: u64, to: u64) -> Result<Vec<Arc<Event>>, Error> {
         let tail = self.tail_excerpt(room, from, to).await?;
         let floor = self.floor_with_tail(room, &tail).await?.through;
-        let stored = StoredRoom { records: &*self.records, slot: self.slot(room), id: room };
         let history_end = tail.first().map_or(to, |event| to.min(event.seq - 1));
-        let mut events: Vec<Arc<Event>> = stored.events(from, history_end).await?.into_iter().map(|(event, _)| Arc::new(event)).collect();
+        let stored = readable_events(&*self.records, room, from, history_end).await?;
+        let mut events: Vec<Arc<Event>> = stored.into_iter().map(|(event, _)| Arc::new(event)).collect();
         events.extend(tail.iter().filter(|event| (from..=to).contains(&event.seq)).cloned());
         events.retain(|event| event.seq > floor || event.body.outlives_floor());
         Ok(self.erase_removed(events, &tail, floor))

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use futures_util::future::try_join_all;
-use schema::record::{HistoryRow, Table};
+use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId};
 use store::Range;
 use store::records::decode;
@@ -23,7 +23,7 @@ impl Reader {
         let (mut messages, mut annotations) = (Vec::new(), Vec::new());
         for chunk in seqs.chunks(CHUNK) {
             let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();
-            let stored = scan_readable(&*self.records, ranges, Table::History).await?;
+            let stored = scan_readable(&*self.records, ranges).await?;
             let mut reads = Vec::new();
             for (seq, rows) in chunk.iter().zip(stored) {
                 let event = match rows.first() {

@@ -6,10 +6,12 @@ use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
 use schema::client::{Draft, Resume, RoomCommand};
 use schema::peer::PeerMessage;
+use schema::record::{HistoryRow, SettingsRow};
 use schema::server::{Behind, Ready, RoomState};
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId, limits};
 use store::op::Op;
 use store::sim::Fault;
+use store::{Records, Write};
 use tokio::time::{Instant, timeout};
 
 use crate::support::{ANYONE, ClusterNode, TestCluster, anonymous, connection_id, header};
@@ -124,6 +126,27 @@ async fn check_hello_misses_nothing(fault: impl AsyncFnOnce(&mut TestCluster), r
 #[tokio::test(start_paused = true)]
 async fn hello_succeeds_while_an_owner_is_dead() {
     check_hello_misses_nothing(async |cluster| cluster.crash(3), Some(1), &["room 3", "2", "3", "4"]).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_deferred_room_that_is_damaged_resumes_with_a_gap() {
+    let (mut cluster, ada, _, room) = two_rooms().await;
+    cluster.crash(3);
+    hello(&cluster, ada, 1, vec![Resume { room, seq: 1 }]).await;
+    // The journal no longer repeats this event.
+    cluster.store.put_many(vec![Write::delete(HistoryRow::key_of(room, 2), 2)]).await.unwrap();
+    cluster.reassign_slots(2, 3);
+    wait_for_room(cluster.node(1), 1, room).await;
+    assert_eq!(received(cluster.node(1), 1, room), ["room 3", "gap 2-3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn hello_succeeds_while_a_remote_room_has_an_unreadable_summary() {
+    let (cluster, ada, healthy, room) = two_rooms().await;
+    cluster.store.put_many(vec![Write { key: SettingsRow::key_of(room), stamp: 2, value: Some("garbage".into()) }]).await.unwrap();
+    let (ready, following) = hello(&cluster, ada, 1, Vec::new()).await;
+    assert_eq!((head_in(&ready, healthy), head_in(&ready, room)), (Some(1), Some(0)));
+    assert_eq!(following, [ServerEvent::Behind(Behind { room, head: 0 })]);
 }
 
 #[tokio::test(start_paused = true)]

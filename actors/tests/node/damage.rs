@@ -4,7 +4,8 @@ use actors::history::project::RepairReport;
 use actors::node::{InboxQuery, RepairRequest, RepairStatus};
 use schema::client::{Resume, RoomCommand};
 use schema::peer::RoomRpc;
-use schema::record::{HistoryRow, Key, MemberRow, RoomHead, RoomListEntry, RoomRow, SettingsRow};
+use schema::record::{Annotation, HistoryRow, Key, MemberRow, RoomHead, RoomListEntry, RoomRow, SettingsRow};
+use schema::server::{Behind, Gap};
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, SlotId};
 use store::recovery::LostEvents;
 use store::sim::Fault;
@@ -92,6 +93,7 @@ async fn the_inbox_and_a_connect_work_beside_a_missing_or_unreadable_event() {
         let (ready, missed) = node.wait_for_initial_sync(1).await;
         assert_eq!(ready.rooms.len(), 2);
         assert!(missed.iter().any(|frame| matches!(frame, ServerEvent::Event(event) if event.room == rooms.intact)));
+        assert!(missed.contains(&ServerEvent::Gap(Gap { room: rooms.damaged, from: 2, to: HEAD })), "{missed:?}");
         assert_eq!(repair(&node, rooms.damaged, false).await.unwrap().recovered_events, 1);
     }
 }
@@ -103,6 +105,42 @@ async fn lists_leave_out_a_room_whose_summary_is_unreadable() {
         let node = start(&rooms.with_garbage(key, 1).await).await;
         assert_eq!(inbox_rooms(&node).await, [rooms.intact]);
         assert_eq!(node.node.rooms(user(2)).await.unwrap().len(), 1);
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_connect_defers_a_room_until_its_summary_is_readable() {
+    let rooms = Rooms::record().await;
+    let room = rooms.damaged;
+    for key in [SettingsRow::key_of(room), RoomRow::key_of(room), RoomHead::key_of(SlotId(0), room)] {
+        let original = rooms.without(&[]).get(key.clone()).await.unwrap().unwrap();
+        let node = start(&rooms.with_garbage(key.clone(), 1).await).await;
+        node.connect(user(2), 1, vec![Resume { room, seq: HEAD - 1 }]).await.unwrap();
+        let (ready, following) = node.wait_for_initial_sync(1).await;
+        assert_eq!(ready.rooms.len(), 2, "a client leaves the rooms that `ready` omits");
+        assert_eq!(following, [ServerEvent::Behind(Behind { room, head: 0 })]);
+        assert_eq!(commit(&node, user(1), rooms.intact, post("live")).await, 3);
+        node.wait_for_broadcast(rooms.intact, 3).await;
+
+        node.store.put_many(vec![Write { key, stamp: HEAD, value: Some(original.value) }]).await.unwrap();
+        let replayed = node.wait_for_event(1, |frame| if let ServerEvent::Event(event) = frame { Some(event.clone()) } else { None });
+        assert_eq!(Some(&replayed.await), rooms.events.last());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_removal_erases_an_edit_whose_annotation_is_unreadable() {
+    let rooms = Rooms::record().await;
+    let key = Annotation::key_of(rooms.damaged, 4, &[b"h".as_slice(), &5_u64.to_be_bytes()].concat());
+    for removal in [RoomCommand::Delete { target: 4, reason: None }, RoomCommand::Edit { target: 4, text: "replaced".into() }] {
+        let node = start(&rooms.with_garbage(key.clone(), 5).await).await;
+        node.node.reader().set_edit_history(false);
+        commit(&node, user(1), rooms.damaged, removal).await;
+        let seq = commit(&node, user(1), rooms.intact, post("in the same slot")).await;
+        node.node.flush().await.unwrap();
+        assert!(node.store.get(HistoryRow::key_of(rooms.intact, seq)).await.unwrap().is_some());
+        assert_eq!(tables_with_text(&node.store, "edited"), []);
+        assert_eq!(tables_with_text(&node.store, "garbage"), []);
     }
 }
 

@@ -6,6 +6,7 @@ use store::Error;
 use tokio::time::Instant;
 
 use super::{Permission, Tenants};
+use crate::platform::host::empty_if_damaged;
 use crate::platform::rows;
 
 const ROWS_PER_CALL: usize = 256;
@@ -32,6 +33,7 @@ impl Tenants {
     /// The workspaces among `rooms` if the user is a customer, and otherwise none.
     ///
     /// Sessions wait for it. It therefore asks a room's owner, which may be unavailable, only if the room is too new to have a row.
+    /// A room whose kind is unreadable counts as a workspace, so it stays hidden.
     pub(crate) async fn customer_workspaces(&self, user: UserId, rooms: Vec<RoomId>) -> Result<Vec<RoomId>, Error> {
         let mut workspaces = Vec::new();
         if !self.is_customer(user).await? {
@@ -47,11 +49,17 @@ impl Tenants {
         }
         for batch in unknown.chunks(ROWS_PER_CALL) {
             let keys = batch.iter().copied().map(RoomRow::key_of).collect();
-            let stored = rows::get_all::<RoomRow>(&self.host, keys).await?;
-            for (&room, row) in batch.iter().zip(stored) {
-                let kind = match row {
+            let mut stored = empty_if_damaged(rows::get_all::<RoomRow>(&self.host, keys).await)?.into_iter();
+            for &room in batch {
+                let kind = match stored.next().flatten() {
                     Some(row) => Some(row.kind),
-                    None => self.host.cached_room(room).await?.map(|view| view.kind),
+                    None => match self.host.cached_room(room).await {
+                        Err(Error::Corrupt(_)) => {
+                            workspaces.push(room);
+                            continue;
+                        }
+                        view => view?.map(|view| view.kind),
+                    },
                 };
                 let Some(kind) = kind else { continue };
                 cache.insert(room, kind == RoomKind::Workspace);

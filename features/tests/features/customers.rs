@@ -7,10 +7,10 @@ use actors::{Config, ConnectRequest, Node};
 use features::Host;
 use features::moderation::Moderation;
 use features::tenants::{self, Contacts, Permission, Policy, Tenants, issuer_in};
-use schema::record::{Extended, ManagedAccount, Table, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
+use schema::record::{Extended, ManagedAccount, RoomRow, Table, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
 use schema::rest::LinkedIdentity;
 use schema::{ConnectionId, DeviceId, LoginId, RoomId, RoomKind, UserId};
-use store::{Expect, RecordsExt, SimStore};
+use store::{Expect, RecordsExt, SimStore, Write};
 use uuid::Uuid;
 
 use crate::counting::Counting;
@@ -122,4 +122,21 @@ async fn a_new_customer_costs_the_same_after_100_000_others() {
     // Filling may outlast an entry of those caches.
     shop.sign_up(3).await;
     assert_eq!(shop.sign_up(4).await, early);
+}
+
+#[tokio::test]
+async fn a_room_of_unreadable_kind_does_not_fail_the_search_for_hidden_rooms() {
+    let shop = Shop::open().await;
+    let customer = user(&shop.host).await;
+    let damaged = create(&shop.host, shop.agent, RoomKind::Group, &[]).await.unwrap();
+    let intact = create(&shop.host, shop.agent, RoomKind::Group, &[]).await.unwrap();
+    shop.node.flush().await.unwrap();
+    let garbage = Write { key: RoomRow::key_of(damaged), stamp: 2, value: Some("garbage".into()) };
+    shop.host.records().put_many(vec![garbage]).await.unwrap();
+    let identity = LinkedIdentity { issuer: issuer_in(Some(shop.workspace), "shop"), subject: customer.to_string() };
+    shop.host.records().store(&ManagedAccount { user: customer, identities: vec![identity] }, Expect::Absent).await.unwrap();
+    shop.store.take();
+    // Every connect of a customer makes this lookup.
+    assert!(shop.node.reader().without_hidden(customer, vec![damaged, intact]).await.unwrap().contains(&intact));
+    assert!(shop.store.take().reads.contains(&Table::Rooms), "the lookup reads the kinds");
 }

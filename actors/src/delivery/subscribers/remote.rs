@@ -109,7 +109,7 @@ impl Subscribers {
             let Some(head) = self.view(room).map(|view| view.head) else { continue };
             let missed = match known {
                 Some(known) if known < head && head - known <= limits::RESUME_ROOM_EVENTS_MAX => {
-                    reader.events(room, known + 1, head).await?
+                    crate::history::empty_if_damaged(reader.events(room, known + 1, head).await)?
                 }
                 _ => Vec::new(),
             };

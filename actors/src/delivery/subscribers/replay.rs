@@ -43,7 +43,8 @@ impl<'a> Replay<'a> {
         Self { deferred, budget, events: Vec::new() }
     }
 
-    /// Reads the events up to the broadcast head, unless there are too many. Fails if the client is ahead of this node and the room is too.
+    /// Reads the events up to the broadcast head, unless they are too many or damaged. Fails if the client is ahead of this node and the
+    /// room is too.
     pub async fn read(&mut self, reader: &Reader, pending: &PendingJoin<'_>) -> Result<(), store::Error> {
         let (room, after) = (pending.room, self.deferred.after);
         for _ in 0..READS_MAX {
@@ -55,7 +56,11 @@ impl<'a> Replay<'a> {
             if head <= last_read || head - after > limits::RESUME_ROOM_EVENTS_MAX {
                 break;
             }
-            self.events.extend(reader.events(room, last_read + 1, head).await?);
+            let events = reader.resumed_events(room, last_read + 1, head).await?;
+            if events.is_empty() {
+                break;
+            }
+            self.events.extend(events);
         }
         Ok(())
     }

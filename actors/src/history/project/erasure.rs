@@ -2,16 +2,17 @@
 
 use std::sync::Arc;
 
-use schema::record::{Annotation, ERASURE_STAMP, HistoryRow, Table};
-use schema::{Event, EventBody, RoomId};
+use schema::limits::HISTORY_BUCKET;
+use schema::record::{Annotation, ERASURE_STAMP, HistoryRow};
+use schema::{Event, EventBody};
 use store::records::decode;
 use store::{Error, Range, Records, Row, Write};
 
 use super::history::edit_sort;
 use super::newest_only;
-use super::repair::write_all;
-use crate::history::damage::scan_readable;
-use crate::history::erased;
+use super::repair::{readable_events, write_all};
+use crate::history::damage::scan_each;
+use crate::history::{empty_if_damaged, erased};
 
 /// Edits of a message that are read per store call. The first call is shared with other messages.
 const FIRST_EDITS_PAGE: usize = 16;
@@ -58,23 +59,15 @@ pub async fn rows(records: &dyn Records, removals: &[Arc<Event>]) -> Result<Vec<
         targets.push((&**removal, target));
         ranges.extend([annotations(removal, target, FIRST_EDITS_PAGE), Range::one(HistoryRow::key_of(removal.room, target))]);
     }
-    let mut results = scan_readable(records, ranges, Table::History).await?.into_iter();
+    let mut results = scan_each(records, ranges).await?.into_iter();
     for (removal, target) in targets {
         let stamp = ERASURE_STAMP + removal.seq;
         let is_deletion = matches!(removal.body, EventBody::Delete { .. });
-        let (mut page, mut limit) = (results.next().unwrap_or_default(), FIRST_EDITS_PAGE);
-        loop {
-            for row in &page {
-                if is_deletion || has_text_to_redact(row, stamp)? {
-                    erase_annotation(row, (removal.room, target), stamp, &mut writes)?;
-                }
-            }
-            let Some(last) = page.get(limit - 1) else { break };
-            limit = EDITS_PAGE;
-            let rest = annotations(removal, target, limit).from([&last.key.sort[..], &[0]].concat());
-            page = records.scan(rest).await?;
+        if !erase_annotations(records, removal, target, results.next().flatten(), &mut writes).await? {
+            tracing::warn!(room = %removal.room, seq = target, "a message has an unreadable annotation; finding its edits in history");
+            erase_from_history(records, removal, target, &mut writes).await?;
         }
-        for row in results.next().unwrap_or_default() {
+        for row in results.next().flatten().unwrap_or_default() {
             // An unreadable message must not stop the projection of its whole slot. The room's repair replaces it.
             let Ok(HistoryRow(message)) = decode(&row) else { continue };
             let replacement = if is_deletion { Some(erased(&message)) } else { message.superseded_by(removal) };
@@ -91,25 +84,65 @@ fn annotations(removal: &Event, target: u64, limit: usize) -> Range {
     Range::all(Annotation::partition(removal.room, target), limit).from(key(&edit_sort(0))).to(key(&end))
 }
 
-/// Skips what an earlier redaction has erased, so that a message's thousandth edit does not write a thousand rows.
-fn has_text_to_redact(row: &Row, stamp: u64) -> Result<bool, Error> {
-    Ok(!(ERASURE_STAMP..stamp).contains(&row.stamp) && matches!(decode::<Annotation>(row)?.0.body, EventBody::Edit { .. }))
+/// Erases the message's annotations, of which `page` has the first. Returns false if any is unreadable.
+async fn erase_annotations(
+    records: &dyn Records,
+    removal: &Event,
+    target: u64,
+    mut page: Option<Vec<Row>>,
+    writes: &mut Vec<Write>,
+) -> Result<bool, Error> {
+    let mut limit = FIRST_EDITS_PAGE;
+    let mut are_all_readable = true;
+    while let Some(rows) = page {
+        for row in &rows {
+            match decode::<Annotation>(row) {
+                Ok(Annotation(event)) => erase_annotation(event, row.stamp, removal, writes),
+                Err(_) => are_all_readable = false,
+            }
+        }
+        let Some(last) = rows.get(limit - 1) else { return Ok(are_all_readable) };
+        limit = EDITS_PAGE;
+        let rest = annotations(removal, target, limit).from([&last.key.sort[..], &[0]].concat());
+        page = empty_if_damaged(records.scan(rest).await.map(Some))?;
+    }
+    Ok(false)
 }
 
-fn erase_annotation(row: &Row, (room, target): (RoomId, u64), stamp: u64, writes: &mut Vec<Write>) -> Result<(), Error> {
-    let Annotation(event) = decode(row)?;
+/// Annotations repeat events, so all that they would show lies in history between the message and its removal.
+async fn erase_from_history(records: &dyn Records, removal: &Event, target: u64, writes: &mut Vec<Write>) -> Result<(), Error> {
+    for from in (target + 1..removal.seq).step_by(HISTORY_BUCKET as usize) {
+        let to = removal.seq.min(from + HISTORY_BUCKET) - 1;
+        for (event, stamp) in readable_events(records, removal.room, from, to).await? {
+            if event.body.target() == Some(target) {
+                erase_annotation(event, stamp, removal, writes);
+            }
+        }
+    }
+    Ok(())
+}
+
+fn erase_annotation(event: Event, stored_stamp: u64, removal: &Event, writes: &mut Vec<Write>) {
+    let Some(target) = removal.body.target() else { return };
+    let room = removal.room;
+    let stamp = ERASURE_STAMP + removal.seq;
+    // A redaction skips what an earlier one has erased, so that a message's thousandth edit does not write a thousand rows.
+    let has_text_to_redact = !(ERASURE_STAMP..stamp).contains(&stored_stamp) && matches!(event.body, EventBody::Edit { .. });
+    if !has_text_to_redact && !matches!(removal.body, EventBody::Delete { .. }) {
+        return;
+    }
+    let key = Annotation::key_of(room, target, &edit_sort(event.seq));
     if matches!(event.body, EventBody::Pin { .. }) {
         writes.push(Write::delete(Annotation::pin_key_of(room, target), stamp));
     } else if matches!(event.body, EventBody::Edit { .. } | EventBody::EncryptedEdit { .. }) {
         writes.push(Write::put(&HistoryRow(erased(&event)), stamp));
         // The row stays without its text, so that a retry after a partial write finds the edit again.
         let blank = Annotation(Event { body: EventBody::Edit { target, text: String::new() }, ..event });
-        writes.push(Write { key: row.key.clone(), ..Write::put(&blank, stamp) });
+        writes.push(Write { key, ..Write::put(&blank, stamp) });
     } else if matches!(event.body, EventBody::EditCustom { .. }) {
         writes.push(Write::put(&HistoryRow(erased(&event)), stamp));
         writes.push(Write::delete(Annotation::key_of(room, target, b"c"), stamp));
         let blank = Annotation(Event { body: EventBody::EditCustom { target, custom: Default::default() }, ..event });
-        writes.push(Write { key: row.key.clone(), ..Write::put(&blank, stamp) });
+        writes.push(Write { key, ..Write::put(&blank, stamp) });
     }
-    Ok(())
 }

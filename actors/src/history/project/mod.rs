@@ -14,7 +14,7 @@ mod trim;
 use std::collections::HashMap;
 
 pub use projector::Projector;
-pub(crate) use repair::{Repair, StoredRoom};
+pub(crate) use repair::{Repair, StoredRoom, readable_events};
 pub(crate) use resume::REPLAY_STEP;
 use schema::block::Block;
 use schema::record::{Key, MentionRow, RequestKey, RoomHead, Table};

@@ -20,34 +20,8 @@ pub struct StoredRoom<'a> {
 }
 
 impl StoredRoom<'_> {
-    /// The readable events in `from..=to`, with their stamps.
-    pub async fn events(self, mut from: u64, to: u64) -> Result<Vec<(Event, u64)>, Error> {
-        let mut events = Vec::new();
-        while from <= to {
-            let last = to.min((HistoryRow::bucket(from) + 1) * HISTORY_BUCKET);
-            let first_key = HistoryRow::key_of(self.id, from);
-            let range =
-                Range::all(first_key.clone(), (last + 1 - from) as usize).from(first_key.sort).to((last + 1).to_be_bytes().to_vec());
-            let rows = match self.records.scan(range).await {
-                Err(Error::Corrupt(_)) => self.rows_one_by_one(from, last).await?,
-                rows => rows?,
-            };
-            events.extend(rows.iter().filter_map(|row| Some((decode::<HistoryRow>(row).ok()?.0, row.stamp))));
-            from = last + 1;
-        }
-        Ok(events)
-    }
-
-    /// One row that cannot be decrypted fails a whole scan.
-    async fn rows_one_by_one(self, from: u64, to: u64) -> Result<Vec<Row>, Error> {
-        let mut rows = Vec::new();
-        for seq in from..=to {
-            match self.records.get(HistoryRow::key_of(self.id, seq)).await {
-                Err(Error::Corrupt(_)) => {}
-                row => rows.extend(row?),
-            }
-        }
-        Ok(rows)
+    pub async fn events(self, from: u64, to: u64) -> Result<Vec<(Event, u64)>, Error> {
+        readable_events(self.records, self.id, from, to).await
     }
 
     /// The readable annotations of the messages in one history bucket.
@@ -93,6 +67,35 @@ impl StoredRoom<'_> {
         let is_needed = |write: &Write, row: Option<Row>| row.map_or(write.value.is_some(), |row| row.stamp < write.stamp);
         Ok(writes.into_iter().zip(stored).filter_map(|(write, row)| is_needed(&write, row).then_some(write)).collect())
     }
+}
+
+/// The readable events in `from..=to`, with their stamps.
+pub async fn readable_events(records: &dyn Records, room: RoomId, mut from: u64, to: u64) -> Result<Vec<(Event, u64)>, Error> {
+    let mut events = Vec::new();
+    while from <= to {
+        let last = to.min((HistoryRow::bucket(from) + 1) * HISTORY_BUCKET);
+        let first_key = HistoryRow::key_of(room, from);
+        let range = Range::all(first_key.clone(), (last + 1 - from) as usize).from(first_key.sort).to((last + 1).to_be_bytes().to_vec());
+        let rows = match records.scan(range).await {
+            Err(Error::Corrupt(_)) => rows_one_by_one(records, room, from, last).await?,
+            rows => rows?,
+        };
+        events.extend(rows.iter().filter_map(|row| Some((decode::<HistoryRow>(row).ok()?.0, row.stamp))));
+        from = last + 1;
+    }
+    Ok(events)
+}
+
+/// One row that cannot be decrypted fails a whole scan.
+async fn rows_one_by_one(records: &dyn Records, room: RoomId, from: u64, to: u64) -> Result<Vec<Row>, Error> {
+    let mut rows = Vec::new();
+    for seq in from..=to {
+        match records.get(HistoryRow::key_of(room, seq)).await {
+            Err(Error::Corrupt(_)) => {}
+            row => rows.extend(row?),
+        }
+    }
+    Ok(rows)
 }
 
 /// The range that follows a page of `PAGE_ROWS`, or `None` after a shorter one.

@@ -160,7 +160,7 @@ impl<'a> TablePages<'a> {
             self.last_partition = last.clone();
             self.pending = partitions.into_iter().map(first_page).collect();
         }
-        let pages = retry_bulk(|| scan_readable(self.records, self.pending.clone(), self.last_partition.table)).await?;
+        let pages = retry_bulk(|| scan_readable(self.records, self.pending.clone())).await?;
         self.pending = pages.iter().filter_map(|page| next_page(page)).collect();
         Ok(Some(pages.into_iter().flatten().collect()))
     }
