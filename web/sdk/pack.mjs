@@ -2,13 +2,24 @@
 // Each is staged apart, because the workspace imports the sources.
 
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import {
+  copyFileSync,
+  cpSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
 /** @typedef {{ name: string, description: string, exports: Record<string, string | Record<string, string>>, dependencies: Record<string, string> }} Manifest */
 
-const web = resolve(import.meta.dirname, '..');
+const checkout = resolve(import.meta.dirname, '../..');
 const destination = resolve(process.env.INIT_CWD ?? '.', process.argv[2] ?? '.');
 
 /** The entry points that `@hubbub/chat` lacks, each with the library that only it needs. */
@@ -22,6 +33,26 @@ function filesIn(directory) {
 }
 
 /**
+ * Returns a workspace in which the packages compile. That is `web` if its dependencies are installed. Otherwise it is a copy in `scratch`,
+ * with only the compiler and the SDK's dependencies, at the versions of the lock file.
+ * @param {string} scratch
+ * @returns {string}
+ */
+function prepareWorkspace(scratch) {
+  const web = join(checkout, 'web');
+  if (existsSync(join(web, 'node_modules/.bin/tsc'))) return web;
+  for (const name of ['.npmrc', 'package-lock.json', 'tsconfig.base.json', 'sdk', 'server']) {
+    cpSync(join(web, name), join(scratch, name), { recursive: true });
+  }
+  const manifest = JSON.parse(readFileSync(join(web, 'package.json'), 'utf8'));
+  const devDependencies = Object.fromEntries(['typescript', '@types/node'].map((name) => [name, manifest.devDependencies[name]]));
+  writeFileSync(join(scratch, 'package.json'), JSON.stringify({ ...manifest, workspaces: ['sdk'], devDependencies }));
+  // Standard output lists only the packages. Without `--include`, NODE_ENV=production would omit the compiler.
+  execFileSync('npm', ['ci', '--include=dev', '--prefer-offline'], { cwd: scratch, stdio: ['ignore', 'ignore', 'inherit'] });
+  return scratch;
+}
+
+/**
  * @param {string} directory The package's sources.
  * @param {string} dist
  */
@@ -29,7 +60,7 @@ function compile(directory, dist) {
   const project = ['-p', join(directory, 'tsconfig.build.json'), '--outDir', dist];
   // Only the declarations keep their comments, which editors show. The second pass need not check the types again.
   for (const flags of [['--emitDeclarationOnly'], ['--removeComments', '--declaration', 'false', '--noCheck']]) {
-    execFileSync(join(web, 'node_modules/.bin/tsc'), [...project, ...flags], { stdio: 'inherit' });
+    execFileSync(join(directory, '../node_modules/.bin/tsc'), [...project, ...flags], { stdio: 'inherit' });
   }
   // Node and browsers need the file extensions that the sources omit.
   for (const file of filesIn(dist)) {
@@ -67,7 +98,7 @@ function build(directory, stage, output) {
     }
   }
   copyFileSync(join(directory, 'README.md'), join(stage, 'README.md'));
-  copyFileSync(join(web, '../LICENSE'), join(stage, 'LICENSE'));
+  copyFileSync(join(checkout, 'LICENSE'), join(stage, 'LICENSE'));
   return { ...manifest, main: `${output}/index.js`, types: `${output}/index.d.ts` };
 }
 
@@ -105,6 +136,8 @@ function pack(manifest, stage) {
 
 const root = mkdtempSync(join(tmpdir(), 'hubbub-sdk-'));
 try {
+  mkdirSync(destination, { recursive: true });
+  const web = prepareWorkspace(join(root, 'web'));
   const sdkStage = join(root, 'sdk');
   const serverStage = join(root, 'server');
   const sdk = build(join(web, 'sdk'), sdkStage, './dist');
