@@ -3,10 +3,10 @@
 set -euo pipefail
 
 usage="usage: release.sh COMMAND
-  check TAG       Check TAG against the workspace and chart versions; print version=, prerelease= and latest=
+  check TAG       Check TAG against the workspace, chart and SDK versions; print version=, prerelease= and latest=
   notes [URL]     Print this version's changelog section, with relative links resolved against URL
   package DIR     Write the archive and the Debian package of a finished \`cargo xtask dist\` to DIR
-  checksums DIR   Check that DIR holds both architectures, and write DIR/SHA256SUMS"
+  checksums DIR   Check that DIR holds both architectures and the SDKs, and write DIR/SHA256SUMS"
 
 root=$(realpath "$(dirname "$0")/../..")
 version=$(sed -n '/^\[workspace\.package\]/,/^\[/ s/^version = "\([^"]*\)".*/\1/p' "$root/Cargo.toml")
@@ -21,14 +21,20 @@ is_prerelease() { [[ $version == *-* ]]; }
 # File names keep the Cargo version. Debian's has a "~" in pre-releases, which GitHub would rename, breaking the checksums.
 archive_name() { echo "hubbub-$version-linux-$1.tar.gz"; }
 deb_name() { echo "hubbub_${version}_$1.deb"; }
+# Python normalises a version: 1.2.3-beta.1 becomes 1.2.3b1.
+wheel_name() { echo "hubbub_chat-$(sed 's/-alpha\./a/; s/-beta\./b/; s/-rc\./rc/' <<<"$version")-py3-none-any.whl"; }
 
 check() {
-    local tag=$1 stable='v[0-9]+\.[0-9]+\.[0-9]+' chart newest prerelease=false latest=false
+    local tag=$1 stable='v[0-9]+\.[0-9]+\.[0-9]+' chart file newest prerelease=false latest=false
     # cargo-deb orders a pre-release before its release only if the suffix has both letters and digits.
     [[ $tag =~ ^$stable(-(alpha|beta|rc)\.[0-9]+)?$ ]] || fail "tag '$tag' must look like v1.2.3 or v1.2.3-rc.1 (alpha, beta or rc)"
     [ "$tag" = "v$version" ] || fail "tag $tag does not match the workspace version in Cargo.toml, $version"
     chart=$(sed -n 's/^appVersion: "\(.*\)"$/\1/p' "$root/deploy/helm/hubbub/Chart.yaml")
     [ "$chart" = "$version" ] || fail "the Helm chart's appVersion is '$chart'; set it to $version"
+    for file in web/sdk/package.json web/server/package.json python/pyproject.toml kotlin/pom.xml; do
+        grep -qF -e "\"version\": \"$version\"" -e "version = \"$version\"" -e "<version>$version<" "$root/$file" ||
+            fail "$file has another version; set it to $version"
+    done
     notes >/dev/null
 
     newest=$({ git -C "$root" tag --list && echo "$tag"; } | sed -En "/^$stable\$/p" | sort --version-sort | tail -n 1)
@@ -71,12 +77,11 @@ package() {
 }
 
 checksums() {
-    local arch file
+    local arch file files=(hubbub-{sdk,chat,server}-"$version.tgz" "$(wheel_name)" "hubbub-$version.jar")
     cd "$1"
-    for arch in amd64 arm64; do
-        for file in "$(archive_name "$arch")" "$(deb_name "$arch")"; do
-            [ -s "$file" ] || fail "$1/$file is missing or empty"
-        done
+    for arch in amd64 arm64; do files+=("$(archive_name "$arch")" "$(deb_name "$arch")"); done
+    for file in "${files[@]}"; do
+        [ -s "$file" ] || fail "$1/$file is missing or empty"
     done
     sha256sum hubbub* | tee SHA256SUMS
 }

@@ -181,6 +181,28 @@ jobs:
           if-no-files-found: error
           path: target/packages/
 
+  sdks:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with:
+          node-version: 22
+      - run: .github/scripts/pack-sdks.sh target/packages
+      # The services job tests the npm packages and the wheel, but builds the Kotlin SDK together with its parent POM.
+      - name: Install the jar alone, and resolve its dependencies
+        working-directory: target/packages
+        run: |
+          jar=$(basename hubbub-*.jar .jar)
+          mvn --batch-mode --quiet org.apache.maven.plugins:maven-install-plugin:3.1.4:install-file -Dfile="$jar.jar"
+          mvn --batch-mode --quiet org.apache.maven.plugins:maven-dependency-plugin:3.8.1:get -Dartifact="hubbub:hubbub:${jar#hubbub-}"
+      - uses: actions/upload-artifact@v7
+        with:
+          name: hubbub-sdks
+          if-no-files-found: error
+          path: target/packages/
+
   image:
     needs: package
     strategy:

@@ -50,7 +50,7 @@ jobs:
       - run: .github/scripts/release.sh notes "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME" >"$RUNNER_TEMP/notes.md"
       - uses: actions/download-artifact@v8
         with:
-          pattern: hubbub-linux-*
+          pattern: hubbub-* # The server for each architecture, and the SDKs.
           merge-multiple: true
           path: target/packages
       - uses: actions/download-artifact@v8

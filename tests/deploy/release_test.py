@@ -57,6 +57,10 @@ class Scripts(unittest.TestCase):
     def set_version(self, version, chart=None):
         self.write("Cargo.toml", f'[workspace.package]\nversion = "{version}"\n\n[dependencies.other]\nversion = "9.9.9"\n')
         self.write("deploy/helm/hubbub/Chart.yaml", f'appVersion: "{chart or version}"\n')
+        for package in ["sdk", "server"]:
+            self.write(f"web/{package}/package.json", f'{{"version": "{version}"}}')
+        self.write("python/pyproject.toml", f'version = "{version}"')
+        self.write("kotlin/pom.xml", f"<version>{version}</version>")
 
     def git(self, *args):
         subprocess.run(["git", *args], cwd=self.root, env=self.env, check=True, capture_output=True)
@@ -107,6 +111,12 @@ class Scripts(unittest.TestCase):
         self.fails("appVersion", "release.sh", "check", "v1.2.3")
         self.fails("usage", "release.sh", "check")
 
+    def test_each_sdk_must_have_the_version_of_the_release(self):
+        for name in ["web/sdk/package.json", "web/server/package.json", "python/pyproject.toml", "kotlin/pom.xml"]:
+            self.set_version("1.2.3")
+            self.write(name, (self.root / name).read_text().replace("1.2.3", "1.2.30"))
+            self.fails(f"{name} has another version", "release.sh", "check", "v1.2.3")
+
     def test_a_release_needs_a_changelog_section_with_text(self):
         for version in ["1.2.2", "1.2.4"]:
             self.set_version(version)
@@ -147,13 +157,45 @@ class Scripts(unittest.TestCase):
         self.write("target/dist/hubbub", optimised.read_text())
         self.passes("release.sh", "package", "out")
 
-    def test_checksums_need_both_architectures_and_detect_damage(self):
+    def test_sdks_are_built_only_with_valid_arguments_and_working_tools(self):
+        self.stand_in("node")
+        self.stand_in("npm")
+        self.stand_in("mvn", "exit 127")
+        self.fails("usage", "pack-sdks.sh")
+        self.fails("the first argument is the directory", "pack-sdks.sh", "python")
+        self.fails("unknown SDK 'swift'", "pack-sdks.sh", "out", "npm", "swift")
+        self.fails("the kotlin SDK needs `mvn --version`", "pack-sdks.sh", "out", "npm", "kotlin")
+        self.assertNotIn("pack.mjs", self.calls())
+
+    def test_sdk_packages_are_written_only_if_every_build_passes(self):
+        self.write("LICENSE", "text")
+        self.stand_in("node", '[ "$1" = --version ] || echo tarball >"$2/hubbub-sdk-1.2.3.tgz"')
+        self.stand_in("npm")
+        self.stand_in("python3", '[ "$3" = --version ] || { echo no wheel; exit 1; }')
+        self.fails("no wheel", "pack-sdks.sh", "my sdks", "npm", "python")
+        self.assertEqual(list((self.root / "my sdks").iterdir()), [])
+        self.assertEqual(self.passes("pack-sdks.sh", "my sdks", "npm"), "my sdks/hubbub-sdk-1.2.3.tgz\n")
+        self.assertEqual((self.root / "my sdks/hubbub-sdk-1.2.3.tgz").read_text(), "tarball\n")
+
+    def test_checksums_expect_the_wheel_of_a_prerelease_under_its_normalised_version(self):
+        for version, normalised in [("2.0.0-alpha.1", "2.0.0a1"), ("2.0.0-beta.2", "2.0.0b2"), ("2.0.0-rc.3", "2.0.0rc3")]:
+            self.set_version(version)
+            for package in ["sdk", "chat", "server"]:
+                self.write(f"out/hubbub-{package}-{version}.tgz", package)
+            self.fails(f"hubbub_chat-{normalised}-py3-none-any.whl is missing", "release.sh", "checksums", "out")
+
+    def test_checksums_need_the_sdks_and_both_architectures_and_detect_damage(self):
+        (self.root / "out").mkdir()
+        tarballs = [f"hubbub-{package}-1.2.3.tgz" for package in ["sdk", "chat", "server"]]
+        for name in [*tarballs, "hubbub_chat-1.2.3-py3-none-any.whl", "hubbub-1.2.3.jar"]:
+            self.fails(f"{name} is missing", "release.sh", "checksums", "out")
+            self.write(f"out/{name}", name)
         for name in ["hubbub-1.2.3-linux-amd64.tar.gz", "hubbub_1.2.3_amd64.deb", "hubbub-1.2.3-linux-arm64.tar.gz"]:
             self.write(f"out/{name}", name)
         self.fails("hubbub_1.2.3_arm64.deb is missing", "release.sh", "checksums", "out")
         self.write("out/hubbub_1.2.3_arm64.deb", "package")
         self.write("out/hubbub-1.2.3-image.txt", "reference")
-        self.assertEqual(len(self.passes("release.sh", "checksums", "out").splitlines()), 5)
+        self.assertEqual(len(self.passes("release.sh", "checksums", "out").splitlines()), 10)
         verify = ["sha256sum", "--check", "--status", "SHA256SUMS"]
         self.assertEqual(subprocess.call(verify, cwd=self.root / "out"), 0)
         self.write("out/hubbub_1.2.3_arm64.deb", "damaged")

@@ -10,6 +10,9 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 export const REPOSITORY = resolve(import.meta.dirname, '../../../..');
 
+/** The command that builds a release's SDK packages, relative to the repository. */
+export const PACK_SDKS = '.github/scripts/pack-sdks.sh';
+
 const ROOT = join(tmpdir(), `hubbub-clients-${userInfo().uid}`);
 const UNUSED_MS = 24 * 60 * 60 * 1000;
 

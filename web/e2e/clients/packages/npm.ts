@@ -2,9 +2,10 @@
 
 import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { cached, REPOSITORY, run } from './cache';
+import { cached, PACK_SDKS, REPOSITORY, run } from './cache';
 
 const INPUTS = [
+  PACK_SDKS,
   'web/sdk/src',
   'web/sdk/pack.mjs',
   'web/sdk/package.json',
@@ -29,7 +30,7 @@ async function workspaceVersion(name: string): Promise<string> {
 /** Returns a directory where the `@hubbub` packages, `react` and `react-dom` are installed. It also holds the archives. */
 export function installNpm(): Promise<string> {
   return cached('npm', INPUTS, async (directory) => {
-    await run(process.execPath, [join(REPOSITORY, 'web/sdk/pack.mjs'), directory]);
+    await run(join(REPOSITORY, PACK_SDKS), [directory, 'npm']);
     const archives = (await readdir(directory)).map((name) => `./${name}`);
     await npmInstall(directory, [...archives, ...(await Promise.all(['react', 'react-dom'].map(workspaceVersion)))]);
   });
