@@ -15,6 +15,8 @@ use crate::routing::reconciler::{Job, Verdict};
 use crate::session::Attachment;
 
 const CONCURRENT_ROOMS: usize = 8;
+/// The wait before a damaged room is tried again.
+const SUSPENSION_MS: u64 = 5_000;
 
 /// The connection's initial sync must have been queued.
 pub(super) fn defer(ctx: &Connector, connection: ConnectionId, waiting: WaitingConnection) {
@@ -46,11 +48,7 @@ pub async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, waiting:
     let mut results = stream::iter(joins).buffer_unordered(CONCURRENT_ROOMS);
     while let Some((room, verdict)) = results.next().await {
         let worst = verdicts.entry(ctx.reader.slot(room)).or_insert(verdict);
-        *worst = match (verdict.min(*worst), verdict.max(*worst)) {
-            // The owner has served another room of the slot.
-            (Verdict::Done | Verdict::Failed, Verdict::Unserved) => Verdict::Failed,
-            (_, worst) => worst,
-        };
+        *worst = verdict.max(*worst);
     }
     verdicts
 }
@@ -73,23 +71,29 @@ async fn join_room(
 ) -> (RoomId, Verdict) {
     let room = deferred.session_room.room;
     let omission = prepared.omission(room);
-    if omission.is_none_or(|omission| omission == Omission::Refused) {
-        match try_join(ctx, &prepared.reader, (user, connection), budget, deferred, listed).await {
-            Ok(true) => return (room, Verdict::Done),
-            Err(error @ store::Error::Unknown(_)) => tracing::debug!(%room, %error, "failed to subscribe to a deferred room; retrying"),
-            // Only `ready` can tell the client that it is not a member, or that the room is damaged, so it has to reconnect.
-            Ok(false) | Err(_) => {
-                ctx.subscribers.deferred.lock().remove(connection, room);
-                ctx.subscribers.close(connection, CloseCode::Busy);
-                return (room, Verdict::Done);
+    let is_refused = omission == Some(Omission::Refused);
+    // An owner refuses a damaged room too, but still serves its tail.
+    if omission.is_some() && !(is_refused && ctx.reader.tail_outline(room).await.is_ok()) {
+        let is_late = ctx.reader.owner(room).is_none_or(|owner| ctx.peers.recovery.is_either_late(owner));
+        return (room, if is_late || omission == Some(Omission::Unanswered) { Verdict::Failed } else { Verdict::Unserved });
+    }
+    match try_join(ctx, &prepared.reader, (user, connection), budget, deferred, listed).await {
+        Ok(true) => {}
+        // Only `ready` can tell the client that it is not a member, so it has to reconnect.
+        Ok(false) => {
+            ctx.subscribers.deferred.lock().remove(connection, room);
+            ctx.subscribers.close(connection, CloseCode::Busy);
+        }
+        Err(error) => {
+            tracing::debug!(%room, %error, "failed to subscribe a connection to a deferred room; retrying");
+            if matches!(error, store::Error::Unknown(_)) && !is_refused {
+                let is_unserved = ctx.reader.owner(room).is_none() && !ctx.reader.is_room_caught_up(room);
+                return (room, if is_unserved { Verdict::Unserved } else { Verdict::Failed });
             }
+            ctx.subscribers.deferred.lock().suspend(room, ctx.router.elapsed_ms() + SUSPENSION_MS);
         }
     }
-    let is_unserved = match ctx.reader.owner(room) {
-        None => !ctx.reader.is_room_caught_up(room),
-        Some(owner) => matches!(omission, Some(Omission::Refused | Omission::Late)) && !ctx.peers.recovery.is_either_late(owner),
-    };
-    (room, if is_unserved { Verdict::Unserved } else { Verdict::Failed })
+    (room, Verdict::Done)
 }
 
 /// Returns false if the user is not a member.

@@ -65,11 +65,11 @@ fn tick(ctx: &Arc<Inbound>) {
     ctx.early.release_ready(ctx);
     ctx.rooms.forwards.expire();
     ctx.delivery.fail_forwarded(|requests, now_ms| requests.expired(now_ms));
+    repairs::tick(ctx);
     if peers.is_clustered() {
         peers.acknowledge();
         subscribers.retry_subscriptions();
         resync::drop_expired_peers(ctx);
-        repairs::tick(ctx);
         subscribers.mute_ignored_counts();
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();

@@ -52,8 +52,13 @@ fn linked_owners(ctx: &Inbound) -> impl Fn(SlotId) -> Option<NodeId> + use<> {
 /// Must be called once a second.
 pub(super) fn tick(ctx: &Inbound) {
     let ended = ctx.subscribers.deferred.lock().prune(|user, connection| ctx.presence.has(user, connection));
+    let resumed = ctx.subscribers.deferred.lock().resume(ctx.router.elapsed_ms());
     let owner_of = linked_owners(ctx);
     let mut jobs = ctx.peers.jobs.lock();
+    for (connection, room) in resumed {
+        jobs.add_after_failure(ctx.reader.slot(room), Job::Join(connection), ctx.router.elapsed_ms());
+        ctx.peers.jobs_changed.notify_one();
+    }
     ended.into_iter().for_each(|connection| jobs.cancel(Job::Join(connection)));
     let abandoned = jobs.tick(ctx.router.elapsed_ms(), owner_of);
     drop(jobs);

@@ -11,7 +11,7 @@ use schema::server::{Behind, Ready, RoomState};
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId, limits};
 use store::op::Op;
 use store::sim::Fault;
-use store::{Records, Write};
+use store::{Records, RecordsExt, Write};
 use tokio::time::{Instant, timeout};
 
 use crate::support::{ANYONE, ClusterNode, TestCluster, anonymous, connection_id, header};
@@ -143,10 +143,19 @@ async fn a_deferred_room_that_is_damaged_resumes_with_a_gap() {
 #[tokio::test(start_paused = true)]
 async fn hello_succeeds_while_a_remote_room_has_an_unreadable_summary() {
     let (cluster, ada, healthy, room) = two_rooms().await;
+    let (settings, _) = cluster.store.fetch::<SettingsRow>(SettingsRow::key_of(room)).await.unwrap().unwrap();
     cluster.store.put_many(vec![Write { key: SettingsRow::key_of(room), stamp: 2, value: Some("garbage".into()) }]).await.unwrap();
     let (ready, following) = hello(&cluster, ada, 1, Vec::new()).await;
     assert_eq!((head_in(&ready, healthy), head_in(&ready, room)), (Some(1), Some(0)));
     assert_eq!(following, [ServerEvent::Behind(Behind { room, head: 0 })]);
+    for _ in 0..20 {
+        pass(1).await;
+        assert_eq!(cluster.node(1).node.wait_for_owner(room).await, Ok(()), "the slot's other rooms can be read");
+    }
+    let repaired = Write { key: SettingsRow::key_of(room), stamp: 3, value: Some(schema::wire::to_msgpack(&settings)) };
+    cluster.store.put_many(vec![repaired]).await.unwrap();
+    pass(10).await;
+    assert_eq!((wait_for_room(cluster.node(1), 1, room).await.head, count_closes(cluster.node(1))), (3, 0));
 }
 
 #[tokio::test(start_paused = true)]

@@ -29,6 +29,8 @@ pub(crate) struct DeferredJoins {
     connections: HashMap<ConnectionId, WaitingConnection>,
     /// The rooms that initial syncs in progress have found unavailable.
     reserved: HashMap<ConnectionId, HashSet<RoomId>>,
+    /// Rooms that fail although their slot is served, and when to try them again. They must not hold up the slot's other rooms.
+    suspended: HashMap<RoomId, u64>,
 }
 
 impl DeferredJoins {
@@ -57,6 +59,20 @@ impl DeferredJoins {
         }
     }
 
+    pub fn suspend(&mut self, room: RoomId, until_ms: u64) {
+        self.suspended.insert(room, until_ms);
+    }
+
+    /// Ends the suspensions that are due. Returns their rooms, once for each connection that waits.
+    pub fn resume(&mut self, now_ms: u64) -> Vec<(ConnectionId, RoomId)> {
+        let mut resumed = Vec::new();
+        for (room, _) in self.suspended.extract_if(|_, until_ms| *until_ms <= now_ms) {
+            let waiting = self.connections.iter().filter(|(_, waiting)| waiting.rooms.contains_key(&room));
+            resumed.extend(waiting.map(|(connection, _)| (*connection, room)));
+        }
+        resumed
+    }
+
     /// Forgets the connections that have closed or lack no room, and returns them.
     pub fn prune(&mut self, is_open: impl Fn(UserId, ConnectionId) -> bool) -> Vec<ConnectionId> {
         let ended = self.connections.extract_if(|connection, waiting| waiting.rooms.is_empty() || !is_open(waiting.user, *connection));
@@ -65,10 +81,10 @@ impl DeferredJoins {
         ended
     }
 
-    /// Copies the connection's matching rooms, if it has any.
+    /// Copies the connection's matching rooms that are not suspended, if it has any.
     pub fn matching(&self, connection: ConnectionId, filter: impl Fn(RoomId) -> bool) -> Option<WaitingConnection> {
         let waiting = self.connections.get(&connection)?;
-        let rooms = waiting.rooms.iter().filter(|(room, _)| filter(**room));
+        let rooms = waiting.rooms.iter().filter(|(room, _)| filter(**room) && !self.suspended.contains_key(room));
         let rooms: HashMap<RoomId, DeferredRoom> = rooms.map(|(room, deferred)| (*room, deferred.clone())).collect();
         (!rooms.is_empty()).then(|| WaitingConnection { user: waiting.user, rooms, budget: waiting.budget.clone() })
     }

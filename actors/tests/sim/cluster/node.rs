@@ -27,6 +27,8 @@ use crate::sim::tasks::{Task, TaskResult};
 /// The same as in production.
 const SERVING_TIMEOUT: Duration = Duration::from_secs(2);
 const HANDOVER_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// An owner gives up on one in this many subscription requests without a response.
+const DROPPED_REQUEST_INTERVAL: u64 = 16;
 
 pub struct Node {
     pub id: NodeId,
@@ -42,6 +44,7 @@ pub struct Node {
     pub moving: BTreeSet<SlotId>,
     /// Slots that changed owner and whose rooms are not resubscribed yet.
     to_resubscribe: BTreeSet<SlotId>,
+    subscribe_requests: u64,
     env: Env,
 }
 
@@ -74,6 +77,7 @@ impl Node {
             projector,
             moving: BTreeSet::new(),
             to_resubscribe: BTreeSet::new(),
+            subscribe_requests: 0,
             env,
         }
     }
@@ -192,7 +196,10 @@ impl Node {
                 outcomes.into_iter().for_each(|(token, outcome)| self.handle_outcome(from, token, outcome, out))
             }
             PeerMessage::Follow { room, known, ask, view } => {
-                out.tasks.push(self.handle_subscribe((from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) }));
+                self.subscribe_requests += 1;
+                if !self.subscribe_requests.is_multiple_of(DROPPED_REQUEST_INTERVAL) {
+                    out.tasks.push(self.handle_subscribe((from, table), room, SubscribeRequest { known, ask, view: view.map(Into::into) }));
+                }
             }
             PeerMessage::Unfollow { room } => subscribers.remove_remote_subscriber(room, from),
             PeerMessage::Following { room, view, ask } if self.env.has(Bug::NoGapFill) => {
