@@ -104,9 +104,14 @@ pub async fn copy(
     copied.context("the copy is incomplete; run the same command again to resume")
 }
 
-/// Fails unless the configured storage has every finished file that `records` name.
-pub(crate) async fn ensure_present(records: &dyn Records, config: &Config) -> anyhow::Result<()> {
-    let absent = absent_files(records, existing_storage(config)?.as_ref()).await.context("cannot check the file storage")?;
+/// Fails unless [`copy`] would leave every finished file that `records` name in the configured storage.
+pub(crate) async fn ensure_present(records: &dyn Records, source_data_dir: &Path, config: &Config) -> anyhow::Result<()> {
+    let mut absent = absent_files(records, existing_storage(config)?.as_ref()).await.context("cannot check the file storage")?;
+    let local = source_data_dir.join(DIRECTORY);
+    if !absent.is_empty() && local.try_exists()? {
+        let not_local = BTreeSet::from_iter(absent_files(records, Some(&open_directory(&local, 0)?)).await?);
+        absent.retain(|file| not_local.contains(file));
+    }
     ensure!(
         absent.is_empty(),
         "the copy is incomplete, because the configured storage lacks files: {} in all, such as {}; copy the source's files.dir or bucket \

@@ -71,7 +71,10 @@ impl AdminConnection {
             ),
             None => {
                 let starting = || {
-                    format!("no node is responding on {} yet; if one is starting, retry when it is ready", client::display_path(data_dir))
+                    format!(
+                        "no node is responding on {}, and its data cannot be opened (retry if a node is starting)",
+                        client::display_path(data_dir)
+                    )
                 };
                 let handler = app::offline_maintenance(config, has_transfers).boxed().await.with_context(starting)?;
                 Ok(Self::Offline { handler: Box::new(handler), data_dir: data_dir.clone() })

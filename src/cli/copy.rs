@@ -94,14 +94,15 @@ pub async fn transfer(config: &Config, target: &Config, requires_files: bool) ->
         bail!("verification found differences in {}; {remedy}", differing.join(", "));
     }
     let [source_key, target_key] = [&source_keys, &target_keys].map(|keys| keys.as_ref().map(|keys| keys.derive("files")));
-    app::file_transfer::copy(data_dir, source_key, target, target_key).await?;
+    // This comes first, because files that are encrypted in place are lost to the source.
     if requires_files {
         let mut records: Arc<dyn Records> = source.clone();
         if let Some(keys) = source_keys {
             records = Arc::new(Encrypted::new(records, keys));
         }
-        app::file_transfer::ensure_present(&*records, target).await?;
+        app::file_transfer::ensure_present(&*records, data_dir, target).await?;
     }
+    app::file_transfer::copy(data_dir, source_key, target, target_key).await?;
     app::binding::record_source(&*source, data_dir).await?;
     completion::finish(&*target_records).await.context(INCOMPLETE)?;
     checkpoint.remove();

@@ -218,6 +218,46 @@ fn copy_is_incomplete_until_the_files_of_a_custom_directory_have_arrived() {
 }
 
 #[test]
+fn encrypting_copy_that_lacks_a_file_leaves_the_others_readable_and_survives_backups() {
+    let folder = tempfile::tempdir().unwrap();
+    let path = |name: &str| folder.path().join(name).display().to_string();
+    let mut cluster = ProcessCluster::start(folder.path(), 0);
+    cluster.add(None);
+    let node = &mut cluster.nodes[0];
+    use_embedded_store(node);
+    node.set_env("HUBBUB_FILES_DIR", path("files"));
+    node.start_and_wait();
+    let ann = sign_up(node.http, "ann", &Value::Null);
+    let room = Uuid::now_v7();
+    call(node.http, &ann, "POST /v1/rooms", json!({ "room": room, "kind": "group", "settings": { "name": "ours" } }));
+    for content in ["lost content", "intact content"] {
+        call(node.http, &ann, &format!("POST /v1/rooms/{room}/files?name=note.txt"), json!(content));
+    }
+    node.kill();
+    let files_with = |text: &str| {
+        let found = Command::new("grep").args(["-rl", text, &path("files")]).output().unwrap().stdout;
+        String::from_utf8(found).unwrap().lines().map(str::to_owned).collect::<Vec<_>>()
+    };
+    std::fs::remove_file(&files_with("lost content")[0]).unwrap();
+    let back_up_source = |node: &mut Node, name| {
+        node.remove_env("HUBBUB_ENCRYPTION_KEY_FILE");
+        use_embedded_store(node);
+        succeed(node, &["backup", &path(name), "--allow-missing"]);
+        point_at(node, &cluster.store);
+        node.set_env("HUBBUB_ENCRYPTION_KEY_FILE", path("key"));
+    };
+    std::fs::write(path("key"), format!("{}E=", "AQ".repeat(21))).unwrap();
+    back_up_source(node, "first");
+    back_up_store(&cluster.store, Path::new(&path("empty")));
+
+    assert_fails(node, COPY, "lacks files");
+    assert_eq!(files_with("intact content").len(), 1);
+    back_up_source(node, "second");
+    assert!(succeed(node, &[COPY, &["--allow-missing"]].concat()).contains("verified"));
+    assert!(files_with("intact content").is_empty());
+}
+
+#[test]
 fn resume_refuses_a_running_cluster_and_leaves_it_serving() {
     let folder = tempfile::tempdir().unwrap();
     let mut cluster = start(folder.path(), 1);

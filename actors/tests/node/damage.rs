@@ -186,6 +186,21 @@ async fn a_lost_event_is_listed_and_keeps_its_effect() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_lost_message_takes_along_an_edit_whose_annotation_is_unreadable() {
+    let rooms = Rooms::record().await;
+    let room = rooms.damaged;
+    let node = start(&rooms.without(&[])).await;
+    let seq = commit(&node, user(1), room, RoomCommand::Edit { target: 4, text: "edited again".into() }).await;
+    node.node.flush().await.unwrap();
+    let key = Annotation::key_of(room, 4, &[b"h".as_slice(), &seq.to_be_bytes()].concat());
+    let damage = vec![Write { key, stamp: seq + 1, value: Some("garbage".into()) }, Write::delete(rooms.row(4), 4)];
+    node.store.put_many(damage).await.unwrap();
+    empty_journal(&node.store);
+    assert_eq!(repair(&node, room, false).await.unwrap().lost_events.len(), 1);
+    assert_eq!(tables_with_text(&node.store, "edited"), []);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_room_without_its_head_reuses_no_seq_and_gets_its_rows_back() {
     let rooms = Rooms::record().await;
     let room = rooms.damaged;

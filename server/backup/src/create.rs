@@ -49,13 +49,13 @@ impl Backups {
     }
 
     pub async fn create(&self, request: &Request) -> anyhow::Result<Report> {
-        // This comes first, because the attempt's status row would fail the copy's verification.
-        if let Some(records) = &self.records
-            && let Some((identity, _)) = StoreIdentity::read(&**records).await?
-        {
-            anyhow::ensure!(identity.is_complete(), INCOMPLETE_COPY);
-        }
-        let attempt = status::Attempt(self.records.clone().filter(|_| !request.is_temporary));
+        let identity = match &self.records {
+            Some(records) => StoreIdentity::read(&**records).await?,
+            None => None,
+        };
+        // A status row in an empty store or an incomplete copy would fail a copy's verification.
+        anyhow::ensure!(identity.as_ref().is_none_or(|(identity, _)| identity.is_complete()), INCOMPLETE_COPY);
+        let attempt = status::Attempt(self.records.clone().filter(|_| !request.is_temporary && identity.is_some()));
         let result = self.write(request).boxed().await;
         attempt.finish(result.as_ref().is_ok_and(|report| report.missing.is_empty())).await;
         result

@@ -54,13 +54,20 @@ pub fn judge(cluster: ClusterId, known: Option<&KnownStore>, store: Option<&Stor
     };
     match store.filter(|store| store.origin == known.origin) {
         // A node that is back on the embedded store that it once had has more likely lost its settings.
-        Some(source) if !is_shared && known.is_shared && known.is_newer_than(source) => Verdict::OtherStore,
+        Some(source) if !is_shared && known.is_shared && (known.is_newer_than(source) || is_cloned_from(known, source)) => {
+            Verdict::OtherStore
+        }
         Some(_) if known.is_shared => Verdict::Leave,
         None if known.is_shared => Verdict::OtherStore,
         _ if !is_shared => Verdict::Stay,
         Some(copy) if known.is_newer_than(copy) => Verdict::OutdatedCopy,
         _ => Verdict::Leave,
     }
+}
+
+/// Whether the shared store began as a copy of this store's directory. One that was moved back would have a claim.
+fn is_cloned_from(shared: &KnownStore, embedded: &StoreIdentity) -> bool {
+    embedded.id == shared.id && embedded.claim.is_none()
 }
 
 #[cfg(test)]
@@ -93,6 +100,7 @@ mod tests {
     fn a_member_follows_its_data_and_nothing_else() {
         assert_eq!(verdicts(Some(&known(true, 200)), true), [Stay, Leave, Leave, OtherStore, OtherStore]);
         assert_eq!(verdicts(Some(&known(true, 200)), false), [Leave, OtherStore, OtherStore, OtherStore, OtherStore]);
+        assert_eq!(judge(OURS, Some(&known(true, 200)), Some(&store(1, 1, None)), false), OtherStore);
         // A backup was restored into the data directory since.
         assert_eq!(verdicts(Some(&known(true, 50)), false), [Leave, Leave, Leave, OtherStore, OtherStore]);
     }

@@ -1,6 +1,6 @@
 //! Marks a copy's destination as incomplete until it is verified, and keeps two different sources out of one destination.
 
-use schema::record::{Installation, Key, KnownStorage, Restored};
+use schema::record::{BackupStatus, Installation, Key, KnownStorage, Restored};
 use xxhash_rust::xxh3::Xxh3;
 
 use super::{PAGE_ROWS, Sums, add, is_copied, source_installation};
@@ -31,7 +31,7 @@ pub async fn begin(from: &Embedded, to: &dyn Records, encrypts: bool, on_progres
         return Err(Error::Unusable(OTHER_SOURCE.into()));
     }
     if !found.is_complete() {
-        for key in rewritten_by_restore() {
+        for key in volatile_rows() {
             if let Some(row) = from.get(key).await? {
                 replace_if_present(to, &row).await?;
             }
@@ -48,9 +48,9 @@ pub async fn finish(to: &dyn Records) -> Result<(), Error> {
     if identity.write(to, expect).await? { to.sync().await } else { Err(contended()) }
 }
 
-/// The unencrypted rows that differ between two restores of one backup.
-fn rewritten_by_restore() -> [Key; 3] {
-    [Installation::key_of(), Restored::key_of(), KnownStorage::key_of()]
+/// The unencrypted rows that a backup changes, or that differ between two restores of one.
+fn volatile_rows() -> [Key; 4] {
+    [Installation::key_of(), Restored::key_of(), KnownStorage::key_of(), BackupStatus::key_of()]
 }
 
 /// An absent row is left to the copy, because a keyring can be created only before the installation.
@@ -62,7 +62,7 @@ async fn replace_if_present(to: &dyn Records, row: &Row) -> Result<(), Error> {
 }
 
 async fn checksum(from: &Embedded, encrypts: bool, mut on_progress: impl FnMut(usize)) -> Result<u64, Error> {
-    let ignored = rewritten_by_restore();
+    let ignored = volatile_rows();
     let mut sums = Sums::new();
     let mut after = None;
     loop {

@@ -31,15 +31,19 @@ pub fn removes_text(event: &Event, keeps_edit_history: bool) -> bool {
 
 /// Writes the rows for the removals among `events`.
 pub async fn apply(records: &dyn Records, events: &[Event], keeps_edit_history: bool) -> Result<(), Error> {
+    apply_through(records, events, keeps_edit_history, 0).await
+}
+
+async fn apply_through(records: &dyn Records, events: &[Event], keeps_edit_history: bool, last_seq: u64) -> Result<(), Error> {
     let removals: Vec<Arc<Event>> = events.iter().filter(|event| removes_text(event, keeps_edit_history)).cloned().map(Arc::new).collect();
     for part in removals.chunks(REMOVALS_PER_READ) {
-        write_all(records, rows(records, part).await?).await?;
+        write_all(records, rows_through(records, part, last_seq).await?).await?;
     }
     Ok(())
 }
 
-/// Erases messages and their edits as a deletion does, but without an event.
-pub async fn erase_messages(records: &dyn Records, messages: &[Event]) -> Result<(), Error> {
+/// Erases messages and their edits as a deletion does, but without an event. History ends at `last_seq`.
+pub async fn erase_messages(records: &dyn Records, messages: &[Event], last_seq: u64) -> Result<(), Error> {
     let mut deletions = Vec::new();
     let mut last_edits = Vec::new();
     for message in messages {
@@ -47,12 +51,17 @@ pub async fn erase_messages(records: &dyn Records, messages: &[Event]) -> Result
         last_edits.push(Write::delete(Annotation::key_of(message.room, message.seq, b"e"), ERASURE_STAMP + message.seq));
     }
     write_all(records, last_edits).await?;
-    apply(records, &deletions, true).await
+    apply_through(records, &deletions, true, last_seq).await
 }
 
 /// A deleted message and its edits lose their bodies and keep their cmids. An edit among `removals` removes only the earlier text.
 /// The rows of earlier events must be written already.
 pub async fn rows(records: &dyn Records, removals: &[Arc<Event>]) -> Result<Vec<Write>, Error> {
+    rows_through(records, removals, 0).await
+}
+
+/// Edits may lie before their removal, or anywhere up to `last_seq`.
+async fn rows_through(records: &dyn Records, removals: &[Arc<Event>], last_seq: u64) -> Result<Vec<Write>, Error> {
     let (mut targets, mut ranges, mut writes) = (Vec::new(), Vec::new(), Vec::new());
     for removal in removals {
         let Some(target) = removal.body.target() else { continue };
@@ -65,7 +74,7 @@ pub async fn rows(records: &dyn Records, removals: &[Arc<Event>]) -> Result<Vec<
         let is_deletion = matches!(removal.body, EventBody::Delete { .. });
         if !erase_annotations(records, removal, target, results.next().flatten(), &mut writes).await? {
             tracing::warn!(room = %removal.room, seq = target, "a message has an unreadable annotation; finding its edits in history");
-            erase_from_history(records, removal, target, &mut writes).await?;
+            erase_from_history(records, removal, target, removal.seq.max(last_seq + 1), &mut writes).await?;
         }
         for row in results.next().flatten().unwrap_or_default() {
             // An unreadable message must not stop the projection of its whole slot. The room's repair replaces it.
@@ -109,10 +118,10 @@ async fn erase_annotations(
     Ok(false)
 }
 
-/// Annotations repeat events, so all that they would show lies in history between the message and its removal.
-async fn erase_from_history(records: &dyn Records, removal: &Event, target: u64, writes: &mut Vec<Write>) -> Result<(), Error> {
-    for from in (target + 1..removal.seq).step_by(HISTORY_BUCKET as usize) {
-        let to = removal.seq.min(from + HISTORY_BUCKET) - 1;
+/// Annotations repeat events, so all that they would show lies in history between the message and `end`.
+async fn erase_from_history(records: &dyn Records, removal: &Event, target: u64, end: u64, writes: &mut Vec<Write>) -> Result<(), Error> {
+    for from in (target + 1..end).step_by(HISTORY_BUCKET as usize) {
+        let to = end.min(from + HISTORY_BUCKET) - 1;
         for (event, stamp) in readable_events(records, removal.room, from, to).await? {
             if event.body.target() == Some(target) {
                 erase_annotation(event, stamp, removal, writes);

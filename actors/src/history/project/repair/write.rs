@@ -17,11 +17,11 @@ pub async fn events(repair: Repair<'_>, events: &[Event], floor: u64) -> Result<
     let room = repair.room;
     // History comes after these, because the next attempt finds its work by the gaps.
     write_all(room.records, message_rows(events, floor)).await?;
-    erase_orphaned_edits(room, events).await?;
+    erase_orphaned_edits(repair, events).await?;
     // The stamp beats an unreadable original, and loses to any erasure.
     let rows: Vec<Write> = events.iter().map(|event| Write::put(&HistoryRow(event.clone()), event.seq + 1)).collect();
     write_all(room.records, rows).await?;
-    let emptied = overwrite_hidden(room, events).await?;
+    let emptied = overwrite_hidden(repair, events).await?;
 
     // A deletion that was projected meanwhile did not find these rows.
     let message_of = |event: &Event| event.body.is_message().then_some(event.seq).or(event.body.target());
@@ -38,7 +38,8 @@ pub async fn events(repair: Repair<'_>, events: &[Event], floor: u64) -> Result<
 }
 
 /// Nobody can delete a message that was replaced, so the text of its edits would outlast every erasure.
-async fn erase_orphaned_edits(room: StoredRoom<'_>, events: &[Event]) -> Result<(), Error> {
+async fn erase_orphaned_edits(repair: Repair<'_>, events: &[Event]) -> Result<(), Error> {
+    let room = repair.room;
     let replaced: BTreeMap<u64, &Event> = events.iter().filter(|event| !event.body.is_message()).map(|event| (event.seq, event)).collect();
     let buckets: BTreeSet<u64> = replaced.keys().copied().map(HistoryRow::bucket).collect();
     for bucket in buckets {
@@ -48,17 +49,18 @@ async fn erase_orphaned_edits(room: StoredRoom<'_>, events: &[Event]) -> Result<
             edited.extend(message.map(|message| Event::clone(message)));
         }
         edited.dedup();
-        erasure::erase_messages(room.records, &edited).await?;
+        erasure::erase_messages(room.records, &edited, repair.end.seq).await?;
     }
     Ok(())
 }
 
 /// A row that was erased, or changed with a database shell, has a higher stamp. Only the database's clock beats that. No erasure could
 /// replace such a write, so it holds no message.
-async fn overwrite_hidden(room: StoredRoom<'_>, events: &[Event]) -> Result<Vec<u64>, Error> {
+async fn overwrite_hidden(repair: Repair<'_>, events: &[Event]) -> Result<Vec<u64>, Error> {
+    let room = repair.room;
     let hidden = unreadable(room, events).await?;
     let erased_events: Vec<Event> = hidden.iter().map(erased).collect();
-    erase_orphaned_edits(room, &erased_events).await?;
+    erase_orphaned_edits(repair, &erased_events).await?;
     let mut emptied = Vec::new();
     let mut writes = Vec::new();
     for event in &hidden {

@@ -38,7 +38,7 @@ pub async fn reproject(room: StoredRoom<'_>, end: u64) -> Result<u64, Error> {
         // Edits from before `privacy.edit_history` was turned off keep their earlier text.
         erasure::apply(room.records, &events, true).await?;
         events.retain(|event| event.body.is_message() && event.seq > floor && is_swept(&retention, event.seq));
-        erasure::erase_messages(room.records, &events).await?;
+        erasure::erase_messages(room.records, &events, end).await?;
     }
     for bucket in 0..erased_seqs.last().map_or(0, |seq| seq.div_ceil(HISTORY_BUCKET)) {
         let mut copies = room.annotations(bucket).await?;
