@@ -1,3 +1,5 @@
+//! Simulates two nodes that lose messages, and jobs that wait for failed slots, with limited CPU.
+
 use std::collections::{BTreeMap, BTreeSet, HashSet, VecDeque};
 
 use cluster::NodeId;
