@@ -4,8 +4,8 @@
 //! A connection subscribes first and then reads missed events up to the head that the subscription returned, which leaves no gap. The I/O
 //! worker buffers live events until the initial sync has been written.
 //!
-//! Clients leave every room that `ready` omits. An unavailable or damaged room is therefore listed with its last known state and marked with `behind`,
-//! and `deferred.rs` subscribes the connection later.
+//! Clients leave every room that `ready` omits. An unavailable or damaged room is therefore listed with its last known state and marked
+//! with `behind`, and `deferred.rs` subscribes the connection later.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::pin::pin;

@@ -1,5 +1,5 @@
-//! Renews the subscriptions of other nodes after a slot has moved here or their messages were lost. Most of the rooms are idle, so one task per
-//! slot compares their heads in one scan and confirms them in one batch per node.
+//! Renews the subscriptions of other nodes after a slot has moved here or their messages were lost. Most of the rooms are idle, so one
+//! task per slot compares their heads in one scan and confirms them in one batch per node.
 //!
 //! Invariant: this work has at most `STORE_CALLS_MAX` store calls in flight, so it cannot crowd out takeovers and requests.
 //! Invariant: an active room does not wait for it. Its new events are sent as soon as the request arrives, and so are its recent ones.

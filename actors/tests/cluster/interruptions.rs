@@ -94,6 +94,20 @@ async fn reset_in_which_nothing_happened_costs_nothing_per_room_or_user() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn traffic_is_acknowledged_at_most_once_a_second_and_silence_never() {
+    let fixture = Fixture::new().await;
+    let before = fixture.entry().acknowledgement_count();
+    for burst in fixture.rooms.chunks(ROOMS / 3) {
+        for room in burst {
+            fixture.assert_live(*room).await;
+        }
+        pass(1).await;
+    }
+    pass(60).await;
+    assert!((1..=4).contains(&(fixture.entry().acknowledgement_count() - before)));
+}
+
+#[tokio::test(start_paused = true)]
 async fn briefly_unresponsive_node_renews_only_what_changed() {
     let fixture = Fixture::new().await;
     let Fixture { cluster, ada, bob, rooms } = &fixture;

@@ -52,15 +52,18 @@ struct Traffic {
     messages: Mutex<Vec<(NodeId, PeerMessage)>>,
     requests: watch::Sender<Vec<(NodeId, PeerRequest)>>,
     extra_requests: watch::Sender<Vec<(NodeId, ExtraRequest)>>,
-    /// A batch counts once.
+    /// A batch counts once. Acknowledgements are counted separately.
     message_frames: AtomicUsize,
+    acknowledgements: AtomicUsize,
     do_rpcs_time_out: AtomicBool,
     join_response_delay: Mutex<Option<Duration>>,
 }
 
 impl PeerTransport for RecordingTransport {
     fn say(&self, to: NodeId, message: Bytes) -> bool {
-        self.traffic.message_frames.fetch_add(1, Ordering::Relaxed);
+        let is_acknowledgement = matches!(from_msgpack(&message), Ok(ExtraMessage::Received { .. }));
+        let counter = if is_acknowledgement { &self.traffic.acknowledgements } else { &self.traffic.message_frames };
+        counter.fetch_add(1, Ordering::Relaxed);
         match from_msgpack(&message) {
             Ok(message) => self.traffic.messages.lock().push((to, message)),
             Err(_) => drop(from_msgpack::<ExtraMessage>(&message).expect("a valid peer message")),
@@ -167,9 +170,13 @@ impl ClusterNode {
         self.traffic.requests.borrow().len() + self.traffic.extra_requests.borrow().len()
     }
 
-    /// The messages and RPCs that this node has sent, and one response for each RPC.
+    /// The messages and RPCs that this node has sent, apart from acknowledgements, and one response for each RPC.
     pub fn link_message_count(&self) -> usize {
         self.traffic.message_frames.load(Ordering::Relaxed) + 2 * self.rpc_count()
+    }
+
+    pub fn acknowledgement_count(&self) -> usize {
+        self.traffic.acknowledgements.load(Ordering::Relaxed)
     }
 
     /// Makes the other nodes look too busy to answer this node's RPCs. The links stay up.
