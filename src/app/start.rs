@@ -172,6 +172,9 @@ impl Startup<'_> {
         let (context, initial_table) = (placement::cluster_context(member, peers, *alone), member.ring().table());
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
         node.reader().set_edit_history(additions.privacy.edit_history);
+        if config.store.backend == Backend::Cql {
+            node.set_append_gap_ms(additions.cql.append_gap_ms);
+        }
         clock::compare_with_cluster(member.membership().clone(), node.clone());
         let host = features::Host::new(node.clone());
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());

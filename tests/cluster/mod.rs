@@ -170,17 +170,18 @@ fn node_joins_through_a_host_name() {
 }
 
 #[test]
-fn new_cluster_has_1024_slots_and_existing_data_keeps_its_count() {
+fn new_cluster_has_256_slots_and_existing_data_keeps_its_count() {
     let folder = tempfile::tempdir().unwrap();
     let new = ProcessCluster::start_with(&folder.path().join("new"), 1, |node| node.remove_env("HUBBUB_CLUSTER_SLOTS"));
-    assert_eq!(new.nodes[0].status()["slots"], 1_024);
+    assert_eq!(new.nodes[0].status()["slots"], 256);
     drop(new);
-    let mut existing = ProcessCluster::start(&folder.path().join("existing"), 1);
+    let data = folder.path().join("existing");
+    let mut existing = ProcessCluster::start_with(&data, 1, |node| node.set_env("HUBBUB_CLUSTER_SLOTS", "64".into()));
     let node = &mut existing.nodes[0];
     node.kill();
     node.remove_env("HUBBUB_CLUSTER_SLOTS");
     node.start_and_wait();
-    assert_eq!(node.status()["slots"], 256);
+    assert_eq!(node.status()["slots"], 64);
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-use schema::{Event, RoomId};
+use schema::{Event, RoomId, UserId};
 
 #[derive(Debug, Default)]
 pub struct OpenBlock {
@@ -18,6 +18,12 @@ impl OpenBlock {
     }
     pub fn is_empty(&self) -> bool {
         self.events.is_empty()
+    }
+    pub fn fills(&self, events_max: usize, bytes_max: usize) -> bool {
+        self.events.len() >= events_max || self.bytes >= bytes_max
+    }
+    pub fn is_all_by(&self, user: UserId) -> bool {
+        self.events.iter().all(|event| event.user == user)
     }
     /// Removes the longest prefix within both limits, but at least one event. Returns it with its weight.
     pub fn take(&mut self, events_max: usize, bytes_max: usize) -> (Vec<Arc<Event>>, usize) {

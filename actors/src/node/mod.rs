@@ -14,6 +14,7 @@ mod supervisor;
 mod viewers;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cluster::{NodeId, Ring, Table};
@@ -126,6 +127,12 @@ impl Node {
             serving.map_err(|why| Error::Slot { slot: slot.0, why })?;
         }
         Ok(())
+    }
+
+    /// Sets the minimum time between a slot's appends, for a store on which each is expensive. The default is none.
+    #[doc(hidden)]
+    pub fn set_append_gap_ms(&self, gap_ms: u32) {
+        self.services.slot_context.append_gap_ms.store(gap_ms, Ordering::Relaxed);
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.

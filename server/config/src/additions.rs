@@ -15,6 +15,7 @@ use super::discovery::OidcAdditions;
 pub struct Additions {
     pub auth: AuthAdditions,
     pub cluster: ClusterAdditions,
+    pub cql: CqlAdditions,
     pub oidc: OidcAdditions,
     pub privacy: PrivacyAdditions,
     pub trace: TraceAdditions,
@@ -51,8 +52,8 @@ pub struct ClusterAdditions {
     pub balance_connections: bool,
     /// Slots of a new cluster, fixed for the life of the data: a power of two up to 16,384.
     ///
-    /// 1,024 suit about 100 nodes. 256 suit about 20, and start and fail over sooner on a database. Existing data keeps its count, and a
-    /// node without a shared store and `cluster.listen` creates 256.
+    /// 256 suit up to about 100 nodes. More slots divide more evenly among the nodes, but batch less and take longer to start and fail over
+    /// on a database. Existing data keeps its count, and a node without a shared store and `cluster.listen` creates 256.
     pub slots: u16,
     /// HTTPS URL of the `scale` subresource of the nodes' Kubernetes StatefulSet. The Helm chart sets it.
     ///
@@ -69,7 +70,7 @@ impl Default for ClusterAdditions {
         Self {
             address: String::new(),
             balance_connections: true,
-            slots: 1_024,
+            slots: 256,
             scale_url: String::new(),
             scale_hosts: String::new(),
             scale_credentials: PathBuf::new(),
@@ -91,6 +92,23 @@ impl ClusterAdditions {
         } else {
             Ok(())
         }
+    }
+}
+
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(default, deny_unknown_fields)]
+pub struct CqlAdditions {
+    /// Minimum time between the starts of a slot's journal appends, up to 250. Zero turns the gap off.
+    ///
+    /// Posts that arrive within the gap share one lightweight transaction, and wait for at most this long. A post to a quiet slot, a full
+    /// block and a user who has the slot to themselves do not wait.
+    pub append_gap_ms: u32,
+}
+
+impl Default for CqlAdditions {
+    fn default() -> Self {
+        Self { append_gap_ms: 50 }
     }
 }
 

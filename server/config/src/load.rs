@@ -60,6 +60,9 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
     if !additions.cluster.slots.is_power_of_two() || additions.cluster.slots > cluster::state::SLOTS_MAX {
         return Err(loader.invalid_key("cluster.slots", "must be a power of two between 1 and 16,384".to_owned()));
     }
+    if additions.cql.append_gap_ms > 250 {
+        return Err(loader.invalid_key("cql.append_gap_ms", "must be at most 250".to_owned()));
+    }
     additions.cluster.check_scale().map_err(|(path, problem)| loader.invalid_key(path, problem.to_owned()))?;
     // An empty secret file must not turn encryption off unnoticed.
     if config.encryption.key.is_empty() && loader.sources.get("encryption.key").is_some_and(|source| source.ends_with("_FILE")) {
@@ -382,6 +385,7 @@ mod tests {
         for slots in [0, 100, 32_768] {
             assert!(load_error(&format!("[cluster]\nslots = {slots}\n"), &[]).contains("cluster.slots: must be a power of two"));
         }
+        assert!(load_error("[cql]\nappend_gap_ms = 251\n", &[]).contains("cql.append_gap_ms: must be at most 250"));
         let error = load_error("[cluster]\nbalance_connections = 1\n", &[]);
         assert!(error.starts_with("hubbub.toml:2: cluster.balance_connections: invalid type"), "{error}");
     }

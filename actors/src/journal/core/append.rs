@@ -7,13 +7,16 @@ use uuid::Uuid;
 
 use super::{Core, Effect, InFlight, Mode, Stop};
 
+pub(super) const BLOCK_PAYLOAD_BYTES_MAX: usize = limits::BLOCK_BYTES_MAX - store::encryption::OVERHEAD;
+
 impl Core {
     pub(super) fn append_next(&mut self, effects: &mut Vec<Effect>) {
         let full = self.tail_events >= self.limits.tail_events_max || self.tail_bytes >= self.limits.tail_bytes_max;
-        if self.mode != Mode::Serving || self.in_flight.is_some() || self.open.is_empty() || full {
+        if self.mode != Mode::Serving || self.in_flight.is_some() || self.open.is_empty() || full || self.waits_for_gap() {
             return;
         }
-        let (events, bytes) = self.open.take(limits::BLOCK_EVENTS_MAX, limits::BLOCK_BYTES_MAX - store::encryption::OVERHEAD);
+        self.gap = None;
+        let (events, bytes) = self.open.take(limits::BLOCK_EVENTS_MAX, BLOCK_PAYLOAD_BYTES_MAX);
         let block = Block::encode_events(events.iter().map(|event| &**event));
         let append = Append { slot: self.slot, epoch: self.epoch, head: self.head, batch: batch_id(self.epoch, self.head), block };
         let append = if events.iter().all(|event| event.body.is_removal()) { append.into_removal() } else { append };

@@ -2,6 +2,7 @@
 //! reports the outcomes. It does not interpret events. The `journal` and `slot` modules describe the protocol.
 
 mod append;
+mod gap;
 mod invariants;
 mod takeover;
 
@@ -13,6 +14,7 @@ use schema::{Event, RoomId, SlotId};
 use store::{Append, Appended, Error, Fenced};
 
 use super::block::OpenBlock;
+use gap::Gap;
 
 pub use crate::compat::aliases::slot_core::*;
 
@@ -123,6 +125,8 @@ pub struct Core {
     /// The submitted events that wait for the next append.
     open: OpenBlock,
     in_flight: Option<InFlight>,
+    /// Set while the gap after the latest append is running.
+    gap: Option<Gap>,
     replayed: Vec<(u64, Vec<Arc<Event>>)>,
     /// Whether a missing block has already restarted this takeover once.
     has_refenced: bool,
@@ -148,6 +152,7 @@ impl Core {
             watermark: 0,
             open: OpenBlock::default(),
             in_flight: None,
+            gap: None,
             replayed: Vec::new(),
             has_refenced: false,
             acknowledged: 0,

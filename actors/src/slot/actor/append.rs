@@ -1,5 +1,6 @@
 //! Sends appends to the store, returns their results to the core, and passes committed events to the rooms.
 
+use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 
 use schema::hash::FastMap;
@@ -7,6 +8,7 @@ use schema::peer::trace::Step;
 use schema::{Event, RoomId};
 use store::{Append, Appended, Error};
 use tokio::time::Instant;
+use uuid::Uuid;
 
 use super::{SharedState, State, sleep_ms};
 use crate::clock::now_ms;
@@ -39,6 +41,22 @@ impl State {
                 });
             }
         }
+    }
+
+    /// Starts the gap that follows the new append `batch`, if the node has one.
+    pub(super) fn start_gap(&mut self, batch: Uuid) {
+        let gap_ms = self.ctx.append_gap_ms.load(Ordering::Relaxed);
+        if gap_ms == 0 {
+            return;
+        }
+        self.core.start_gap();
+        let shared = self.shared.clone();
+        tokio::spawn(async move {
+            sleep_ms(gap_ms.into()).await;
+            if let Some(shared) = shared.upgrade() {
+                shared.end_gap(batch).await;
+            }
+        });
     }
 
     /// Adds a committed block to the tail, notifies the commit listeners, and passes each room its events to acknowledge and broadcast.

@@ -1,4 +1,4 @@
-//! Handles a slot's two frequent inputs, a submission and a successful append, on the caller's task instead of through the mailbox.
+//! Handles a slot's frequent inputs on the caller's task, without the mailbox: a submission, a successful append and a gap's end.
 //!
 //! The actor holds the state's lock while it handles a message. A caller that finds the lock free does exactly what the actor would do
 //! with that message next; otherwise it sends the message.
@@ -13,6 +13,7 @@ use ractor::{ActorId, ActorRef};
 use schema::{Event, RoomId};
 use store::{Appended, Error};
 use tokio::sync::{Mutex, MutexGuard};
+use uuid::Uuid;
 
 use super::{SlotMessage, State};
 use crate::journal::Submitter;
@@ -48,7 +49,7 @@ impl SharedState {
         })
     }
 
-    /// For the actor, before it handles `message` or a supervision event.
+    /// Waits for the lock. The actor passes the message that it is about to handle.
     pub(super) async fn lock_for(&self, message: Option<&SlotMessage>) -> Result<Update<'_>, &'static str> {
         let is_submission = matches!(message, Some(SlotMessage::Submit { .. }));
         let locked = self.locked.lock().await;
@@ -80,6 +81,15 @@ impl SharedState {
         }
         let _ = self.actor.cast(SlotMessage::Appended { activation, answer, reserved });
     }
+
+    /// Ends the gap after `batch`, and appends what has collected in it.
+    pub(super) async fn end_gap(&self, batch: Uuid) {
+        let Ok(mut update) = self.lock_for(None).await else { return };
+        let Locked { state, effects, .. } = &mut *update.locked;
+        state.core.end_gap(batch, effects);
+        update.execute();
+        update.finish();
+    }
 }
 
 impl Submitter for SharedState {
@@ -109,11 +119,19 @@ impl Update<'_> {
     fn step(&mut self, input: Input) {
         let Locked { state, effects, .. } = &mut *self.locked;
         state.core.handle(input, effects);
+        self.execute();
+    }
+
+    fn execute(&mut self) {
+        let Locked { state, effects, .. } = &mut *self.locked;
         for effect in effects.drain(..) {
             match effect {
-                Effect::Append { append, again: false } => state.append(append, None, 0),
+                Effect::Append { append, again: false } => {
+                    state.start_gap(append.batch);
+                    state.append(append, None, 0);
+                }
                 Effect::Applied { block, events } => state.on_applied(block, events),
-                _ => unreachable!("a submission and a successful append have no other effects"),
+                _ => unreachable!("the direct inputs have no other effects"),
             }
         }
     }

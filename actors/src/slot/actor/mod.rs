@@ -187,9 +187,13 @@ impl State {
                 let delay_ms = self.backoff_ms.next_delay();
                 self.run_takeover_step(myself, *step, delay_ms);
             }
-            Effect::Append { append, again } => {
-                let delay_ms = if again { self.backoff_ms.next_delay() } else { 0 };
-                let reservation = self.reservation.take_if(|_| again);
+            Effect::Append { append, again: false } => {
+                self.start_gap(append.batch);
+                self.append(append, None, 0);
+            }
+            Effect::Append { append, again: true } => {
+                let delay_ms = self.backoff_ms.next_delay();
+                let reservation = self.reservation.take();
                 self.append(append, reservation, delay_ms);
             }
             Effect::Serving { watermark, tail } => {
