@@ -189,7 +189,7 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
         Command::Health => return health::run(loaded.config.listen.admin, cli.json).await,
         Command::Top { once } => return top::run(&loaded.config, once, cli.json).await,
         Command::Trace(command) => return trace::run(command, &loaded.config, cli.json).await,
-        Command::Plan(plan_args) => return plan::run(plan_args, &loaded.config, cli.json).await,
+        Command::Plan(plan_args) => return plan::run(plan_args, &loaded.config, &additions, cli.json).await,
         Command::Cluster { command } => return cluster::run(command, &loaded.config, cli.json).await,
         Command::Schema { command } => return Box::pin(schema::run(command, &loaded.config, cli.json)).await,
         Command::Config { command } => return Box::pin(config_command::run(&command, &loaded, &additions, cli.json)).await,

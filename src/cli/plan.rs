@@ -8,7 +8,7 @@ use clap::Args;
 use super::output;
 use crate::admin::plan::{self, Machine, Measurements, NodeLimits, PlanRequest};
 use crate::admin::{AdminCommand, AdminResponse, client};
-use crate::config::{Backend, Config};
+use crate::config::{Additions, Backend, Config};
 
 #[derive(Args)]
 pub struct PlanArgs {
@@ -59,7 +59,7 @@ pub struct PlanArgs {
     check: Option<PathBuf>,
 }
 
-pub async fn run(args: PlanArgs, config: &Config, json: bool) -> anyhow::Result<()> {
+pub async fn run(args: PlanArgs, config: &Config, additions: &Additions, json: bool) -> anyhow::Result<()> {
     let measured = load_measurements(&args.runs, config).await?;
     if let Some(file) = &args.check {
         let checked = plan::check(&read(file, false)?, &measured)?;
@@ -69,6 +69,10 @@ pub async fn run(args: PlanArgs, config: &Config, json: bool) -> anyhow::Result<
     }
     let mut estimate = plan::plan(args.workload(config, measured.machine)?, &measured)?;
     estimate.remarks.extend(store_remark(config.store.backend, estimate.needs.nodes.likely));
+    if config.store.backend == Backend::Cql {
+        let remarks = plan::database_remarks(&estimate, additions.cluster.slots, additions.cql.append_gap_ms);
+        estimate.remarks.extend(remarks);
+    }
     output::print(&if json { format!("{}\n", serde_json::to_string(&estimate)?) } else { estimate.to_string() });
     Ok(())
 }

@@ -174,7 +174,7 @@ fn row(out: &mut fmt::Formatter<'_>, name: &str, range: Range, remark: &str) -> 
 }
 
 /// Formats a number for display: 1,234,567, 12.3, 0.045.
-fn number(value: f64) -> String {
+pub(super) fn number(value: f64) -> String {
     let text = match value {
         value if value >= 100.0 => format!("{value:.0}"),
         value if value >= 1.0 => format!("{value:.1}"),

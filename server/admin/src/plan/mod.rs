@@ -8,9 +8,11 @@
 //! fit.rs       pure: fits the cost of each kind of work, with its uncertainty
 //! core.rs      pure: intervals to a cost model, and the model to a node count
 //! estimate.rs  pure: the request, and the estimate as text
+//! database.rs  pure: the statements that a load sends to a database
 //! ```
 
 pub(crate) mod core;
+mod database;
 pub(crate) mod estimate;
 pub(crate) mod fit;
 mod history;
@@ -20,6 +22,8 @@ mod stored;
 
 pub use self::core::{Machine, Measurements, NodeLimits, StoreUsage};
 pub use crate::compat::aliases::admin_plan::*;
+#[doc(hidden)]
+pub use database::database_remarks;
 pub use estimate::{MEASURE_COMMAND, PlanRequest, check, plan};
 pub use run::read;
 pub use sampler::UsageSampler;

@@ -8,18 +8,18 @@ const ROOMS_PAGE: usize = 1000;
 /// Events sampled from one room per slot.
 const SAMPLE_EVENTS: usize = 16;
 
-/// Returns the message count and the mean text size in bytes. Reads one row per room.
+/// Returns the message count and the mean text size in bytes. Reads the head of every room.
 pub async fn messages(records: &dyn Records, slots: u16) -> Result<(u64, f64), Error> {
     let (mut messages, mut texts, mut bytes) = (0, 0, 0);
     for slot in (0..slots).map(SlotId) {
         let (mut from, mut sample_room) = (bytes::Bytes::new(), None);
         loop {
             let page = Range::all(RoomHead::key_of(slot, RoomId::default()), ROOMS_PAGE).from(from);
-            let heads = records.list::<RoomHead>(page).await?;
-            messages += heads.iter().map(|(head, _)| head.ordinal).sum::<u64>();
-            sample_room = sample_room.or(heads.iter().map(|(head, _)| *head).find(|head| head.ordinal > 0));
+            let heads = store::records::room_heads(records, page).await?;
+            messages += heads.iter().map(|head| head.ordinal).sum::<u64>();
+            sample_room = sample_room.or(heads.iter().copied().find(|head| head.ordinal > 0));
             match heads.last() {
-                Some((last, _)) if heads.len() == ROOMS_PAGE => from = [last.room.as_bytes(), &[0][..]].concat().into(),
+                Some(last) if heads.len() == ROOMS_PAGE => from = [last.room.as_bytes(), &[0][..]].concat().into(),
                 _ => break,
             }
         }
