@@ -2,7 +2,7 @@
 
 use schema::record::{RoomHead, RoomRow, RoomSize, SettingsRow};
 use schema::{ErrorCode, RoomId, RoomSettings, SlotId};
-use store::{Range, RecordsExt};
+use store::Range;
 
 use crate::platform::rows;
 use crate::{Error, Host};
@@ -41,7 +41,7 @@ pub async fn page(host: &Host, cursor: Option<&str>, limit: usize) -> Result<Roo
     // One room more than the page holds tells whether another page follows.
     for slot in first..host.slots() {
         let range = Range::all(RoomHead::key_of(SlotId(slot), RoomId::default()), limit + 1 - heads.len()).from(std::mem::take(&mut from));
-        heads.extend(host.records().list::<RoomHead>(range).await?.into_iter().map(|(head, _)| head));
+        heads.extend(store::records::room_heads(host.records(), range).await?);
         if heads.len() > limit {
             break;
         }

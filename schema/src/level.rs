@@ -78,8 +78,18 @@ const CAPABILITIES: [Row; 5] = [
     Row { capability: Capability::Workspaces, level: 1, version: [0, 1, 0], stores: &[] },
     Row { capability: Capability::Applications, level: 2, version: [0, 3, 0], stores: &[] },
     Row { capability: Capability::AccessRules, level: 2, version: [0, 4, 0], stores: &[] },
-    // These two are written at any level, because 0.4.0 neither reads nor copies them.
-    Row { capability: Capability::ReleaseCheck, level: 3, version: [0, 5, 0], stores: &["type DataCenter", "type StoreIdentity"] },
+    Row {
+        capability: Capability::ReleaseCheck,
+        level: 3,
+        version: [0, 5, 0],
+        stores: &[
+            // These two are written at any level, because 0.4.0 neither reads nor copies them.
+            "type DataCenter",
+            "type StoreIdentity",
+            "type RoomSummary",
+            "record room_summary",
+        ],
+    },
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].

@@ -35,7 +35,7 @@ pub const SHOWN_ROOMS_MAX: usize = 32;
 pub const SUBSCRIPTIONS_MAX: usize = 100;
 /// Above this many members, a room's receipts go only to the authors they concern.
 pub const RECEIPT_MEMBERS_MAX: u32 = 100;
-/// The rooms of a user who connects. The IDs of that many rooms fit one frame between nodes, as presence requires.
+/// The rooms that one connection receives. The IDs of that many rooms fit one frame between nodes, as presence requires.
 pub const CONNECTED_ROOMS_MAX: usize = 55_000;
 /// An unread count examines this many of a room's newest events.
 pub const UNREAD_EVENTS_MAX: u64 = 200;
@@ -56,7 +56,7 @@ pub const CMID_SCAN_MAX: u64 = 50_000;
 /// The number of history rows per partition.
 pub const HISTORY_BUCKET: u64 = 4096;
 /// The protocol level within `hubbub.v1`. It rises with each addition.
-pub const LEVEL: u16 = 5;
+pub const LEVEL: u16 = 6;
 /// Clients from this level on receive `events` batches. Older clients receive one `event` at a time.
 pub const EVENTS_LEVEL: u16 = 2;
 /// Limits on one `events` batch. The byte limit is approximate.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use schema::record::{Key, Record};
+use schema::record::{Key, Record, RoomHead, RoomSummary};
 
 use crate::{Error, StoreFuture};
 
@@ -172,6 +172,24 @@ pub trait RecordsExt: Records {
 }
 
 impl<S: Records + ?Sized> RecordsExt for S {}
+
+/// Lists up to `range.limit` heads of a slot in ascending order, without the summaries that lie between them.
+#[doc(hidden)]
+pub async fn room_heads(records: &dyn Records, range: Range) -> Result<Vec<RoomHead>, Error> {
+    let wanted = range.limit;
+    let limit = wanted.saturating_mul(2);
+    let mut range = Range { limit, ..range };
+    let mut heads = Vec::new();
+    while heads.len() < wanted {
+        let rows = records.scan(range.clone()).await?;
+        for row in rows.iter().filter(|row| !RoomSummary::is_key(&row.key)).take(wanted - heads.len()) {
+            heads.push(decode(row)?);
+        }
+        let Some(last) = rows.get(limit - 1) else { break };
+        range = range.from([&last.key.sort[..], &[0]].concat());
+    }
+    Ok(heads)
+}
 
 /// Errors: `Corrupt`, naming the row.
 pub fn decode<R: Record>(row: &Row) -> Result<R, Error> {

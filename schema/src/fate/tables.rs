@@ -35,10 +35,9 @@ impl Table {
             History => text([ROOM_NAME, Removed, ROOM_NAME], Some("messages.json"), EVENTS),
             Annotations => text(CONTENT, Some("reactions.json"), EVENTS),
             RoomSettings | Channels => text([ROOM_NAME, Removed, Unrelated], Some("rooms.json"), MEMBERSHIPS),
+            RoomHeads => text([ROOM_NAME, IdsRemain, Unrelated], Some("rooms.json"), EVENTS),
             Members | RoomList => ids([Keeps("the membership of direct rooms"), Removed, Unrelated], Some("rooms.json"), MEMBERSHIPS),
-            Rooms | RoomHeads | RoomSizes | Removals | FeedCursors | Retention | Calls => {
-                ids([IdsRemain, IdsRemain, Unrelated], None, EVENTS)
-            }
+            Rooms | RoomSizes | Removals | FeedCursors | Retention | Calls => ids([IdsRemain, IdsRemain, Unrelated], None, EVENTS),
             Mentions | RequestKeys | AuthorSpans | Threads | ThreadReplies => ids(POSITIONS, None, EVENTS),
             Receipts => ids(POSITIONS, None, "One per room of the user, and per thread that they read"),
             Markers | NotifyWatchers => ids(POSITIONS, None, MEMBERSHIPS),

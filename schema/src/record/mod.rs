@@ -49,6 +49,7 @@ mod recovery;
 mod rules;
 mod search;
 mod session;
+mod summary;
 mod tenant;
 mod viewer_settings;
 
@@ -96,6 +97,8 @@ pub use recovery::*;
 pub use rules::*;
 pub use search::*;
 pub use session::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
+#[doc(hidden)]
+pub use summary::RoomSummary;
 pub use tenant::*;
 #[doc(hidden)]
 pub use viewer_settings::ViewerSettingsRow;
@@ -129,7 +132,7 @@ tables! {
     Annotations = 2, Stamped, "the last edit, deletion, reaction, pin of each message";
     Members = 3, Stamped, "the members of each room";
     Rooms = 4, Stamped, "the immutable properties of each room";
-    RoomHeads = 5, Stamped, "head, ordinal and time of a slot's rooms";
+    RoomHeads = 5, Stamped, "the heads and summaries of a slot's rooms";
     RoomList = 6, Stamped, "the rooms of a user";
     Channels = 7, Stamped, "the channels of a workspace";
     Mentions = 8, Stamped, "the messages that mention each user";

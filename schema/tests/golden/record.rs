@@ -84,6 +84,9 @@ fn rooms_and_metadata() {
     let viewer_settings = ViewerSettings { budget, show_custom: true, show_attachments: false };
     check("viewer_settings_row", &ViewerSettingsRow { room, cmid: cmid(), settings: viewer_settings });
     check("room_head", &RoomHead { slot, room, head: 41, ordinal: 30, at: AT });
+    let pair = Some((ann(), bob()));
+    let kind = RoomKind::Direct;
+    check("room_summary", &RoomSummary { slot, room, kind, pair, settings: settings(), members: 2, removed: 7, encrypted_since: Some(9) });
     check("room_list_entry", &RoomListEntry { user: ann(), room, role: Role::Owner, seq: 1 });
     check("channel", &Channel { workspace: workspace(), room, settings: settings(), seq: 1 });
     check("channel_name", &ChannelName { workspace: workspace(), name: "Garden".into(), room });

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 
 use bytes::Bytes;
 use schema::block::Block;
-use schema::record::{HistoryRow, Keyring, Record, RoomHead, Table};
+use schema::record::{HistoryRow, Keyring, Record, RoomHead, RoomSummary, Table};
 use schema::{Event, EventBody, RoomId, SlotId, UserId};
 use uuid::Uuid;
 
@@ -94,7 +94,7 @@ impl<'a> Holes<'a> {
         let mut heads = BTreeMap::new();
         for row in self.tables.records.prefix(layout::partition_prefix(&partition)) {
             let (key, value) = row.into_inner().map_err(failed)?;
-            if let Some(row) = layout::decode_row(&partition, &key, &value)? {
+            if let Some(row) = layout::decode_row(&partition, &key, &value)?.filter(|row| !RoomSummary::is_key(&row.key)) {
                 let head: RoomHead = self.decode(row)?;
                 heads.insert(head.room, Position::from(&head));
             }
