@@ -22,7 +22,7 @@ const PROBE_TIMEOUT: Duration = Duration::from_secs(10);
 fn per_minute(scenario: &Scenario, persona: &Persona, kinds: &[ActionKind]) -> f64 {
     let peak = scenario.phase.iter().map(|phase| phase.load.max(phase.load_to.unwrap_or(0.0))).fold(0.0, f64::max);
     let weight: f64 = kinds.iter().filter_map(|kind| persona.actions.get(kind.text())).sum();
-    peak * persona.per_minute * weight / persona.actions.values().sum::<f64>().max(f64::MIN_POSITIVE)
+    peak * persona.per_minute * weight / persona.total_weight().max(f64::MIN_POSITIVE)
 }
 
 /// Measures the rate limit per user with an account of its own, and returns a warning if the scenario exceeds it.

@@ -118,6 +118,10 @@ impl Plan {
         self.schedules.iter().map(|schedule| schedule.user)
     }
 
+    pub(crate) fn persona(&self, user: u32) -> &Persona {
+        &self.personas[usize::from(self.population.personas[user as usize])].persona
+    }
+
     /// The room on a user's screen before their first action, as an index into their rooms. It is chosen like the room of an action.
     pub fn first_shown_room(&self, user: u32) -> Option<usize> {
         let weights = self.population.rooms_of(user).iter().map(|room| self.population.rooms[*room as usize].weight);
@@ -132,7 +136,7 @@ impl Plan {
 
     fn flap(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
         let user = self.schedules[index].user;
-        let flaps = self.personas[usize::from(self.population.personas[user as usize])].persona.flaps?;
+        let flaps = self.persona(user).flaps?;
         if at_us >= self.scenario.duration_us() {
             return None;
         }
@@ -157,7 +161,7 @@ impl Plan {
 
 impl PersonaSampler {
     fn of(persona: &Persona) -> Self {
-        let (names, weights): (Vec<_>, Vec<_>) = persona.actions.iter().map(|(name, weight)| (name.as_str(), *weight)).unzip();
+        let (names, weights): (Vec<_>, Vec<_>) = persona.weights().unzip();
         let kinds = names.into_iter().filter_map(ActionKind::of).collect();
         Self { persona: persona.clone(), kinds, weights: Weights::of(weights) }
     }

@@ -135,7 +135,7 @@ async fn measure(
     let scenario = Scenario { tls: true, ..dataset.workload.scenario.clone() };
     let run_options = run::Options { trust: Some(trust), addresses, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &run_options);
-    (prepared.show, prepared.target_config.together) = (true, true);
+    prepared.target_config.together = true;
     let on_event = |event| progress.on_event(&event);
     progress.stage("enabling features");
     features.enable().await?;

@@ -39,9 +39,9 @@ pub struct Job {
     /// Whether posts contain varied words instead of a fixed filler.
     #[serde(default)]
     pub prose: bool,
-    /// Whether each user sends `show` for the room of their latest action.
+    /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
     #[serde(default)]
-    pub show: bool,
+    pub show: Option<bool>,
     /// Replaces the default limit of the delay before a reconnect or a retry.
     #[serde(default)]
     pub backoff_max: Option<Duration>,

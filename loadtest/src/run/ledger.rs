@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet, VecDeque};
 
 use schema::wire::Format;
-use schema::{Cmid, Event, EventBody, RoomId};
+use schema::{Cmid, Event, EventBody, RoomId, UserId};
 
 use super::text::Marker;
 use super::violations::Violations;
@@ -18,6 +18,7 @@ const AHEAD_MAX: u64 = 5_000_000;
 /// An event as it was first seen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct LedgerEntry {
+    pub user: UserId,
     pub cmid: Cmid,
     pub ordinal: u64,
     pub marker: Option<Marker>,
@@ -284,7 +285,7 @@ impl LedgerEntry {
     fn of(event: &Event) -> Self {
         let marker = text_of(event).and_then(Marker::parse);
         let is_message = matches!(event.body, EventBody::Message(_));
-        Self { cmid: event.cmid, ordinal: event.ordinal, marker, is_message, hashes: [0; 2] }
+        Self { user: event.user, cmid: event.cmid, ordinal: event.ordinal, marker, is_message, hashes: [0; 2] }
     }
 
     /// If both events were seen in `format`, their bytes must be equal too.

@@ -47,6 +47,8 @@ pub(crate) use copies::Copies;
 pub(crate) use job::ConnectStalled;
 pub(crate) use prepare::{Prepared, prepare};
 pub(crate) use stages::Connected;
+#[doc(hidden)]
+pub use user::SdkTimers;
 
 use crate::client::Trust;
 use crate::cluster::LocalCluster;

@@ -34,8 +34,8 @@ pub struct Prepared {
     pub rooms: Vec<(RoomId, u64)>,
     pub target_config: TargetConfig,
     pub(super) prose: bool,
-    /// Whether each user sends `show` for the room of their latest action.
-    pub show: bool,
+    /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
+    pub show: Option<bool>,
     pub backoff_max: Option<Duration>,
     pub connect_stall_timeout: Option<Duration>,
     pub(super) api_key: Option<String>,
@@ -106,7 +106,7 @@ impl Prepared {
             rooms,
             target_config,
             prose: true,
-            show: false,
+            show: None,
             backoff_max: None,
             connect_stall_timeout: None,
             api_key: None,

@@ -20,7 +20,7 @@ use super::fleet::{Reply, Work};
 use super::job::{ConnectStalled, CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
 use super::product::ProductActions;
 use super::ticker::Ticker;
-use super::user::{Core, Shared, Timing, User};
+use super::user::{Core, SdkTimers, Shared, Timing, User};
 use crate::history::Recorder;
 use crate::measure::own;
 use crate::plan::{Activity, Plan, PlannedAction};
@@ -97,7 +97,9 @@ impl Worker {
             let recording = job.history.is_some();
             let (user, device) = (credentials.tokens.user, credentials.device);
             let mut core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
-            core.shown = job.show.then(|| plan.first_shown_room(number)).flatten();
+            let is_sdk = plan.persona(number).is_sdk();
+            core.sdk = is_sdk.then(|| Box::new(SdkTimers::new(rooms.len())));
+            core.shown = job.show.unwrap_or(is_sdk).then(|| plan.first_shown_room(number)).flatten();
             core.backoff_max = job.backoff_max.unwrap_or(core.backoff_max);
             (number, User::new(core, targets.for_user(population, number), account))
         });

@@ -117,6 +117,7 @@ pub struct Persona {
     #[serde(default)]
     pub think: Think,
     /// Weights of `post`, `edit`, `react`, `read`, `typing`, `page`, `ping`, `thread`, `upload`, `search`, `inbox`, `server_post` and `view`.
+    /// `sdk = 1` is not a weight: it makes the users send receipts, read markers and typing as the TypeScript SDK does.
     #[serde(default)]
     pub actions: BTreeMap<String, f64>,
     /// Post size including its tracking marker; at least 64.
@@ -125,6 +126,24 @@ pub struct Persona {
     /// Disconnect repeatedly, like an unstable mobile client.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub flaps: Option<Flaps>,
+}
+
+/// The switch in `Persona::actions`. `Persona` is released and cannot gain a field.
+const SDK_KEY: &str = "sdk";
+
+impl Persona {
+    pub(crate) fn is_sdk(&self) -> bool {
+        self.actions.get(SDK_KEY) == Some(&1.0)
+    }
+
+    /// Each action's name and weight.
+    pub(crate) fn weights(&self) -> impl Iterator<Item = (&str, f64)> {
+        self.actions.iter().map(|(name, weight)| (name.as_str(), *weight)).filter(|(name, _)| *name != SDK_KEY)
+    }
+
+    pub(crate) fn total_weight(&self) -> f64 {
+        self.weights().map(|(_, weight)| weight).sum()
+    }
 }
 
 /// Distribution of the think time between a user's actions.

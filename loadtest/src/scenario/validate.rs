@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::position::locate;
-use super::{Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, Scenario, Threshold};
+use super::{Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, SDK_KEY, Scenario, Threshold};
 use crate::measure::ActionKind;
 use crate::report::judge;
 use crate::run::text::MARKER_BYTES_MAX;
@@ -90,16 +90,19 @@ impl Persona {
         if !is_weight(self.per_minute) || self.per_minute > 600_000.0 {
             errors.push((format!("{path}.per_minute"), "the rate must be between 0 and 600000 per minute".into()));
         }
-        for (name, weight) in &self.actions {
+        if self.actions.get(SDK_KEY).is_some_and(|value| ![0.0, 1.0].contains(value)) {
+            errors.push((format!("{path}.actions.{SDK_KEY}"), "this is a switch, not a weight; use 1 or 0".into()));
+        }
+        for (name, weight) in self.weights() {
             let is_known = ActionKind::of(name).is_some_and(|kind| PERSONA_ACTIONS.contains(&kind));
             if !is_known {
                 let names: Vec<_> = PERSONA_ACTIONS.iter().map(|kind| kind.text()).collect();
                 errors.push((format!("{path}.actions.{name}"), format!("unknown action `{name}`; available: {}", names.join(", "))));
-            } else if !is_weight(*weight) {
+            } else if !is_weight(weight) {
                 errors.push((format!("{path}.actions.{name}"), "the weight must be at least 0".into()));
             }
         }
-        if self.per_minute > 0.0 && self.actions.values().sum::<f64>() <= 0.0 {
+        if self.per_minute > 0.0 && self.total_weight() <= 0.0 {
             errors.push((path.to_owned(), "the persona has a rate but no actions; add, for example, `actions = { post = 1 }`".into()));
         }
         let (min, max) = self.text_bytes.bounds();
@@ -188,6 +191,12 @@ mod tests {
                 .starts_with("line 9, `persona.a.text_bytes`: the text must be")
         );
         assert_eq!(errors_for("\"1s\"", "\"0s\""), "line 12, `phase.0.lasts`: the duration must be greater than 0");
+    }
+
+    #[test]
+    fn sdk_is_a_switch_and_no_action() {
+        assert!(errors_for("post = 1", "post = 1, sdk = 2").contains("`persona.a.actions.sdk`: this is a switch"));
+        assert!(errors_for("post = 1", "sdk = 1").contains("has a rate but no actions"));
     }
 
     #[test]

@@ -82,7 +82,7 @@ impl Batch {
         let users = self.options.nodes[0].create_users(prefix, self.scenario.people.accounts(), &|_| {}).await?;
         let mut prepared = Prepared::existing(users, rooms.clone(), &self.options);
         prepared.target_config.together = true;
-        prepared.show = is_active;
+        prepared.show = Some(is_active);
         prepared.backoff_max = Some(BACKOFF_MAX);
         Connected::new(&self.scenario, &self.options, prepared, run::unix_us(), on_event).await
     }

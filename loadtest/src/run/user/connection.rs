@@ -96,10 +96,11 @@ impl User {
 
     pub fn act(&self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, shared: &Shared) {
         let mut fx = Effects::default();
+        let was_due_us = self.core().due_us();
         self.core.borrow_mut().act(kind, room, bytes, timing, &mut shared.accounting.borrow_mut(), &mut fx);
         self.apply_effects(fx, shared);
-        if !self.core().is_ready() {
-            // A user that is waiting out a requested delay reconnects early once it has a request to send.
+        // A user that is waiting out a requested delay reconnects early once it has a request to send.
+        if !self.core().is_ready() || self.core().due_us() != was_due_us {
             self.wakeup.notify_one();
         }
     }
@@ -218,7 +219,9 @@ impl User {
                         self.core.borrow_mut().ping(&mut fx);
                         deadline = self.next_heartbeat();
                     }
-                    self.core.borrow_mut().pump(shared.clock.now_us(), &mut fx);
+                    let now_us = shared.clock.now_us();
+                    self.core.borrow_mut().pump(now_us, &mut fx);
+                    self.core.borrow_mut().send_markers(now_us, &mut shared.accounting.borrow_mut(), &mut fx);
                     self.apply_effects(fx, shared);
                 }
             }

@@ -10,6 +10,7 @@ use schema::wire::Format;
 use schema::{ClientEvent, Cmid, DeviceId, RoomId, UserId};
 
 use super::cursor::RoomCursor;
+use super::sdk::{ReadMarker, SdkTimers};
 use crate::client::handshake;
 use crate::client::outbox::Outbox;
 use crate::history::{Entry, RequestKey};
@@ -46,6 +47,8 @@ pub struct Core {
     pub(super) catch_up: Option<CatchUp>,
     /// The index of the room on this user's screen, which follows their actions. With `None` the user never sends `show`.
     pub shown: Option<usize>,
+    /// With `None`, each read and typing action is sent at once, and no receipts are.
+    pub sdk: Option<Box<SdkTimers>>,
     /// The longest delay before a reconnect or a retry, unless the node asks for more.
     pub backoff_max: Duration,
 }
@@ -79,6 +82,14 @@ pub(super) struct Room {
     pub ordinal: u64,
     /// Consecutive refusals of the page that fills a gap.
     pub fill_refusals: u32,
+}
+
+impl Room {
+    /// The seq and ordinal of the last contiguous event.
+    fn position(&self, accounting: &Accounting) -> (u64, u64) {
+        let seq = self.cursor.received();
+        (seq, accounting.ledger.ordinal(self.number, seq).unwrap_or(self.ordinal))
+    }
 }
 
 #[derive(Debug)]
@@ -134,6 +145,7 @@ impl Core {
             heartbeat_ms: None,
             catch_up: None,
             shown: None,
+            sdk: None,
             backoff_max: BACKOFF_MAX,
         }
     }
@@ -162,7 +174,8 @@ impl Core {
     }
     pub fn due_us(&self) -> Option<u64> {
         let fills = self.rooms.iter().filter_map(|room| room.cursor.fill_at_us);
-        if self.can_send() { self.outbox.due_us().into_iter().chain(fills).min() } else { None }
+        let markers = self.sdk.as_ref().and_then(|sdk| sdk.due_us());
+        if self.can_send() { self.outbox.due_us().into_iter().chain(fills).chain(markers).min() } else { None }
     }
 
     /// Sends the first frame of a connection. `timing` is that of the connection attempt.
@@ -178,11 +191,14 @@ impl Core {
     /// Performs a scheduled action.
     pub fn act(&mut self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
         let Ok(room_index) = self.rooms.binary_search_by_key(&room, |room| room.number) else { return };
-        accounting.tally.record_start(kind);
         if self.shown.is_some_and(|shown| shown != room_index) {
             self.shown = Some(room_index);
             self.show(fx);
         }
+        if self.is_held_by_sdk(kind, room_index, timing.actual_us, accounting, fx) {
+            return;
+        }
+        accounting.tally.record_start(kind);
         match kind {
             ActionKind::Post | ActionKind::Edit | ActionKind::React => self.submit(kind, room_index, bytes, timing, accounting, fx),
             // Reads, typing and pages are not sent without a usable connection.
@@ -192,11 +208,48 @@ impl Core {
                 accounting.tally.record_done(kind, timing.actual_us - timing.intended_us, 0);
             }
             ActionKind::Page => self.page(room_index, None, timing.actual_us, Some(timing), fx),
-            ActionKind::Read => self.read(room_index, timing, accounting, fx),
+            ActionKind::Read => {
+                let (seq, ordinal) = self.rooms[room_index].position(accounting);
+                self.read(room_index, seq, ordinal, timing, fx);
+            }
             _ => {
                 let id = self.register_query(Query::Action(ActionKind::Ping, timing));
                 fx.send.push(ClientEvent::Ping(client::Ping { id }));
             }
+        }
+    }
+
+    /// Tells the SDK's timers of an action, and returns whether they postpone or drop it. A post also ends the user's typing.
+    fn is_held_by_sdk(&mut self, kind: ActionKind, room_index: usize, now_us: u64, accounting: &Accounting, fx: &mut Effects) -> bool {
+        let Some(sdk) = &mut self.sdk else { return false };
+        let room = &self.rooms[room_index];
+        match kind {
+            ActionKind::Read => {
+                let (seq, ordinal) = room.position(accounting);
+                sdk.read(room_index, seq, ordinal, now_us);
+                true
+            }
+            ActionKind::Typing => !sdk.typing(room_index, true, now_us),
+            ActionKind::Post if sdk.typing(room_index, false, now_us) && self.ready => {
+                fx.send.push(ClientEvent::Typing(client::Typing { room: room.id, on: false }));
+                false
+            }
+            _ => false,
+        }
+    }
+
+    /// Sends the read markers and receipts that are due. A marker counts as an action that was scheduled for that time.
+    pub fn send_markers(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
+        let can_send = self.can_send();
+        let Some(sdk) = self.sdk.as_mut().filter(|_| can_send) else { return };
+        let reads = sdk.take_reads(now_us);
+        let receipts = sdk.take_receipts(now_us, |room| self.rooms[room].cursor.received());
+        for ReadMarker { room, seq, ordinal, due_us } in reads {
+            accounting.tally.record_start(ActionKind::Read);
+            self.read(room, seq, ordinal, Timing { intended_us: due_us, actual_us: now_us }, fx);
+        }
+        for (room, seq) in receipts {
+            fx.send.push(ClientEvent::Delivered(client::Delivered { room: self.rooms[room].id, seq }));
         }
     }
 
@@ -255,10 +308,8 @@ impl Core {
         Cmid(uuid::Builder::from_unix_timestamp_millis(now_us / 1000, &random).into_uuid())
     }
 
-    fn read(&mut self, room_index: usize, timing: Timing, accounting: &mut Accounting, fx: &mut Effects) {
-        let room = &self.rooms[room_index];
-        let (room, seq) = (room.id, room.cursor.received());
-        let ordinal = accounting.ledger.ordinal(self.rooms[room_index].number, seq).unwrap_or(self.rooms[room_index].ordinal);
+    fn read(&mut self, room_index: usize, seq: u64, ordinal: u64, timing: Timing, fx: &mut Effects) {
+        let room = self.rooms[room_index].id;
         let id = self.register_query(Query::Action(ActionKind::Read, timing));
         fx.send.push(ClientEvent::Read(client::Read { id, room, seq, ordinal }));
     }

@@ -150,6 +150,36 @@ fn the_shown_room_follows_actions_and_is_repeated_after_ready() {
 }
 
 #[test]
+fn only_an_sdk_user_sends_receipts_and_batches_read_markers() {
+    let markers_after = |fixture: &mut Fixture, us: u64| {
+        let mut fx = Effects::default();
+        fixture.now_us += us;
+        fixture.core.send_markers(fixture.now_us, &mut fixture.accounting, &mut fx);
+        fx.send
+    };
+    let mut fixture = Fixture::new();
+    let event = fixture.message_from_other_user(1);
+    fixture.receive(ServerEvent::Event(event));
+    assert_eq!(fixture.core.due_us(), None);
+
+    fixture.core.sdk = Some(Box::new(SdkTimers::new(1)));
+    let event = fixture.message_from_other_user(2);
+    fixture.receive(ServerEvent::Event(event));
+    assert_eq!(fixture.core.due_us(), Some(fixture.now_us + 2_500_000));
+    assert_eq!(markers_after(&mut fixture, 2_500_000), [ClientEvent::Delivered(client::Delivered { room: room(), seq: 3 })]);
+    assert!(fixture.act(ActionKind::Read).is_empty());
+    assert!(matches!(markers_after(&mut fixture, 900_000)[..], [ClientEvent::Read(client::Read { seq: 3, ordinal: 2, .. })]));
+
+    assert_eq!(fixture.act(ActionKind::Typing).len(), 1);
+    assert!(fixture.act(ActionKind::Typing).is_empty());
+    let sent = fixture.act(ActionKind::Post);
+    assert_eq!(sent[0], ClientEvent::Typing(client::Typing { room: room(), on: false }));
+    let own = fixture.commit(&sent[1]);
+    fixture.receive(ServerEvent::Event(own));
+    assert!(markers_after(&mut fixture, 2_500_000).is_empty());
+}
+
+#[test]
 fn a_user_pings_only_a_server_that_sends_no_heartbeats() {
     let mut fixture = Fixture::new();
     for (level, expected) in [(5, None), (4, Some(30_000))] {

@@ -6,6 +6,8 @@ mod cursor;
 mod lifecycle;
 mod receive;
 mod reconnect;
+mod sdk;
 
 pub use self::core::{Core, Timing};
 pub use connection::{Shared, User};
+pub use sdk::SdkTimers;

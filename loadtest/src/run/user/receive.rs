@@ -82,6 +82,9 @@ impl Core {
         self.record(fx, || Entry::Ready { heads: heads() });
         for state in &ready.rooms {
             let Some(room_index) = self.room_index(state.room, accounting) else { continue };
+            if let Some(sdk) = &mut self.sdk {
+                sdk.on_ready(room_index, state.read_seq, now_us);
+            }
             let room = &mut self.rooms[room_index];
             if std::mem::replace(&mut room.is_started, true) {
                 room.cursor.on_resume(state.head);
@@ -155,6 +158,11 @@ impl Core {
             fx.record.push(Entry::Delivered { room: id, seen: ObservedEvent::of(&event) });
         }
         let entry = if let Lookup::Found(entry) = lookup { Some(entry) } else { None };
+        if let Some(sdk) = &mut self.sdk
+            && entry.is_none_or(|entry| entry.user != self.user)
+        {
+            sdk.on_event(room_index, now_us);
+        }
         self.check_delivery(now_us, room_index, seq, entry, accounting, fx);
     }
 

@@ -1,0 +1,114 @@
+//! Pure. When the TypeScript SDK sends read markers, delivery receipts and typing notices. Rooms are indexes into the user's list.
+//!
+//! The tests of both replay `loadtest/tests/sdk.trace`, so a change to either one fails until the other follows.
+
+const READ_EVERY_US: u64 = 800_000;
+const DELIVERED_EVERY_US: u64 = 2_500_000;
+const TYPING_EVERY_US: u64 = 3_000_000;
+
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct SdkTimers {
+    rooms: Vec<Room>,
+    reads: Batch,
+    receipts: Batch,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Room {
+    read_seq: u64,
+    read_ordinal: u64,
+    typed_at_us: Option<u64>,
+}
+
+/// The rooms that share one timer, which the first of them started.
+#[derive(Debug, Default)]
+struct Batch {
+    rooms: Vec<usize>,
+    due_us: Option<u64>,
+}
+
+impl Batch {
+    fn add(&mut self, room: usize, due_us: u64) {
+        self.due_us.get_or_insert(due_us);
+        if !self.rooms.contains(&room) {
+            self.rooms.push(room);
+        }
+    }
+
+    /// Returns each room with the time at which it was due.
+    fn take_due(&mut self, now_us: u64) -> Vec<(usize, u64)> {
+        let Some(due_us) = self.due_us.take_if(|due_us| *due_us <= now_us) else { return Vec::new() };
+        self.rooms.drain(..).map(|room| (room, due_us)).collect()
+    }
+}
+
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct ReadMarker {
+    pub room: usize,
+    pub seq: u64,
+    pub ordinal: u64,
+    pub due_us: u64,
+}
+
+impl SdkTimers {
+    pub fn new(rooms: usize) -> Self {
+        Self { rooms: vec![Room::default(); rooms], reads: Batch::default(), receipts: Batch::default() }
+    }
+
+    pub fn due_us(&self) -> Option<u64> {
+        self.reads.due_us.into_iter().chain(self.receipts.due_us).min()
+    }
+
+    /// Another user's event has arrived.
+    pub fn on_event(&mut self, room: usize, now_us: u64) {
+        self.receipts.add(room, now_us + DELIVERED_EVERY_US);
+    }
+
+    /// `ready` has listed the room with this marker. Receipts that fell due while offline are dropped, and markers are sent at once.
+    pub fn on_ready(&mut self, room: usize, read_seq: u64, now_us: u64) {
+        self.receipts.take_due(now_us);
+        if self.rooms[room].read_seq > read_seq {
+            self.reads.add(room, now_us);
+        } else {
+            self.rooms[room].read_seq = read_seq;
+        }
+        self.reads.due_us = self.reads.due_us.map(|_| now_us);
+    }
+
+    /// The user has read the room up to `seq`.
+    pub fn read(&mut self, room: usize, seq: u64, ordinal: u64, now_us: u64) {
+        if seq > self.rooms[room].read_seq {
+            self.rooms[room].read_seq = seq;
+            self.rooms[room].read_ordinal = ordinal;
+            self.reads.add(room, now_us + READ_EVERY_US);
+        }
+    }
+
+    /// The user has pressed a key, or sent the message. Returns whether a notice must be sent.
+    pub fn typing(&mut self, room: usize, on: bool, now_us: u64) -> bool {
+        let typed_at_us = &mut self.rooms[room].typed_at_us;
+        let is_sent = typed_at_us.map_or(on, |at_us| !on || now_us >= at_us + TYPING_EVERY_US);
+        if is_sent {
+            *typed_at_us = on.then_some(now_us);
+        }
+        is_sent
+    }
+
+    pub fn take_reads(&mut self, now_us: u64) -> Vec<ReadMarker> {
+        let due = self.reads.take_due(now_us);
+        let marker = |(room, due_us): (usize, u64)| {
+            let Room { read_seq, read_ordinal, .. } = self.rooms[room];
+            ReadMarker { room, seq: read_seq, ordinal: read_ordinal, due_us }
+        };
+        due.into_iter().map(marker).collect()
+    }
+
+    /// Returns rooms and seqs. `received` gives a room's last contiguous seq. A read marker makes a receipt unnecessary.
+    pub fn take_receipts(&mut self, now_us: u64, received: impl Fn(usize) -> u64) -> Vec<(usize, u64)> {
+        let due = self.receipts.take_due(now_us);
+        let receipts = due.into_iter().map(|(room, _)| (room, received(room)));
+        receipts.filter(|(room, seq)| *seq > self.rooms[*room].read_seq).collect()
+    }
+}
