@@ -88,6 +88,10 @@ const CAPABILITIES: [Row; 5] = [
             "type StoreIdentity",
             "type RoomSummary",
             "record room_summary",
+            "type SharedCursor",
+            "record shared_cursor",
+            "type FeedHandover",
+            "record feed_handover",
         ],
     },
 ];

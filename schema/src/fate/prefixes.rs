@@ -12,6 +12,8 @@ impl Prefix {
             Self::TenantState => ids([Unrelated, IdsRemain, Unrelated], None, "One per workspace"),
             Self::AccountRecovery => ids([Removed, Unrelated, Unrelated], Some("sign_in.json"), "One per user, with 20 changes"),
             Self::ViewerSettings => ids([Unrelated, Removed, Unrelated], None, "One per change of a room's access"),
+            Self::SharedCursor => ids([Unrelated, IdsRemain, Unrelated], None, "One per room and set of feed consumers"),
+            Self::FeedHandover => ids([Unrelated, IdsRemain, Unrelated], None, "One per slot"),
         }
     }
 }

@@ -26,6 +26,7 @@ mod documents;
 mod e2ee;
 mod extended;
 mod feature;
+mod feed;
 mod files;
 mod floor;
 mod folder;
@@ -67,6 +68,8 @@ pub use documents::*;
 pub use e2ee::*;
 pub use extended::Extended;
 pub use feature::{FeedCursor, JobCursor, JobRow, StoredLevel};
+#[doc(hidden)]
+pub use feed::{FeedHandover, SharedCursor};
 pub use files::*;
 pub use floor::{DroppedEvents, DroppedRequests, FloorBackfill, RoomFloor};
 pub use folder::*;

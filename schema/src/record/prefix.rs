@@ -8,10 +8,12 @@ pub enum Prefix {
     TenantState,
     AccountRecovery,
     ViewerSettings,
+    SharedCursor,
+    FeedHandover,
 }
 
 impl Prefix {
-    pub const ALL: &[Self] = &[Self::TenantState, Self::AccountRecovery, Self::ViewerSettings];
+    pub const ALL: &[Self] = &[Self::TenantState, Self::AccountRecovery, Self::ViewerSettings, Self::SharedCursor, Self::FeedHandover];
 
     /// No other partition key of the table may start with these bytes.
     const fn location(self) -> (Table, &'static [u8]) {
@@ -19,6 +21,9 @@ impl Prefix {
             Self::TenantState => (Table::Tenants, b"state"),
             Self::AccountRecovery => (Table::ManagedAccounts, b"recovery"),
             Self::ViewerSettings => (Table::Rooms, b"viewer settings"),
+            // The other keys of these two tables start with a slot number, whose first byte is below any letter.
+            Self::SharedCursor => (Table::FeedCursors, b"shared"),
+            Self::FeedHandover => (Table::Watermarks, b"feed"),
         }
     }
 

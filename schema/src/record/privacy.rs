@@ -136,14 +136,14 @@ pub struct RetentionRow {
     pub cursor: u64,
     /// Timers that still have messages to remove, oldest first. Only the last one can be open.
     pub timers: Vec<MessageTimer>,
-    /// The first and last seq of a range that has expired but may not be deleted yet.
+    /// The first and last seq of a range that has expired but may not be deleted yet. A short range may remain after its deletion.
     pub pending: Option<(u64, u64)>,
     pub expired: Vec<ExpiredRange>,
     /// The stamp of the room's `ExpiredRanges` row.
     pub revision: u64,
     /// A job for this room is stored with this due time.
     pub due: u64,
-    /// Until this time the room is polled for new messages. Afterwards a new message must wake it.
+    /// Set by release 0.4.0, which schedules no sweep for some messages before this time. The next sweep schedules one for then.
     pub poll_until: u64,
 }
 

@@ -160,6 +160,10 @@ fn features() {
     check("room_tombstone", &RoomTombstone { room: room(), at: AT });
     check("stored_level", &StoredLevel { level: schema::level::FeatureLevel::WORKSPACES });
     check("feed_cursor", &FeedCursor { consumer: "search".into(), slot, room: room(), seq: 41 });
+    let consumers = vec!["audit".to_owned(), "search".to_owned()];
+    check("shared_cursor", &SharedCursor { consumers: consumers.clone(), slot, room: room(), seq: 41 });
+    let installation = Some(installation());
+    check("feed_handover", &FeedHandover { installation, slot, block: 9, consumers, rooms: vec![room()] });
     check("job_row", &JobRow { queue: "export".into(), slot, bucket: 7, due: AT, id, attempt: 2, payload: vec![1, 2].into() });
     check("job_index", &JobIndex { slot, buckets: vec![ListedBucket { queue: "export".into(), bucket: 7, seal: Some(9) }] });
     check("job_migration", &JobMigration { is_done: true });
