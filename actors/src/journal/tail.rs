@@ -7,7 +7,7 @@ use std::ops::Range;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use parking_lot::RwLock;
+use parking_lot::{Mutex, RwLock};
 use schema::hash::FastMap;
 use schema::peer::PeerResponse;
 use schema::{Cmid, Event, RoomId, SlotId};
@@ -34,6 +34,8 @@ pub struct Tail {
     budget: Arc<TailBudget>,
     /// Lets concurrent ownership confirmations share one store call.
     confirmation_lock: tokio::sync::Mutex<()>,
+    /// See [`Self::take_reported`].
+    reported: Mutex<Option<u64>>,
     pub(crate) projection_failure: LastFailure,
     pub(crate) trim_failure: LastFailure,
     /// Why this process never serves the slot again.
@@ -75,6 +77,7 @@ impl Tail {
             memberships,
             budget,
             confirmation_lock: tokio::sync::Mutex::default(),
+            reported: Mutex::default(),
             projection_failure: LastFailure::default(),
             trim_failure: LastFailure::default(),
             halt: OnceLock::new(),
@@ -186,6 +189,15 @@ impl Tail {
     pub fn acknowledged(&self) -> u64 {
         let inner = self.inner.read();
         inner.upto.max(inner.handover.as_ref().map_or(0, |(block, _)| *block))
+    }
+    /// Records that the commit listeners have been told of the newest block, or of the takeover that read it.
+    pub(crate) fn mark_reported(&self) {
+        *self.reported.lock() = Some(self.inner.read().upto);
+    }
+    /// The newest block that the commit listeners have been told of, unless an earlier call has returned it since. It outlives ownership.
+    #[doc(hidden)]
+    pub fn take_reported(&self) -> Option<u64> {
+        self.reported.lock().take()
     }
     pub fn watermark(&self) -> u64 {
         self.inner.read().watermark

@@ -72,6 +72,12 @@ impl Node {
         self.services.ring.feature_level()
     }
 
+    /// Completes when a slot table is installed after this call.
+    #[doc(hidden)]
+    pub fn table_changed(&self) -> tokio::sync::futures::Notified<'_> {
+        self.services.ring.changed()
+    }
+
     /// Reads without a permission check.
     pub fn reader(&self) -> &Reader {
         &self.services.reader

@@ -70,6 +70,7 @@ impl State {
         debug_assert!(tail.is_continued_by(block, &events), "block {block} skips, repeats or reorders a block or a seq");
         tail.push(block, events.clone());
         self.ctx.reader.commits().notify(|listener| listener.committed(self.slot, &events));
+        tail.mark_reported();
         let now_ms = now_ms();
         for_each_room(events, |room, events| {
             self.hot.count(room, events.len() as u32, now_ms);

@@ -155,6 +155,7 @@ impl State {
         let grant = self.grant.expect("a served slot has a grant");
         self.ctx.reader.slot_tail(self.slot).open(grant, watermark, tail.clone());
         self.ctx.reader.commits().notify(|listener| listener.opened(self.slot));
+        self.ctx.reader.slot_tail(self.slot).mark_reported();
         if !self.catch_up_subscribers(grant).await {
             return;
         }
