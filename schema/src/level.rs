@@ -86,6 +86,8 @@ const CAPABILITIES: [Row; 5] = [
             // These two are written at any level, because 0.4.0 neither reads nor copies them.
             "type DataCenter",
             "type StoreIdentity",
+            "type ReceiptPosition",
+            "record receipt_position",
             "type RoomSummary",
             "record room_summary",
             "type SharedCursor",

@@ -185,6 +185,9 @@ impl Records for LimitedRecords {
     fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         self.records.put_many(writes)
     }
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.records.put_max_many(writes)
+    }
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         self.records.put_max(key, value, stamp)
     }

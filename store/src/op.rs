@@ -80,12 +80,17 @@ impl Op {
             Self::Put { key, value, .. } => check_row(key, Mode::Conditional, value.len()),
             Self::Delete(key) => check_row(key, Mode::Conditional, 0),
             Self::PutMany(writes) => {
-                writes.iter().try_for_each(|write| check_row(&write.key, Mode::Stamped, write.value.as_ref().map_or(0, Bytes::len)))
+                writes.iter().try_for_each(|write| check_row(&write.key, mode_of(write), write.value.as_ref().map_or(0, Bytes::len)))
             }
             Self::PutMax { key, value, .. } => check_row(key, Mode::Max, value.len()),
             Self::Fence { .. } | Self::Trim { .. } | Self::Sync => Ok(()),
         }
     }
+}
+
+/// The mode that a row of `PutMany` requires. The built-in stores treat a stamped put like a maximum, so one operation serves both.
+pub(crate) fn mode_of(write: &Write) -> Mode {
+    if write.value.is_some() && write.key.table.mode() == Mode::Max { Mode::Max } else { Mode::Stamped }
 }
 
 fn check_row(key: &Key, mode: Mode, value_bytes: usize) -> Result<(), Error> {

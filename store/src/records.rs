@@ -42,6 +42,15 @@ pub trait Records: Send + Sync + 'static {
     /// `Max` tables only. Takes effect if `stamp` is above the stored one. Durable by the next `sync` at the latest.
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>>;
 
+    /// Like `put_max` for each of the writes, none of which may be a deletion. The built-in stores need one call for all of them.
+    /// A decorator should forward this call.
+    #[doc(hidden)]
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        let puts = writes.into_iter().map(|write| self.put_max(write.key, write.value.expect("a maximum is never deleted"), write.stamp));
+        let puts = try_join_all(puts);
+        Box::pin(async { puts.await.map(drop) })
+    }
+
     /// Conditional tables only: removes the row whatever it holds.
     fn delete(&self, key: Key) -> StoreFuture<'_, Result<(), Error>>;
 

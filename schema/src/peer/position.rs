@@ -30,6 +30,8 @@ pub enum Topic {
     Connection(ConnectionId),
     /// The end of an attachment.
     Detached(UserId, ConnectionId),
+    /// The recent receipts that the subscriber has sent for a room.
+    Receipts(RoomId),
 }
 
 /// A topic, and which side of it a message's sender was on.

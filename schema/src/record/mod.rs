@@ -99,6 +99,8 @@ pub use profile::{
 pub use recovery::*;
 pub use rules::*;
 pub use search::*;
+#[doc(hidden)]
+pub use session::ReceiptPosition;
 pub use session::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
 #[doc(hidden)]
 pub use summary::RoomSummary;

@@ -30,6 +30,7 @@ impl Record for Marker {
 }
 
 /// A read marker, keyed by room. It is a hint that may lag behind the [`Marker`]. The stamp is `seq + delivered`, both of which only rise.
+/// From feature level 3 it is only read, and [`ReceiptPosition`] is written instead.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Receipt {
     pub room: RoomId,
@@ -49,6 +50,24 @@ impl Record for Receipt {
     codec!();
     fn key(&self) -> Key {
         Self::key_of(self.room, self.user)
+    }
+}
+
+/// How far a member has read or received a room. The stamp is `seq`. Each position has a row, so that a writer need not know the other.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ReceiptPosition {
+    pub room: RoomId,
+    pub user: UserId,
+    pub is_read: bool,
+    pub seq: u64,
+}
+
+impl Record for ReceiptPosition {
+    const TABLE: Table = Table::Receipts;
+    codec!();
+    fn key(&self) -> Key {
+        Key::new(Table::Receipts, &[self.room.as_bytes(), b"positions"], &[self.user.as_bytes(), &[self.is_read.into()]])
     }
 }
 

@@ -201,6 +201,7 @@ fn markers() {
     let (user, room) = (ann(), room());
     check("marker", &Marker { user, room, seq: 41, ordinal: 30 });
     check("receipt", &Receipt { room, user, seq: 40, delivered: 41 });
+    check("receipt_position", &ReceiptPosition { room, user, is_read: true, seq: 40 });
     check("draft_row", &DraftRow { user, room, text: TEXT.into(), unread_from: Some(3) });
     check("chosen", &ChosenStatus { user, status: schema::client::Status::Invisible });
     check("mention_row", &MentionRow { user, room, seq: 42 });

@@ -68,6 +68,9 @@ impl<S: Records> Records for Isolated<S> {
     fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         self.store.put_many(writes.into_iter().map(|write| Write { key: self.key(write.key), ..write }).collect())
     }
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.store.put_max_many(writes.into_iter().map(|write| Write { key: self.key(write.key), ..write }).collect())
+    }
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         self.store.put_max(self.key(key), value, stamp)
     }

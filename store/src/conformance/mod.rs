@@ -83,6 +83,7 @@ macro_rules! conformance {
             repeating_a_batch_changes_nothing,
             a_batch_that_names_a_row_twice_keeps_the_higher_stamp,
             a_maximum_only_rises,
+            maximums_in_one_call_only_rise,
             absent_is_put_once,
             a_version_must_match,
             any_is_put_over_everything,

@@ -117,6 +117,18 @@ pub async fn a_maximum_only_rises(subject: impl Subject) {
     }
 }
 
+pub async fn maximums_in_one_call_only_rise(subject: impl Subject) {
+    let store = subject.store();
+    let first = maximum();
+    let second = Key::new(Table::Receipts, &[b"room"], &[b"user"]);
+    store.put_max(first.clone(), bytes("five"), 5).await.unwrap();
+    store.put_max_many(vec![write(&first, 4, "four"), write(&second, 3, "three"), write(&second, 2, "two")]).await.unwrap();
+    assert_eq!(text_and_stamp(&*store, &first).await, Some(("five".into(), 5)));
+    assert_eq!(text_and_stamp(&*store, &second).await, Some(("three".into(), 3)));
+    store.put_max_many(vec![write(&first, 6, "six")]).await.unwrap();
+    assert_eq!(text_and_stamp(&*store, &first).await, Some(("six".into(), 6)));
+}
+
 pub async fn absent_is_put_once(subject: impl Subject) {
     let (store, key) = (subject.store(), conditional("name"));
     assert_eq!(store.put(key.clone(), bytes("ada"), Expect::Absent).await.unwrap(), Put::Done { version: 1 });

@@ -204,6 +204,9 @@ impl Records for Cql {
             self.write_plain(writes).await
         })
     }
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.put_many(writes)
+    }
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move {
             Op::PutMax { key: key.clone(), value: value.clone(), stamp }.check()?;

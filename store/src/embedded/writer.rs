@@ -192,7 +192,11 @@ impl Writer {
         if group.space_status > required_status && op != Op::Sync {
             return Err(self.disk.refusal());
         }
-        group.has_watermark |= matches!(&op, Op::PutMax { key, .. } if key.table == Table::Watermarks);
+        group.has_watermark |= match &op {
+            Op::PutMax { key, .. } => key.table == Table::Watermarks,
+            Op::PutMany(writes) => writes.iter().any(|write| write.key.table == Table::Watermarks),
+            _ => false,
+        };
         let (Group { journals, batch, now_ms, .. }, rows) = (group, &mut self.rows);
         match op {
             Op::Fence { slot, epoch } => Ok(Done::Fenced(journals.fence(batch, slot, epoch))),

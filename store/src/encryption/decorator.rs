@@ -36,6 +36,13 @@ impl<S: ?Sized> Encrypted<S> {
         Ok(Row { value: value.ok_or_else(|| Error::Corrupt(format!("cannot decrypt a row of {}", row.key.table.name())))?, ..row })
     }
 
+    fn encrypt_all(&self, mut writes: Vec<Write>) -> Vec<Write> {
+        for write in &mut writes {
+            write.value = write.value.take().map(|value| self.encrypt(&write.key, value));
+        }
+        writes
+    }
+
     fn decrypt_all(&self, rows: Vec<Row>) -> Result<Vec<Row>, Error> {
         rows.into_iter().map(|row| self.decrypt(row)).collect()
     }
@@ -84,11 +91,11 @@ impl<S: Records + ?Sized> Records for Encrypted<S> {
         let value = self.encrypt(&key, value);
         self.inner.put(key, value, expect)
     }
-    fn put_many(&self, mut writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
-        for write in &mut writes {
-            write.value = write.value.take().map(|value| self.encrypt(&write.key, value));
-        }
-        self.inner.put_many(writes)
+    fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.inner.put_many(self.encrypt_all(writes))
+    }
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.inner.put_max_many(self.encrypt_all(writes))
     }
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         let value = self.encrypt(&key, value);

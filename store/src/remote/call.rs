@@ -8,7 +8,7 @@ use schema::record::{Key, Mode, Table};
 
 use super::codec::FrameError;
 use super::frame::{Call, Expected, Failure, FoundRow, NumberedBlock, Response, RowKey, RowWrite};
-use crate::op::{Done, Op, VALUE_BYTES_MAX, fits};
+use crate::op::{Done, Op, VALUE_BYTES_MAX, fits, mode_of};
 use crate::{Append, Appended, Error, Expect, Fenced, Put, Range, Row, StoredBlock, Write};
 
 /// The size limit for the rows or blocks of one response. Longer results are paged.
@@ -100,7 +100,7 @@ fn check_contract(op: &Op) -> Result<(), FrameError> {
         Op::Delete(key) => row(key, Mode::Conditional, 0),
         Op::PutMax { key, value, .. } => row(key, Mode::Max, value.len()),
         Op::PutMany(writes) => {
-            writes.iter().try_for_each(|write| row(&write.key, Mode::Stamped, write.value.as_ref().map_or(0, Bytes::len)))
+            writes.iter().try_for_each(|write| row(&write.key, mode_of(write), write.value.as_ref().map_or(0, Bytes::len)))
         }
         Op::Fence { .. } | Op::Append(_) | Op::Trim { .. } | Op::Sync => Ok(()),
     }

@@ -270,6 +270,9 @@ impl Records for Remote {
             Ok(())
         })
     }
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.put_many(writes)
+    }
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.submit(Op::PutMax { key, value, stamp }).await.map(drop) })
     }

@@ -174,6 +174,7 @@ async fn invalid_calls_disconnect_only_their_sender() {
         Call::PutMax { key: key(Table::Users as u8), value, stamp: 1 },
         Call::Delete { key: key(Table::Markers as u8) },
         write(key(Table::Users as u8)),
+        write(key(Table::Markers as u8)),
         write(key(200)),
         write(long),
         Call::Get { key: key(0) },
