@@ -9,8 +9,10 @@ use std::time::Duration;
 use ractor::{ActorRef, Message};
 use tokio::time::{Instant, Interval, MissedTickBehavior, Sleep};
 
-/// The number of groups that `send_to` spreads actors over. More would batch less, and fewer would delay requests behind larger groups.
-const GROUPS: u32 = 200;
+/// `send_to` spreads actors over at least this many groups, at most this far apart. More groups would cost more wake-ups and commits, and
+/// fewer would delay requests behind larger groups.
+const GROUPS_MIN: u32 = 20;
+const GROUP_INTERVAL_MAX: Duration = Duration::from_millis(250);
 
 static ORIGIN: OnceLock<Instant> = OnceLock::new();
 
@@ -39,7 +41,7 @@ pub fn interval(period: Duration) -> Interval {
 /// Sends the actor a message every `period`, until it stops. Actors that start at about the same time tick together, so they share one
 /// wake-up and their writes share one commit. The first tick may be slightly early, but never late.
 pub(crate) fn send_to<M: Message>(actor: ActorRef<M>, period: Duration, message: fn() -> M) {
-    let mut ticks = tokio::time::interval_at(latest(period / GROUPS) + period, period);
+    let mut ticks = tokio::time::interval_at(latest(GROUP_INTERVAL_MAX.min(period / GROUPS_MIN)) + period, period);
     tokio::spawn(async move {
         loop {
             ticks.tick().await;

@@ -9,8 +9,10 @@ mod room_sets;
 mod routed_receipts;
 pub mod rpc;
 mod service;
+pub(crate) mod stored_receipts;
 pub mod subscribers;
 mod topics;
+mod unsaved_receipts;
 mod viewers;
 pub mod worker_queue;
 

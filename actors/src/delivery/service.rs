@@ -5,9 +5,8 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::task::Poll;
 
-use bytes::Bytes;
 use cluster::{NodeId, Ring};
-use schema::peer::{PeerMessage, SessionRoom, Topic, TopicChange};
+use schema::peer::SessionRoom;
 use schema::server::Refusal;
 use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, UserId};
 
@@ -49,18 +48,6 @@ impl Delivery {
     pub fn schedule_online_count(&self, room: RoomId) {
         if self.reader.owner(room).is_none() {
             self.relay.schedule_count(room);
-        }
-    }
-    /// Sends a member's read receipt to the room's other members.
-    pub fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
-        match self.reader.owner(room) {
-            None => {
-                self.subscribers.tracer.record_read(room, user, seq);
-                self.relay.receipt(room, user, seq, delivered);
-            }
-            Some(owner) if self.peers.send(owner, &PeerMessage::Receipt { room, user, seq, delivered }) => {}
-            // The relay holds the receipt until the room's owner is reachable.
-            Some(_) => self.relay.receipt(room, user, seq, delivered),
         }
     }
     /// Subscribes the connection to the events after the returned view. `None` if the room does not exist or the user has left it.
@@ -170,12 +157,12 @@ impl Delivery {
     }
 
     /// Forwards a local connection's message to the session owner. `request` identifies the connection and request ID that await a
-    /// response; they get one even if the message is lost.
-    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, user: UserId, request: Option<(ConnectionId, u32)>, message: Bytes) {
+    /// response; they get one even if the message is lost. `send` returns false if it could not send the message.
+    pub(crate) fn forward_to_session_owner(&self, owner: NodeId, request: Option<(ConnectionId, u32)>, send: impl FnOnce() -> bool) {
         if let Some((connection, id)) = request {
             self.peers.session_requests.lock().add(connection, id, owner, self.router.elapsed_ms() + FORWARD_TIMEOUT_MS);
         }
-        if !self.peers.send_change(owner, TopicChange::Request(Topic::Session(user)), message)
+        if !send()
             && let Some((connection, id)) = request
         {
             self.fail_forwarded(|pending, _| pending.complete(connection, id).then_some((connection, id)).into_iter().collect());

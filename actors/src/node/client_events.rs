@@ -1,10 +1,11 @@
-//! Client events that are not room requests: read markers, drafts, presence, typing and signals.
+//! Client events that are not room requests: read markers, receipts, drafts, presence, typing and signals.
 
 use schema::client::{self, Signal};
 use schema::draft::{Precondition, ReplaceDraft};
-use schema::peer::{PeerMessage, ReadMarker};
+use schema::level::Capability;
+use schema::peer::{PeerMessage, ReadMarker, Topic, TopicChange};
 use schema::server::{Done, Refusal};
-use schema::wire::{Format, to_msgpack};
+use schema::wire::Format;
 use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId, limits};
 
 use super::Node;
@@ -66,7 +67,11 @@ impl Node {
                     e.from.is_some_and(|from| self.services.subscribers.view(e.room).is_some_and(|view| from == 0 || from > view.head));
                 ClientEvent::Unread(e)
             }
-            ClientEvent::Delivered(e) if self.services.subscribers.view(e.room).is_some_and(|view| e.seq > view.head) => return,
+            ClientEvent::Delivered(e) if self.services.ring.supports(Capability::ReleaseCheck) => {
+                return self.services.delivery.handle_delivered(e.room, user, e.seq);
+            }
+            // A room's owner of the previous release stores no receipt, so the session has to.
+            ClientEvent::Delivered(e) if self.services.subscribers.head(e.room).is_some_and(|head| e.seq > head) => return,
             // A client that does not know of encryption sends its drafts. An error would make it send them again.
             ClientEvent::Draft(e) if self.services.subscribers.view(e.room).is_some_and(|view| view.encrypted_since.is_some()) => {
                 ClientEvent::Draft(client::Draft { text: String::new(), ..e })
@@ -86,28 +91,28 @@ impl Node {
             ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(user, connection, room)),
             event => event,
         };
-        match self.services.router.session_owner(user) {
-            None => self.services.sessions.handle_client_event(user, connection, event, is_beyond_head, precondition),
-            Some(owner) => {
-                let marker = match &event {
-                    ClientEvent::Read(e) if !is_beyond_head => {
-                        Some((e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq }))
-                    }
-                    ClientEvent::Delivered(e) => Some((e.room, ReadMarker { delivered: e.seq, ..ReadMarker::default() })),
-                    _ => None,
-                };
-                // Without local subscribers the marker could not be validated, so it is not retained for resending.
-                if let Some((room, marker)) = marker.filter(|(room, _)| self.services.subscribers.audience(*room) > 0) {
-                    self.services.peers.record_marker(user, room, marker);
-                }
-                let id = session_request_id(&event);
-                let message = match precondition {
-                    Some(precondition) => precondition.encode_for_peer(user, connection, &event),
-                    None => to_msgpack(&PeerMessage::Said { user, connection, event, beyond: is_beyond_head }),
-                };
-                self.services.delivery.forward_to_session_owner(owner, user, id.map(|id| (connection, id)), message);
+        let Some(owner) = self.services.router.session_owner(user) else {
+            return self.services.sessions.handle_client_event(user, connection, event, is_beyond_head, precondition);
+        };
+        let peers = &self.services.peers;
+        let mut can_wait = matches!(event, ClientEvent::Delivered(_));
+        if let ClientEvent::Read(e) = &event {
+            // Without local subscribers the marker could not be validated, so it is not retained for resending.
+            if !is_beyond_head && self.services.subscribers.audience(e.room) > 0 {
+                peers.record_marker(user, e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq });
             }
+            // A connection has few requests in flight, so a series of markers must not wait for a batch at every step.
+            can_wait = !peers.session_requests.lock().has_any(connection);
         }
+        let request = session_request_id(&event).map(|id| (connection, id));
+        self.services.delivery.forward_to_session_owner(owner, request, || {
+            if let Some(precondition) = precondition {
+                let message = precondition.encode_for_peer(user, connection, &event);
+                return peers.send_change(owner, TopicChange::Request(Topic::Session(user)), message);
+            }
+            let message = PeerMessage::Said { user, connection, event, beyond: is_beyond_head };
+            if can_wait { peers.send_soon(owner, &message) } else { peers.send(owner, &message) }
+        });
     }
 
     /// Presence, typing and signals give way first, to overload and to memory pressure.
@@ -162,7 +167,7 @@ impl Node {
     fn typing(&self, user: UserId, room: RoomId, on: bool) {
         match self.services.reader.owner(room) {
             None => self.services.delivery.typing(room, user, on),
-            Some(owner) => _ = self.services.peers.send(owner, &PeerMessage::Typing { room, user, on }),
+            Some(owner) => _ = self.services.peers.send_soon(owner, &PeerMessage::Typing { room, user, on }),
         }
     }
 
@@ -186,7 +191,7 @@ impl Node {
         let mut unsaved = Unsaved::default();
         let marker = ReadMarker { seq, ordinal, delivered: seq };
         unsaved.add_markers(vec![(room, marker)]);
-        unsaved.write(&*self.services.reader.records, user).await.map_err(code_of)?;
+        unsaved.write(&*self.services.reader.records, &self.services.ring, user).await.map_err(code_of)?;
         if self.services.sessions.send_marker(user, room, marker, false) { Ok(()) } else { Err(ErrorCode::Unavailable.into()) }
     }
 }

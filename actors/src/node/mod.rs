@@ -212,16 +212,17 @@ impl Node {
         is_saved
     }
 
-    /// Projects every applied event and saves all sessions, giving up on the sessions after `SAVE_TIMEOUT`. Errors: projection failed.
+    /// Projects every applied event and saves all sessions and receipts, giving up on those after `SAVE_TIMEOUT`. Errors: projection failed.
     pub async fn flush(&self) -> Result<(), Error> {
         boxed(async move {
+            self.services.peers.send_all_batches();
             let saved = async {
-                while !self.save_sessions(|_| true).await {
+                while !(self.save_sessions(|_| true).await & self.services.delivery.save_receipts(None).await) {
                     tokio::time::sleep(SAVE_RETRY_DELAY).await;
                 }
             };
             if tokio::time::timeout(SAVE_TIMEOUT, saved).await.is_err() {
-                tracing::warn!("timed out saving recent read markers and drafts; the store is not accepting writes");
+                tracing::warn!("timed out saving recent read markers, receipts and drafts; the store is not accepting writes");
             }
             self.projector.flush().await?;
             // If this process stopped with unconfirmed changes, the other nodes would reread all room lists.

@@ -1,4 +1,4 @@
-//! The background tasks that retry forwarded requests, expire peer state and measure the runtime's delay.
+//! The background tasks that send batches, retry forwarded requests, expire peer state and measure the runtime's delay.
 
 use std::collections::HashSet;
 use std::sync::{Arc, Weak};
@@ -18,6 +18,7 @@ pub(super) const LATE_NOTICE: &str = "node.late";
 
 /// The tasks run until the node is dropped.
 pub(super) fn spawn(ctx: &Arc<Inbound>) {
+    tokio::spawn(crate::routing::send_batches(Arc::downgrade(&ctx.peers)));
     let ctx = Arc::downgrade(ctx);
     tokio::spawn(measure_delay(ctx.clone()));
     tokio::spawn(repairs::run(ctx.clone()));

@@ -172,6 +172,7 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
             Topic::Room(room) => rooms.push(room),
             Topic::Online(room) => ctx.relay.schedule_count(room),
             Topic::Viewers(room) => ctx.relay.add_viewers(room, 0),
+            Topic::Receipts(room) => ctx.relay.resend_receipts_of(room),
             Topic::Status(user) => watched.push(user),
             Topic::Session(user) => _ = users.insert(user),
             Topic::Connection(connection) => _ = connections.insert(connection),
@@ -192,7 +193,9 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
 fn renew_slots(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(SlotId) -> bool) {
     let is_affected = |user| slots.contains(&ctx.router.session_slot(user));
     ctx.subscribers.renew_slots(&ctx.reader, slots.iter().copied());
-    ctx.relay.resend_counts(&|room: RoomId| slots.contains(&ctx.reader.slot(room)));
+    let is_affected_room = |room: RoomId| slots.contains(&ctx.reader.slot(room));
+    ctx.relay.resend_counts(&is_affected_room);
+    ctx.relay.resend_receipts(&is_affected_room);
     ctx.delivery.watch(ctx.presence.watched(is_affected));
     reattach(ctx, is_affected, needs_refresh);
 }

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 
 use cluster::NodeId;
-use schema::peer::{ExtraMessage, PeerMessage};
+use schema::peer::PeerMessage;
 
-use super::{FRAME_BYTES, Peers};
+use super::Peers;
 
 /// An upper bound of the encoded size of a count, an `Unfollow`, a status without its rooms, or a subscription without its view.
 const MESSAGE_BYTES_MAX: usize = 128;
@@ -39,33 +39,10 @@ impl MessageBatches {
 
     pub fn send(self, peers: &Peers) {
         for (node, messages) in self.0 {
-            if messages.len() > 1 {
-                for messages in split_into_frames(messages) {
-                    peers.send_extra(node, &ExtraMessage::Batch { messages });
-                }
-            } else {
-                messages.iter().for_each(|message| _ = peers.send(node, message));
-            }
+            messages.iter().for_each(|message| _ = peers.send_soon(node, message));
+            peers.send_batch(node);
         }
     }
-}
-
-/// A message that exceeds `FRAME_BYTES` gets a frame of its own.
-fn split_into_frames(messages: Vec<PeerMessage>) -> Vec<Vec<PeerMessage>> {
-    let mut frames: Vec<Vec<PeerMessage>> = Vec::new();
-    let mut bytes = 0;
-    for message in messages {
-        let size = size_bound(&message);
-        bytes += size;
-        match frames.last_mut() {
-            Some(frame) if bytes <= FRAME_BYTES => frame.push(message),
-            _ => {
-                bytes = size;
-                frames.push(vec![message]);
-            }
-        }
-    }
-    frames
 }
 
 fn size_bound(message: &PeerMessage) -> usize {
@@ -91,12 +68,6 @@ mod tests {
     fn status(rooms: usize) -> PeerMessage {
         let rooms = vec![RoomId::default(); rooms];
         PeerMessage::Seen { user: UserId::default(), status: Status::Invisible, last_seen: Some(u64::MAX), rooms }
-    }
-
-    #[test]
-    fn statuses_with_many_rooms_are_split_by_size() {
-        let frames = split_into_frames([10, 20_000, 20_000, 10, 40_000, 10].map(status).into());
-        assert_eq!(frames.iter().map(Vec::len).collect::<Vec<_>>(), [2, 2, 1, 1]);
     }
 
     #[test]

@@ -1,5 +1,5 @@
-//! Pure. The read markers and delivery receipts that this node recently forwarded to remote session owners. An owner saves them a few
-//! seconds later, so they are resent to its successor in case it fails first.
+//! Pure. The read markers that this node recently forwarded to remote session owners. An owner saves them a few seconds later,
+//! so they are resent to its successor in case it fails first.
 
 use std::collections::HashMap;
 use std::time::{Duration, Instant};
@@ -33,13 +33,11 @@ impl ForwardedMarkers {
     pub fn record(&mut self, user: UserId, room: RoomId, marker: ReadMarker, at: Instant) -> bool {
         let markers = self.users.entry(user).or_default();
         if let Some(entry) = markers.iter_mut().find(|entry| entry.room == room) {
-            let read = if entry.marker.seq > marker.seq { entry.marker } else { marker };
-            *entry = ForwardedMarker { room, marker: ReadMarker { delivered: entry.marker.delivered.max(marker.delivered), ..read }, at };
+            let marker = if entry.marker.seq > marker.seq { entry.marker } else { marker };
+            *entry = ForwardedMarker { room, marker, at };
             return true;
         }
-        // Delivery receipts may use only half of the space, leaving the rest for read markers.
-        let divisor = if marker.seq == 0 { 2 } else { 1 };
-        let fits = self.count < MARKERS_MAX / divisor && markers.len() < MARKERS_PER_USER_MAX / divisor;
+        let fits = self.count < MARKERS_MAX && markers.len() < MARKERS_PER_USER_MAX;
         if fits {
             markers.push(ForwardedMarker { room, marker, at });
             self.count += 1;
@@ -78,9 +76,8 @@ mod tests {
         let (mut markers, now) = (ForwardedMarkers::default(), Instant::now());
         let later = now + Duration::from_secs(9);
         assert!(markers.record(USER, room(2), read(7), now) && markers.record(USER, room(2), read(6), later));
-        assert!(markers.record(USER, room(2), ReadMarker { seq: 0, ordinal: 0, delivered: 8 }, later));
         markers.expire(now + Duration::from_secs(23));
-        let entry = ForwardedMarker { room: room(2), marker: ReadMarker { delivered: 8, ..read(7) }, at: later };
+        let entry = ForwardedMarker { room: room(2), marker: read(7), at: later };
         assert_eq!(markers.matching(|user| user == USER), HashMap::from([(USER, vec![entry])]));
         assert!(markers.matching(|user| user != USER).is_empty());
         markers.expire(later + TTL);

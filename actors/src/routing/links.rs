@@ -1,25 +1,53 @@
-//! Sends one-way messages, and keeps each peer's ledger in step with its links.
+//! Sends one-way messages, at once or in batches, and keeps each peer's ledger in step with its links.
+//!
+//! Invariant: nothing overtakes a batch. Any other message or request to its node sends it first, usually in the same socket write.
 
 use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
+use std::time::Duration;
 
 use bytes::Bytes;
 use cluster::NodeId;
 use parking_lot::{Mutex, RwLock};
 use schema::peer::{ExtraMessage, PeerMessage, Topic, TopicChange};
 use schema::wire::to_msgpack;
+use tokio::sync::Notify;
 
 use super::Peers;
+use super::batch::Batch;
 use super::reconciler::{Ledger, changes_of};
 
-pub(super) struct Ledgers {
+/// The longest that a batch waits. It divides the relay's tick, so that the two share wake-ups.
+const BATCH_INTERVAL: Duration = Duration::from_millis(125);
+/// How long the task that sends batches may outlive its node.
+const SLEEP_MAX: Duration = Duration::from_secs(60);
+
+pub(super) struct Links {
     process: u64,
-    /// A ledger stays locked while its message is queued, so that both sides count in the same order.
-    by_node: RwLock<BTreeMap<NodeId, Mutex<Ledger>>>,
+    /// A link stays locked while its message is queued, so that both sides count in the same order.
+    by_node: RwLock<BTreeMap<NodeId, Mutex<Link>>>,
+    batch_started: Arc<Notify>,
 }
 
-impl Default for Ledgers {
+struct Link {
+    ledger: Ledger,
+    /// Unless it is empty, the ledger has counted it as the latest message.
+    batch: Batch,
+}
+
+impl Default for Links {
     fn default() -> Self {
-        Self { process: rand::random(), by_node: RwLock::default() }
+        Self { process: rand::random(), by_node: RwLock::default(), batch_started: Arc::default() }
+    }
+}
+
+/// Sends the batches that no other message has taken along, until the node is dropped.
+pub(crate) async fn send_batches(peers: Weak<Peers>) {
+    while let Some(started) = peers.upgrade().map(|peers| peers.links.batch_started.clone()) {
+        if tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), started.notified()).await.is_ok() {
+            crate::tick::sleep(BATCH_INTERVAL).await;
+            peers.upgrade().inspect(|peers| peers.send_all_batches());
+        }
     }
 }
 
@@ -27,14 +55,15 @@ impl Peers {
     /// `change` also gets the current time. It must not use another ledger.
     pub(crate) fn ledger<T>(&self, node: NodeId, change: impl FnOnce(&mut Ledger, u64) -> T) -> T {
         let now_ms = self.uptime.elapsed_ms();
-        self.with_ledger(node, |ledger| change(ledger, now_ms))
+        self.with_link(node, |link| change(&mut link.ledger, now_ms))
     }
 
-    fn with_ledger<T>(&self, node: NodeId, change: impl FnOnce(&mut Ledger) -> T) -> T {
-        if let Some(ledger) = self.ledgers.by_node.read().get(&node) {
-            return change(&mut ledger.lock());
+    fn with_link<T>(&self, node: NodeId, change: impl FnOnce(&mut Link) -> T) -> T {
+        if let Some(link) = self.links.by_node.read().get(&node) {
+            return change(&mut link.lock());
         }
-        change(self.ledgers.by_node.write().entry(node).or_insert_with(|| Mutex::new(Ledger::new(self.ledgers.process))).get_mut())
+        let link = Link { ledger: Ledger::new(self.links.process), batch: Batch::default() };
+        change(self.links.by_node.write().entry(node).or_insert(Mutex::new(link)).get_mut())
     }
 
     /// The nodes with a link in both directions, which a subscription needs.
@@ -43,27 +72,30 @@ impl Peers {
     }
 
     pub(crate) fn nodes_where(&self, filter: impl Fn(&Ledger) -> bool) -> Vec<NodeId> {
-        self.ledgers.by_node.read().iter().filter(|(_, ledger)| filter(&ledger.lock())).map(|(node, _)| *node).collect()
+        self.links.by_node.read().iter().filter(|(_, link)| filter(&link.lock().ledger)).map(|(node, _)| *node).collect()
     }
 
     /// Must be called for each new outbound link.
     pub(crate) fn send_begin(&self, to: NodeId) {
-        self.ledger(to, |ledger, now_ms| {
-            if self.say(to, ledger.position(now_ms).into_begin()) {
-                ledger.on_begin_sent();
+        let now_ms = self.uptime.elapsed_ms();
+        self.with_link(to, |link| {
+            // The position reports a waiting batch as lost, so it must not arrive.
+            link.batch = Batch::default();
+            if self.say(to, link.ledger.position(now_ms).into_begin()) {
+                link.ledger.on_begin_sent();
             }
         });
     }
 
     /// Must be called for each one-way message other than `Begin`, once it has been handled.
     pub(crate) fn count_received(&self, from: NodeId, bytes: usize) {
-        self.with_ledger(from, |ledger| ledger.count_received(bytes));
+        self.with_link(from, |link| link.ledger.count_received(bytes));
     }
 
     /// Must be called once a second.
     pub(crate) fn acknowledge(&self) {
         for node in self.linked_nodes() {
-            self.with_ledger(node, Ledger::take_acknowledgement).inspect(|message| _ = self.send_extra(node, message));
+            self.with_link(node, |link| link.ledger.take_acknowledgement()).inspect(|message| _ = self.send_extra(node, message));
         }
     }
 
@@ -71,15 +103,54 @@ impl Peers {
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
         let bytes = to_msgpack(message);
         let is_for_connections = matches!(message, PeerMessage::Send { .. } | PeerMessage::Enter { .. } | PeerMessage::Exit { .. });
-        self.with_ledger(to, |ledger| {
-            if is_for_connections && ledger.is_keeping() {
-                changes_of(message, &mut |(TopicChange::Request(topic) | TopicChange::Update(topic))| ledger.invalidate(topic));
+        self.with_link(to, |link| {
+            if is_for_connections && link.ledger.is_keeping() {
+                changes_of(message, &mut |(TopicChange::Request(topic) | TopicChange::Update(topic))| link.ledger.invalidate(topic));
                 return false;
             }
-            ledger.count_sent();
-            changes_of(message, &mut |change| ledger.log(change));
-            self.say(to, bytes)
+            self.send_on(to, link, bytes, |log| changes_of(message, log))
         })
+    }
+
+    /// Like [`Self::send`], for a message that can wait for `BATCH_INTERVAL`. The recipient passes a batch straight to
+    /// `remote::messages`, so this does not suit the kinds that `remote::dispatch` treats specially, nor those for connections.
+    pub(crate) fn send_soon(&self, to: NodeId, message: &PeerMessage) -> bool {
+        self.add_to_batch(to, message, to_msgpack(message))
+    }
+
+    /// Like [`Self::send_soon`], to each of the nodes.
+    pub(crate) fn broadcast_soon(&self, nodes: &[NodeId], message: &PeerMessage) {
+        if !nodes.is_empty() {
+            let bytes = to_msgpack(message);
+            nodes.iter().for_each(|node| _ = self.add_to_batch(*node, message, bytes.clone()));
+        }
+    }
+
+    fn add_to_batch(&self, to: NodeId, message: &PeerMessage, bytes: Bytes) -> bool {
+        self.with_link(to, |link| {
+            if !link.ledger.is_sending() {
+                return self.send_on(to, link, bytes, |log| changes_of(message, log));
+            }
+            if !link.batch.fits(&bytes) {
+                self.say_batch(to, link);
+            }
+            if link.batch.is_empty() {
+                link.ledger.count_sent();
+                self.links.batch_started.notify_one();
+            }
+            changes_of(message, &mut |change| link.ledger.log(change));
+            link.batch.push(bytes);
+            true
+        })
+    }
+
+    /// Sends the node's batch without further delay.
+    pub(crate) fn send_batch(&self, to: NodeId) {
+        self.with_link(to, |link| self.say_batch(to, link));
+    }
+
+    pub(crate) fn send_all_batches(&self) {
+        self.links.by_node.read().iter().for_each(|(node, link)| self.say_batch(*node, &mut link.lock()));
     }
 
     /// Like [`Self::send`].
@@ -104,11 +175,20 @@ impl Peers {
     }
 
     fn send_logged(&self, to: NodeId, message: Bytes, log_changes: impl FnOnce(&mut dyn FnMut(TopicChange))) -> bool {
-        self.with_ledger(to, |ledger| {
-            ledger.count_sent();
-            log_changes(&mut |change| ledger.log(change));
-            self.say(to, message)
-        })
+        self.with_link(to, |link| self.send_on(to, link, message, log_changes))
+    }
+
+    fn send_on(&self, to: NodeId, link: &mut Link, message: Bytes, log_changes: impl FnOnce(&mut dyn FnMut(TopicChange))) -> bool {
+        self.say_batch(to, link);
+        link.ledger.count_sent();
+        log_changes(&mut |change| link.ledger.log(change));
+        self.say(to, message)
+    }
+
+    fn say_batch(&self, to: NodeId, link: &mut Link) {
+        if let Some(frame) = link.batch.take() {
+            self.say(to, frame);
+        }
     }
 
     fn say(&self, to: NodeId, message: Bytes) -> bool {

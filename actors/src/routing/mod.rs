@@ -3,6 +3,7 @@
 //! Invariant: any peer message may be lost with its link session, without losing data. Whatever still matters is resent to the current
 //! owner of the room or session.
 
+mod batch;
 mod batches;
 pub mod directory;
 mod forwarded_changes;
@@ -25,6 +26,7 @@ mod unconfirmed;
 
 pub(crate) use batches::MessageBatches;
 pub use handovers::HANDOVER_TTL;
+pub(crate) use links::send_batches;
 pub(crate) use outages::STALL_SECONDS;
 pub use peers::{FORWARD_TIMEOUT_MS, FRAME_BYTES, Peers, RecentMemberships};
 pub(crate) use peers::{LinkEvent, PeerReceiver, REQUEST_DEADLINE};

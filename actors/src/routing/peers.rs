@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use super::forwarded_changes::{ForwardedChanges, affected_users};
 use super::forwarded_markers::ForwardedMarkers;
 use super::handovers::{HandoverBudget, RoomHandovers};
-use super::links::Ledgers;
+use super::links::Links;
 use super::lookup_batches::LookupBatches;
 use super::notifications::NotificationTracker;
 use super::outages::UnreachableOwners;
@@ -62,7 +62,7 @@ pub struct Peers {
     pub(crate) uptime: Uptime,
     pub(crate) session_requests: NodeMutex<PendingSessionRequests>,
     pub(crate) forwarded_markers: NodeMutex<ForwardedMarkers>,
-    pub(super) ledgers: Ledgers,
+    pub(super) links: Links,
     pub(crate) jobs: NodeMutex<Jobs>,
     /// Notified when a job may have become ready.
     pub(crate) jobs_changed: Arc<Notify>,
@@ -145,6 +145,7 @@ impl Peers {
         }
     }
     async fn call<Response: DeserializeOwned>(&self, to: NodeId, request: Bytes, timeout: Duration) -> Option<Response> {
+        self.send_batch(to);
         let response = self.transport.get()?.ask(to, request, timeout).await?;
         from_msgpack(&response).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()
     }

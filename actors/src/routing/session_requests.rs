@@ -14,6 +14,9 @@ impl PendingSessionRequests {
     pub fn add(&mut self, connection: ConnectionId, id: u32, owner: NodeId, deadline_ms: u64) {
         self.0.insert((connection, id), (owner, deadline_ms));
     }
+    pub(crate) fn has_any(&self, connection: ConnectionId) -> bool {
+        self.0.range((connection, 0)..=(connection, u32::MAX)).next().is_some()
+    }
     /// Returns false if the request already has a response.
     pub fn complete(&mut self, connection: ConnectionId, id: u32) -> bool {
         self.0.remove(&(connection, id)).is_some()

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use schema::peer::{RoomUpdates, SessionSnapshot};
-use schema::record::{ChosenStatus, DraftRow, Marker, MentionRow, Receipt};
+use schema::record::{ChosenStatus, DraftRow, Marker, MentionRow};
 use schema::{RoomId, UserId};
 use store::records::decode;
 use store::{Error, Range, Row, Write};
@@ -16,8 +16,6 @@ use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
 const MENTIONS_MAX: usize = 10_000;
-/// Maximum receipt rows in one store call.
-const RECEIPTS_MAX: usize = 256;
 
 /// Reads only what `snapshot` lacks.
 pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
@@ -46,7 +44,7 @@ pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSna
     loaded.personal = match (cached, &found[..]) {
         (Some(cached), _) => cached,
         (None, [_, chosen, markers, drafts]) => {
-            UserState { chosen: decode_status(chosen)?, marks: load_markers(ctx, user, markers).await?, left: decode_drafts(drafts)? }
+            UserState { chosen: decode_status(chosen)?, marks: decode_markers(markers)?, left: decode_drafts(drafts)? }
         }
         _ => return Err(Error::Unknown("store returned an unexpected number of results".into())),
     };
@@ -123,18 +121,7 @@ fn decode_drafts(drafts: &[Row]) -> Result<Vec<(RoomId, DraftState)>, Error> {
     drafts.iter().map(|row| decode(row).map(to_draft)).collect()
 }
 
-/// Combines the read markers with the delivery receipts of the same rooms.
-async fn load_markers(ctx: &Sessions, user: UserId, markers: &[Row]) -> Result<Vec<(RoomId, ReadMarker)>, Error> {
-    let mut loaded = Vec::new();
-    for chunk in markers.chunks(RECEIPTS_MAX) {
-        let markers: Vec<Marker> = chunk.iter().map(decode).collect::<Result<_, _>>()?;
-        let receipts = markers.iter().map(|marker| Range::one(Receipt::key_of(marker.room, user))).collect();
-        let receipts = ctx.reader.records.scan_all(receipts).await?;
-        for (Marker { room, seq, ordinal, .. }, receipt) in markers.into_iter().zip(receipts) {
-            let receipt: Option<Receipt> = receipt.first().map(decode).transpose()?;
-            let delivered = receipt.map_or(0, |receipt| receipt.delivered).max(seq);
-            loaded.push((room, ReadMarker { seq, ordinal, delivered }));
-        }
-    }
-    Ok(loaded)
+fn decode_markers(markers: &[Row]) -> Result<Vec<(RoomId, ReadMarker)>, Error> {
+    let to_marker = |Marker { room, seq, ordinal, .. }| (room, ReadMarker { seq, ordinal, delivered: seq });
+    markers.iter().map(|row| decode(row).map(to_marker)).collect()
 }

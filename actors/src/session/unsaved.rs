@@ -5,20 +5,23 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use cluster::Ring;
 use schema::client::Status;
-use schema::record::{ChosenStatus, DraftRow, Key, Marker, Receipt};
+use schema::record::{ChosenStatus, DraftRow, Key, Marker};
 use schema::timing::Backoff;
 use schema::{RoomId, UserId};
-use store::{Records, RecordsExt, Write};
+use store::{Records, Write};
 use tokio::sync::Semaphore;
 
 use super::core::DraftState;
 use super::markers::ReadMarker;
+use crate::delivery::stored_receipts;
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
 /// Maximum stopped sessions with a save in progress. The unsaved state of further ones is lost.
 const BACKGROUND_SAVES_MAX: usize = 10_000;
+const MARKERS_PER_CALL: usize = 64;
 const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(5));
 
 /// One user's pending writes. Timestamps are the times of the changes, in milliseconds since the Unix epoch.
@@ -56,7 +59,7 @@ impl Unsaved {
     }
 
     /// Completed writes are not repeated after an error or cancellation.
-    pub async fn write(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
+    pub async fn write(&mut self, records: &dyn Records, ring: &Ring, user: UserId) -> Result<(), store::Error> {
         // `Online` is stored too, because the stamp of a deletion could not be read.
         let chosen = self.chosen.map(|(status, at_ms)| Write::put(&ChosenStatus { user, status }, at_ms));
         let drafts = self.drafts.iter().map(|(room, (DraftState { text, unread_from }, at_ms))| {
@@ -68,14 +71,19 @@ impl Unsaved {
             records.put_many(writes).await?;
             (self.chosen, self.drafts) = (None, HashMap::new());
         }
-        self.write_markers(records, user).await
+        self.write_markers(records, ring, user).await
     }
 
-    pub async fn write_markers(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
-        while let Some((room, ReadMarker { seq, ordinal, delivered })) = self.markers.iter().next().map(|(room, marker)| (*room, *marker)) {
-            records.raise(&Marker { user, room, seq, ordinal }, seq).await?;
-            records.raise(&Receipt { room, user, seq, delivered }, seq + delivered).await?;
-            self.markers.remove(&room);
+    pub async fn write_markers(&mut self, records: &dyn Records, ring: &Ring, user: UserId) -> Result<(), store::Error> {
+        while !self.markers.is_empty() {
+            let markers: Vec<_> = self.markers.iter().take(MARKERS_PER_CALL).map(|(room, marker)| (*room, *marker)).collect();
+            let mut writes = Vec::new();
+            for &(room, marker) in &markers {
+                writes.push(Write::put(&Marker { user, room, seq: marker.seq, ordinal: marker.ordinal }, marker.seq));
+                writes.extend(stored_receipts::rows_of_marker(records, ring, room, user, marker).await?);
+            }
+            records.put_max_many(writes).await?;
+            markers.iter().for_each(|(room, _)| _ = self.markers.remove(room));
         }
         Ok(())
     }
@@ -114,11 +122,12 @@ impl Sessions {
             return tracing::warn!(%user, "dropped unsaved read markers and drafts: the store is not accepting writes and the retry queue is full");
         };
         let (ctx, records, markers) = (Arc::downgrade(self), self.reader.records.clone(), unsaved.markers.clone());
+        let ring = self.ring.clone();
         tokio::spawn(async move {
             let _permit = permit;
             let mut backoff = BACKOFF;
             metrics().sessions_unsaved.increment(1.0);
-            while unsaved.write(&*records, user).await.is_err() {
+            while unsaved.write(&*records, &ring, user).await.is_err() {
                 tokio::time::sleep(backoff.next_delay()).await;
             }
             metrics().sessions_unsaved.decrement(1.0);

@@ -229,7 +229,7 @@ pub fn metrics() -> &'static Metrics {
             "hubbub_actors_sessions_unsaved"
         ),
         markers_evicted: counter!(
-            description: "Read markers evicted before their remote session saved them. A node crash could lose these.",
+            description: "Read markers that a node crash could lose, and delivery receipts that were not stored, because too many were unsaved.",
             "hubbub_actors_marks_forgotten_total"
         ),
         initial_sync_seconds: histogram!(

@@ -15,7 +15,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
-use parking_lot::MutexGuard;
+use parking_lot::{Mutex, MutexGuard};
 use schema::peer::PeerMessage;
 use schema::viewer::Viewers;
 use schema::{RoomId, ServerEvent, UserId};
@@ -24,6 +24,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::delivery::Delivery;
+use crate::delivery::unsaved_receipts::UnsavedReceipts;
 use crate::routing::MessageBatches;
 use online::Online;
 pub(super) use receipts::MARKERS_MAX;
@@ -44,6 +45,7 @@ pub struct Relay {
     /// By room.
     shards: Sharded<Shard>,
     recent_receipts: AtomicUsize,
+    pub(super) unsaved_receipts: Mutex<UnsavedReceipts>,
     /// Ends the sleep of `run`, which does not tick while the relay is empty.
     changed: Notify,
 }
@@ -74,6 +76,21 @@ impl Relay {
     pub fn receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         let shard = &mut *self.change(room);
         shard.receipts.record(room, user, (seq, delivered), shard.tick, &self.recent_receipts);
+    }
+    /// Keeps a receipt that was sent to the room's owner, in case the owner does not save it.
+    pub(super) fn retain_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
+        let shard = &mut *self.change(room);
+        shard.receipts.retain(room, user, (seq, delivered), shard.tick, &self.recent_receipts);
+    }
+    pub(crate) fn resend_receipts_of(&self, room: RoomId) {
+        self.change(room).receipts.resend(room);
+    }
+    /// Resends the recent receipts of rooms whose owner has changed or may have missed them.
+    pub(crate) fn resend_receipts(&self, is_affected: &impl Fn(RoomId) -> bool) {
+        self.change_all(|shard| {
+            let rooms = shard.receipts.recent_rooms();
+            rooms.into_iter().filter(|room| is_affected(*room)).for_each(|room| shard.receipts.resend(room));
+        });
     }
     /// Returns the room's recent receipts as (user, read seq, delivered seq). They may not be saved yet.
     pub fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
@@ -207,6 +224,8 @@ impl Relay {
                 }
             })
             .await;
+            // These events have waited for the tick already.
+            ctx.upgrade().inspect(|delivery| delivery.peers.send_all_batches());
         }
     }
 

@@ -1,4 +1,4 @@
-//! Pure. Coalesces each room's read receipts between ticks.
+//! Pure. Coalesces each room's receipts between ticks, and retains them until they must have been saved.
 
 use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::Relaxed;
@@ -12,16 +12,16 @@ use super::TickEvents;
 /// Maximum read markers per room and tick. The rest wait for the next tick.
 pub const MARKERS_MAX: usize = 2_000;
 
-/// The longest that a session takes to save a marker, in ticks.
+/// The longest that it takes to save a receipt, in ticks.
 const SAVE_DELAY_TICKS: usize = 60;
-/// Maximum entries in `recent`, in all shards together. Further markers are visible only once they are saved.
+/// Maximum entries in `recent`, in all shards together. Further markers are listed only once they are saved, and are not resent.
 const RECENT_MAX: usize = 65_536;
 
 /// The newest (seq, delivered) of each reader.
 #[derive(Default)]
 pub struct Receipts {
     due: FastMap<RoomId, FastMap<UserId, (u64, u64)>>,
-    /// Markers that may not be saved yet, each with the tick in which it arrived.
+    /// Markers that may not be saved yet, each with the tick in which it arrived. Those that went to another node's room are among them.
     recent: FastMap<RoomId, FastMap<UserId, ((u64, u64), usize)>>,
 }
 
@@ -29,6 +29,10 @@ impl Receipts {
     /// `recent_count` is shared by all shards, so that one large room can use the whole limit.
     pub fn record(&mut self, room: RoomId, user: UserId, marker: (u64, u64), tick: usize, recent_count: &AtomicUsize) {
         raise(self.due.entry(room).or_default().entry(user).or_default(), marker);
+        self.retain(room, user, marker, tick, recent_count);
+    }
+    /// Like `record`, for a marker that has been sent.
+    pub fn retain(&mut self, room: RoomId, user: UserId, marker: (u64, u64), tick: usize, recent_count: &AtomicUsize) {
         let recent = self.recent.entry(room).or_default();
         match recent.get_mut(&user) {
             Some((current, received_at)) => {
@@ -44,6 +48,15 @@ impl Receipts {
     }
     pub fn recent(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         self.recent.get(&room).into_iter().flatten().map(|(user, ((seq, delivered), _))| (*user, *seq, *delivered)).collect()
+    }
+    pub fn recent_rooms(&self) -> Vec<RoomId> {
+        self.recent.keys().copied().collect()
+    }
+    /// Makes the room's recent markers due again.
+    pub fn resend(&mut self, room: RoomId) {
+        for (user, (marker, _)) in self.recent.get(&room).into_iter().flatten() {
+            raise(self.due.entry(room).or_default().entry(*user).or_default(), *marker);
+        }
     }
     pub fn is_empty(&self) -> bool {
         self.due.is_empty() && self.recent.is_empty()

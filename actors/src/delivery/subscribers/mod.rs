@@ -207,6 +207,11 @@ impl Subscribers {
         self.shard(room).lock().get(&room).and_then(|entry| entry.view.as_deref().cloned())
     }
 
+    /// The room's broadcast head, if the room is cached.
+    pub(crate) fn head(&self, room: RoomId) -> Option<u64> {
+        self.shard(room).lock().get(&room)?.head()
+    }
+
     /// Returns the number of local connections that subscribe to the room.
     pub fn audience(&self, room: RoomId) -> u32 {
         self.shard(room).lock().get(&room).map_or(0, |entry| entry.workers.iter().map(|(_, n)| n).sum())

@@ -89,7 +89,11 @@ impl Subscribers {
         };
         // A waiting receipt that is already stored would not count as an advance, and its authors would never get it.
         let waiting: HashMap<_, _> = marks.iter().map(|mark| (mark.user, (mark.seq, mark.delivered))).collect();
-        stored.retain(|mark| waiting.get(&mark.user) != Some(&(mark.seq, mark.delivered)));
+        for mark in &mut stored {
+            let Some((seq, delivered)) = waiting.get(&mark.user) else { continue };
+            mark.seq = if mark.seq == *seq { 0 } else { mark.seq };
+            mark.delivered = if mark.delivered == *delivered { 0 } else { mark.delivered };
+        }
         let mut log = ReceiptLog::loaded(messages.iter().chain(events.iter().map(|event| &**event)), stored);
         for marks in marks.chunks(crate::delivery::relay::MARKERS_MAX) {
             self.send_receipts(entry, room, log.record(marks.iter().cloned(), true));
@@ -120,8 +124,7 @@ impl Subscribers {
             return;
         }
         if let Some(nodes) = entry.remote.as_ref().map(|remote| &remote.subscriptions.followers).filter(|nodes| !nodes.is_empty()) {
-            let message = schema::wire::to_msgpack(&PeerMessage::Receipts { room, batch: batch.clone() });
-            nodes.iter().for_each(|node| _ = self.peers.send_bytes(*node, message.clone()));
+            self.peers.broadcast_soon(nodes, &PeerMessage::Receipts { room, batch: batch.clone() });
         }
         self.push_receipts(entry, room, batch);
     }

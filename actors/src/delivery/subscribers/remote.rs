@@ -74,6 +74,9 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
 }
 
 pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, subscribers: &[NodeId], event: &ServerEvent, except: Option<ConnectionId>) {
+    if matches!(event, ServerEvent::Typing(_)) {
+        return peers.broadcast_soon(subscribers, &PeerMessage::Told { room, event: event.clone(), except: None });
+    }
     let except = except.and_then(|connection| peers.remote_connection(connection));
     for node in subscribers {
         let except = except.filter(|(connection_node, _)| connection_node == node).map(|(_, connection)| connection);

@@ -53,6 +53,10 @@ impl Ledger {
         Self { process, ..Self::default() }
     }
 
+    pub fn is_sending(&self) -> bool {
+        self.is_sending
+    }
+
     pub fn is_receiving(&self) -> bool {
         self.is_receiving
     }
@@ -227,6 +231,7 @@ pub fn changes_of(message: &PeerMessage, visit: &mut dyn FnMut(TopicChange)) {
         PeerMessage::Told { room, event: ServerEvent::Viewers(_), .. } => visit(Update(Topic::Viewers(*room))),
         PeerMessage::Online { room, .. } => visit(Request(Topic::Online(*room))),
         PeerMessage::Viewers { room, .. } => visit(Request(Topic::Viewers(*room))),
+        PeerMessage::Receipt { room, .. } => visit(Request(Topic::Receipts(*room))),
         PeerMessage::Watch { users } | PeerMessage::Unwatch { users } => users.iter().for_each(|user| visit(Request(Topic::Status(*user)))),
         PeerMessage::Seen { user, .. } => visit(Update(Topic::Status(*user))),
         PeerMessage::Marked { user, .. } | PeerMessage::Said { user, .. } => visit(Request(Topic::Session(*user))),
@@ -242,7 +247,6 @@ pub fn changes_of(message: &PeerMessage, visit: &mut dyn FnMut(TopicChange)) {
         | PeerMessage::Awake { .. }
         | PeerMessage::Typing { .. }
         | PeerMessage::Signal { .. }
-        | PeerMessage::Receipt { .. }
         | PeerMessage::Receipts { .. }
         | PeerMessage::ReadCounts { .. }
         | PeerMessage::Revoked { .. }
