@@ -5,8 +5,11 @@ use super::estimate::{Estimate, number};
 
 /// A lone post. Posts that share a room or a slot need fewer.
 const WRITES_PER_POST: f64 = 4.0;
-/// One row for each recipient's receipt, if none is merged with a later one.
-const WRITES_PER_RECEIPT: f64 = 1.0;
+/// The receipts of all recipients share one batch.
+const RECEIPT_WRITES_PER_POST: f64 = 1.0;
+const WRITES_PER_READ_MARKER: f64 = 2.0;
+/// Assumed, as in the realistic benchmark.
+const READ_MARKERS_PER_POST: f64 = 2.5;
 const READS_PER_ROOM_LOAD: f64 = 9.0;
 /// The assumed share of posts whose room is not in memory.
 const COLD_POST_SHARE: f64 = 0.5;
@@ -24,14 +27,13 @@ pub fn database_remarks(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> 
     let connections = estimate.asked.users * estimate.asked.online_percent / 100.0;
     let posts_per_gap = posts / f64::from(slots) * f64::from(append_gap_ms) / 1_000.0;
     let transactions = number(posts * appends_per_post(posts_per_gap));
-    let receipts = posts * (estimate.reach - 1.0).max(0.0);
-    let writes = number(posts * WRITES_PER_POST + receipts * WRITES_PER_RECEIPT);
+    let writes = number(posts * (WRITES_PER_POST + RECEIPT_WRITES_PER_POST + READ_MARKERS_PER_POST * WRITES_PER_READ_MARKER));
     let connect_reads = connections * (READS_PER_CONNECT + DORMANT_ROOMS * READS_PER_DORMANT_ROOM);
     let reads = number(posts * COLD_POST_SHARE * READS_PER_ROOM_LOAD + connect_reads / SECONDS_BETWEEN_CONNECTS);
     [
         format!(
             "with {slots} slots, the database gets about {transactions} lightweight transactions, {writes} writes and {reads} reads per \
-             second, including receipts and one connect per user and hour"
+             second, including receipts, read markers and one connect per user and hour"
         ),
         format!("reconnecting all users, with {DORMANT_ROOMS} dormant rooms each, takes up to {} reads", number(connect_reads)),
     ]
