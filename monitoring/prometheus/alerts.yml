@@ -334,6 +334,15 @@ groups:
           summary: "no backup has succeeded for 26 hours"
           runbook: docs/runbooks/HubbubBackupOverdue.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubBackupOverdue"
+      - alert: HubbubScrubOverdue
+        expr: |-
+          (time() - hubbub_store_last_scrub_seconds - hubbub_store_scrub_interval_seconds or vector(0)) > 6 * 3600
+        for: 1h
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "the store of {{ $labels.instance }} has not been scrubbed, so deleted text stays on its disk"
+          runbook: docs/runbooks/HubbubScrubOverdue.md
+          runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubScrubOverdue"
       - alert: HubbubMailFailing
         expr: |-
           (hubbub_health_failing{check="mail"} or vector(0)) > 0

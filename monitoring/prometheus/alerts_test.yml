@@ -683,6 +683,28 @@ tests:
     promql_expr_test:
       - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubBackupOverdue\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubBackupOverdue\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
       - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
+  - name: "HubbubScrubOverdue, ticket"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_store_last_scrub_seconds{installation=\"broken\", instance=\"a\"}","values":"-110000x80"}
+      - {"series":"hubbub_store_scrub_interval_seconds{installation=\"broken\", instance=\"a\"}","values":"86400x80"}
+      - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_store_last_scrub_seconds{instance=\"a\"}","values":"-110000x80"}
+      - {"series":"hubbub_store_scrub_interval_seconds{instance=\"a\"}","values":"86400x80"}
+      - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_store_last_scrub_seconds{installation=\"healthy\", instance=\"a\"}","values":"-110000x30 0x49"}
+      - {"series":"hubbub_store_last_scrub_seconds{installation=\"healthy\", instance=\"b\"}","values":"-500000x80"}
+      - {"series":"hubbub_store_scrub_interval_seconds{installation=\"healthy\", instance=\"a\"}","values":"86400x80"}
+      - {"series":"hubbub_store_scrub_interval_seconds{installation=\"healthy\", instance=\"b\"}","values":"604800x80"}
+      - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+    promql_expr_test:
+      - {"eval_time":"70m","exp_samples":[{"labels":"{alertname=\"HubbubScrubOverdue\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubScrubOverdue\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
+      - {"eval_time":"70m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
   - name: "HubbubMailFailing, ticket"
     interval: 1m
     input_series:

@@ -184,7 +184,7 @@ impl Embedded {
         if interval.is_zero() || schedule.is_some() {
             return Ok(());
         }
-        self.scrubber.init_schedule()?;
+        self.scrubber.init_schedule(interval)?;
         let scrubber = self.scrubber.clone();
         let thread = std::thread::Builder::new().name("store-scrub".into()).spawn(move || {
             open::lower_priority();

@@ -90,3 +90,28 @@ async fn metrics_match_the_operations_performed() {
     assert_eq!(recorder.gauge("hubbub_store_disk_free_bytes"), f64::from(1 << 29));
     assert_eq!(recorder.gauge("hubbub_store_read_only"), 1.0);
 }
+
+#[test]
+fn the_time_of_the_last_scrub_survives_a_restart_and_moves_only_with_a_complete_scrub() {
+    let folder = tempfile::tempdir().unwrap();
+    let free = Arc::new(AtomicU64::new(1 << 40));
+    // Returns the gauge after start-up and after a scrub.
+    let run = || {
+        let reported = free.clone();
+        let free_bytes = Box::new(move |_: &std::path::Path| Ok(reported.load(Ordering::Relaxed)));
+        let config = EmbeddedConfig { reserve_bytes: 0, ballast_bytes: 0, free_bytes, ..EmbeddedConfig::default() };
+        let recorder = TestRecorder::default();
+        metrics::with_local_recorder(&recorder, || {
+            let store = Embedded::open(folder.path(), config).unwrap();
+            store.schedule_scrubs(Duration::from_secs(3_600)).unwrap();
+            assert_eq!(recorder.gauge("hubbub_store_scrub_interval_seconds"), 3_600.0);
+            let at_start = recorder.gauge("hubbub_store_last_scrub_seconds");
+            let is_scrubbed = store.scrub().is_ok() && store.scrub().is_ok();
+            (at_start, is_scrubbed, recorder.gauge("hubbub_store_last_scrub_seconds"))
+        })
+    };
+    let (scheduled, is_scrubbed, scrubbed) = run();
+    assert!(is_scrubbed && scheduled > 1e9 && scrubbed > scheduled, "{scheduled} {scrubbed}");
+    free.store(100 << 20, Ordering::Relaxed);
+    assert_eq!(run(), (scrubbed, false, scrubbed));
+}

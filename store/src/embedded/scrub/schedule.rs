@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use fjall::PersistMode;
+use metrics::gauge;
 
 use super::Scrubber;
 use crate::Error;
@@ -17,8 +18,17 @@ const LOW_SPACE_RETRY: Duration = Duration::from_secs(600);
 
 impl Scrubber {
     /// The first interval of a store that was never scrubbed starts now.
-    pub fn init_schedule(&self) -> Result<(), Error> {
-        if self.tables.counter(LAST_SCRUB)? == 0 { self.record_scrub(now_ms()) } else { Ok(()) }
+    pub fn init_schedule(&self, interval: Duration) -> Result<(), Error> {
+        gauge!(
+            description: "The configured time between scrubs of the embedded store. Absent if scrubs are turned off.",
+            "hubbub_store_scrub_interval_seconds"
+        )
+        .set(interval);
+        match self.tables.counter(LAST_SCRUB)? {
+            0 => self.record_scrub(now_ms())?,
+            started_ms => report_scrub(started_ms),
+        }
+        Ok(())
     }
 
     /// Returns when the store closes.
@@ -53,6 +63,16 @@ impl Scrubber {
     pub(super) fn record_scrub(&self, started_ms: u64) -> Result<(), Error> {
         let mut batch = self.tables.db.batch().durability(Some(PersistMode::SyncData));
         self.tables.set_counter(&mut batch, LAST_SCRUB, started_ms);
-        batch.commit().map_err(|error| storage_error("recording the time of the scrub", error))
+        batch.commit().map_err(|error| storage_error("recording the time of the scrub", error))?;
+        report_scrub(started_ms);
+        Ok(())
     }
+}
+
+fn report_scrub(started_ms: u64) {
+    gauge!(
+        description: "Unix time at which the last complete scrub started, or else the schedule. Text that was deleted later may still be on disk.",
+        "hubbub_store_last_scrub_seconds"
+    )
+    .set(Duration::from_millis(started_ms));
 }
