@@ -284,6 +284,9 @@ impl Records for Embedded {
     fn put_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::PutMany(writes)).await.map(drop) })
     }
+    fn put_max_many(&self, writes: Vec<Write>) -> StoreFuture<'_, Result<(), Error>> {
+        self.put_many(writes)
+    }
     fn put_max(&self, key: Key, value: Bytes, stamp: u64) -> StoreFuture<'_, Result<(), Error>> {
         Box::pin(async move { self.queue.submit(Op::PutMax { key, value, stamp }).await.map(drop) })
     }
