@@ -15,7 +15,7 @@ use uuid::Uuid;
 /// Only ends a test that hangs.
 pub const DEADLINE: Duration = Duration::from_secs(120);
 pub const NEVER: Duration = Duration::from_secs(3_600);
-const SLOTS: u16 = 4;
+pub const SLOTS: u16 = 4;
 const AUTHOR: UserId = UserId::from_bytes([1; 16]);
 
 pub type Store = (Arc<dyn Journal>, Arc<dyn Records>);
