@@ -1,11 +1,14 @@
 //! The entry of room requests into a node: admission control, and batching by room.
 
+use std::time::Duration;
+
 use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
 use schema::refusal::{Reason, RequestError};
 use schema::rest::Committed;
-use schema::{RoomId, UserId};
+use schema::{Cmid, RoomId, UserId};
 use tokio::sync::oneshot;
+use uuid::Uuid;
 
 use super::Node;
 use crate::error::Refused;
@@ -17,6 +20,9 @@ use crate::room::reply::{Destination, Responder};
 
 /// The error text for an invalid new room ID. The REST handler makes the same check earlier.
 pub const NEW_ROOM: &str = "field `room`: must be a new client-generated UUIDv7";
+
+/// An owner that takes longer to report a head is probably being replaced, and the request must not fail for that.
+const HEAD_TIMEOUT: Duration = Duration::from_millis(250);
 
 /// A room request from an authenticated user. It holds no permit yet.
 #[doc(hidden)]
@@ -60,6 +66,31 @@ impl Node {
             }
         }
         rooms.into_iter().for_each(|(room, requests)| self.services.rooms.route_requests(room, requests));
+    }
+
+    /// Returns the header for a request that its caller cannot retry, so that only this node resends it. Like a socket's request, it names
+    /// a head above which any earlier attempt lies, and needs no stored key. Without a usable head, its cmid is a random key.
+    #[doc(hidden)]
+    pub async fn unkeyed_header(&self, room: RoomId, act: &RoomCommand) -> RequestHeader {
+        let head = match act {
+            RoomCommand::Create { .. } => Some(0),
+            // A room does not search its history for a join.
+            RoomCommand::Join => None,
+            _ => self.known_head(room).await,
+        };
+        let cmid = if head.is_some() { Uuid::now_v7() } else { Uuid::new_v8(rand::random()) };
+        RequestHeader { id: 0, room, cmid: Cmid(cmid), after: head.unwrap_or(0), prev: None }
+    }
+
+    /// An outdated head is safe, and only lengthens the room's search.
+    async fn known_head(&self, room: RoomId) -> Option<u64> {
+        if let Some(view) = self.services.subscribers.view(room) {
+            return Some(view.head);
+        }
+        let rooms = [room];
+        let lookup = Box::pin(self.reader().activity_of(&rooms));
+        let (head, ..) = tokio::time::timeout(HEAD_TIMEOUT, lookup).await.ok()?.ok()?.pop()?;
+        Some(head)
     }
 
     /// Responds to a submission that its caller does not pass to [`Self::submit`].

@@ -23,5 +23,6 @@ mod seeds;
 mod sessions;
 mod snapshots;
 mod unavailable;
+mod unkeyed;
 mod viewers;
 mod zombie;

@@ -76,7 +76,7 @@ use hubbub_telemetry::traces::traceparent::response;
 use ipnet::IpNet;
 use metrics::{Gauge, gauge};
 use schema::authz::Action;
-use schema::client::{RequestHeader, RoomCommand};
+use schema::client::RoomCommand;
 use schema::rest::DirectoryScope;
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::Semaphore;
@@ -226,7 +226,7 @@ impl Http {
 
     /// Like `commit`, on behalf of any user.
     async fn submit(&self, user: UserId, room: RoomId, key: Key, after: Option<u64>, act: RoomCommand) -> Result<Ack, Problem> {
-        let header = RequestHeader { id: 0, room, cmid: key.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
+        let header = key.header(&self.0.node, user, room, after, &act).await;
         if let Some(parent) = key.parent {
             self.0.node.set_trace_parent(user, &header, parent);
         }

@@ -1,5 +1,6 @@
 //! Extractors for the caller, body, path, query and idempotency key. Each rejects an invalid request with a `Problem`.
 
+use actors::Node;
 use axum::extract::{FromRequestParts, Path, Query};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, header};
@@ -7,6 +8,7 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use hubbub_auth::Identity;
 use hubbub_telemetry::traces::traceparent;
+use schema::client::{RequestHeader, RoomCommand};
 use schema::peer::trace::Parent;
 use schema::{Cmid, ErrorCode, RoomId, UserId, limits};
 use serde::de::DeserializeOwned;
@@ -94,7 +96,7 @@ impl<T: DeserializeOwned> FromRequestParts<Http> for QueryParams<T> {
     }
 }
 
-/// The `Idempotency-Key` of an ordered request. A request without one gets a unique key.
+/// The `Idempotency-Key` of an ordered request, if it has one.
 pub struct Key {
     given: Option<String>,
     is_redaction: bool,
@@ -142,6 +144,17 @@ impl Key {
     /// The key of an edit that removes the message's earlier text.
     pub(crate) fn into_redaction(self) -> Self {
         Self { is_redaction: true, ..self }
+    }
+
+    /// The header of the room request. The room stores no key for a caller who sent none.
+    pub(crate) async fn header(&self, node: &Node, user: UserId, room: RoomId, after: Option<u64>, act: &RoomCommand) -> RequestHeader {
+        if self.is_given() {
+            return RequestHeader { id: 0, room, cmid: self.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
+        }
+        let header = node.unkeyed_header(room, act).await;
+        let cmid = if self.is_redaction { header.cmid.into_redaction() } else { header.cmid };
+        // The room still refuses an `after` beyond its head.
+        RequestHeader { cmid, after: header.after.max(after.unwrap_or(0)), ..header }
     }
 
     /// With `after`, a UUID key is the cmid itself, so the same request can be sent over a socket or REST. Otherwise the room must store

@@ -2,6 +2,7 @@
 
 use std::collections::{HashMap, HashSet};
 
+use actors::Submission;
 use axum::Json;
 use axum::extract::State;
 use features::Error;
@@ -14,7 +15,7 @@ use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
-use super::{Api, ServerApi};
+use super::Api;
 use crate::messages::{edit_commands, redacting};
 use crate::request::{Body, Key, Params, QueryParams, page_limit};
 use crate::service::Service;
@@ -24,22 +25,18 @@ const BATCH_BYTES_MAX: usize = 4 << 20;
 const ACCOUNT_READS_IN_FLIGHT: usize = 64;
 const AUTHOR_REFUSED: &str = "field `user`: cannot post as a disabled account or as the system user";
 
-pub async fn post(
-    State(http): State<Http>,
-    Service(api): Api,
-    header: Key,
-    Body(body): Body<ServerMessage>,
-) -> Result<Json<Committed>, Problem> {
+pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<ServerMessage>) -> Result<Json<Committed>, Problem> {
     let (user, room) = (body.user, body.room);
-    let cmid = own_key(&body)?.unwrap_or(header).cmid(user, room, None);
+    let key = own_key(&body)?.unwrap_or(header);
     if !may_post(&http, user).await? {
         return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_REFUSED));
     }
-    api.host.submit(user, room, cmid, act(body)).await.map(Json).map_err(|rejected| rejected.0.into())
+    submit(&http, user, room, &key, act(body)).await
 }
 
 pub async fn post_system(
-    Service(api): Api,
+    State(http): State<Http>,
+    _: Api,
     Params(room): Params<RoomId>,
     header: Key,
     Body(body): Body<SystemMessage>,
@@ -50,12 +47,12 @@ pub async fn post_system(
         return Err(Problem::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
     }
     let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() });
-    submit_as_system(&api, room, &header, act).await
+    submit(&http, UserId::SYSTEM, room, &header, act).await
 }
 
 pub async fn edit(
     State(http): State<Http>,
-    Service(api): Api,
+    _: Api,
     Params((room, target)): Params<(RoomId, u64)>,
     header: Key,
     Body(body): Body<UpdateMessage>,
@@ -63,14 +60,17 @@ pub async fn edit(
     let header = redacting(&http, UserId::SYSTEM, room, header, &body).await?;
     let (first, (last_key, last)) = edit_commands(target, header, body)?;
     if let Some((key, act)) = first {
-        let _ = submit_as_system(&api, room, &key, act).await?;
+        let _ = submit(&http, UserId::SYSTEM, room, &key, act).await?;
     }
-    submit_as_system(&api, room, &last_key, last).await
+    submit(&http, UserId::SYSTEM, room, &last_key, last).await
 }
 
-async fn submit_as_system(api: &ServerApi, room: RoomId, key: &Key, act: RoomCommand) -> Result<Json<Committed>, Problem> {
-    let cmid = key.cmid(UserId::SYSTEM, room, None);
-    api.host.submit(UserId::SYSTEM, room, cmid, act).await.map(Json).map_err(|rejected| rejected.0.into())
+async fn submit(http: &Http, user: UserId, room: RoomId, key: &Key, act: RoomCommand) -> Result<Json<Committed>, Problem> {
+    let node = &http.0.node;
+    let header = key.header(node, user, room, None, &act).await;
+    let (submission, response) = Submission::new(user, header, act);
+    node.submit([submission]);
+    response.await.map(Json).map_err(|error| error.into_refusal(0).into())
 }
 
 pub async fn post_batch(
