@@ -14,6 +14,7 @@ use hyper::{Method, Version};
 use schema::wire::Format;
 
 use super::origin::Origins;
+use super::recent::RECENT_LEVEL;
 
 /// The reason for rejecting an upgrade request. The message is meant for the client's developer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
@@ -38,6 +39,8 @@ pub struct Handshake {
     pub format: Format,
     /// The client's protocol level.
     pub level: u8,
+    /// How many of its most recently active rooms the client wants in `ready`, if not all.
+    pub(crate) recent: Option<u32>,
     accept: String,
     /// Echoed only if the client requested one.
     subprotocol: Option<&'static str>,
@@ -67,7 +70,8 @@ impl Handshake {
             Some(_) => Some(offers.find_map(Format::from_subprotocol).ok_or(Refused::Subprotocol)?),
         };
         let level = level(request.uri.query()).ok_or(Refused::Level)?;
-        Ok(Self { format: format.unwrap_or_default(), level, accept: accept(key), subprotocol: format.map(Format::subprotocol) })
+        let recent = parameter(request.uri.query(), "recent=").filter(|_| level >= RECENT_LEVEL).and_then(|count| count.parse().ok());
+        Ok(Self { format: format.unwrap_or_default(), level, recent, accept: accept(key), subprotocol: format.map(Format::subprotocol) })
     }
 
     /// The headers of the 101.
@@ -81,8 +85,11 @@ impl Handshake {
 
 /// The default is level 1. The level is in the query instead of `hello`, because older nodes ignore the query.
 fn level(query: Option<&str>) -> Option<u8> {
-    let value = query.into_iter().flat_map(|query| query.split('&')).find_map(|field| field.strip_prefix("level="));
-    value.map_or(Some(1), |value| value.parse().ok())
+    parameter(query, "level=").map_or(Some(1), |value| value.parse().ok())
+}
+
+fn parameter<'a>(query: Option<&'a str>, prefix: &str) -> Option<&'a str> {
+    query?.split('&').find_map(|field| field.strip_prefix(prefix))
 }
 
 /// RFC 6455, 4.2.2, step 5.4.

@@ -20,6 +20,7 @@ pub mod parser;
 mod peer;
 mod rate;
 mod read_window;
+mod recent;
 mod refuse;
 mod rooms;
 mod slab;

@@ -42,6 +42,8 @@ pub struct NewConnection {
     pub format: Format,
     /// The client's protocol level.
     pub level: u8,
+    /// How many recent rooms `ready` lists, if not all.
+    pub(crate) recent: Option<u32>,
     /// Counted as `SocketKind::WebSocket` and `SocketKind::Unknown`. The worker must release both.
     pub address: IpAddr,
     /// Bytes that the client sent directly after its upgrade request.
@@ -165,6 +167,7 @@ impl IoWorkers {
             tls: None,
             format,
             level: 1,
+            recent: None,
             address,
             buffered: Bytes::new(),
             request: RequestId::of(&HeaderMap::new()),

@@ -17,6 +17,7 @@ import { spellingsOf } from './marks';
 import { MemoryOutbox, Outbox, type Entry, type OutboxOptions, type OutboxStore } from './outbox';
 import { presenceRequests, type PresenceRequests } from './presence';
 import { readMarkers, type ReadMarkers } from './read-markers';
+import type { RecentRooms } from './recent-rooms';
 import { reads } from './rest';
 import { fitHello, gapsOf } from './resume';
 import { helloTokens } from './resume-token';
@@ -41,6 +42,8 @@ export interface ClientOptions extends Omit<AuthOptions, 'addresses'>, SocketOpt
   compactHistory?: boolean;
   /** How many events the logs of all rooms that are neither shown, retained nor recently loaded may hold together. Defaults to 5,000. */
   maxCachedEvents?: number;
+  /** Starts with the recent and the unread rooms instead of all. Pages that share a socket must all pass one. */
+  recentRooms?: RecentRooms;
 }
 
 /** Only `base` is required. In a browser, `device` defaults to an ID that is kept in `localStorage`. Elsewhere, pass a saved one. */
@@ -85,6 +88,7 @@ export class Client extends Emitter<ClientEvents> {
   private encryptor: Encryptor | null = null;
   private shown?: RoomId[];
   private releaseShown?: () => void;
+  private readonly recent?: RecentRooms;
 
   constructor(options: ClientInit) {
     super();
@@ -130,6 +134,9 @@ export class Client extends Emitter<ClientEvents> {
     this.presenceRequests = presenceRequests(this.connection, onError);
     this.rooms.on('error', onError);
     this.connection.on('error', onError);
+    // Its listener must run before `onReady`.
+    this.recent = options.recentRooms;
+    this.recent?.attach(this);
     this.connection.on('ready', (ready) => this.onReady(ready));
     this.connection.on('said', (said) => this.onSaid(said));
     this.connection.on('state', (state) => {
@@ -228,6 +235,8 @@ export class Client extends Emitter<ClientEvents> {
   async create(kind: RoomKind, settings: RoomSettings, members: UserId[]): Promise<RoomId> {
     const room = kind === 'direct' ? NIL : uuidv7();
     const done = await this.now(room, { create: { kind, settings, members } });
+    // A direct room that exists already has no event that would add it.
+    if (this.recent && kind === 'direct') await this.recent.load(done.room ?? room);
     return done.room ?? room;
   }
 
@@ -245,6 +254,8 @@ export class Client extends Emitter<ClientEvents> {
 
   private async submit(order: Omit<Order, 'id'>, act: Act, encrypt = false): Promise<Done> {
     if (!('post' in act || 'edit' in act)) return this.connection.ordered(order, act);
+    // A room that is not loaded may be encrypted.
+    if (this.recent) await this.recent.load(order.room);
     if (!encrypt && !this.rooms.encrypted.has(order.room)) {
       try {
         return await this.connection.ordered(order, act);
@@ -283,6 +294,7 @@ export class Client extends Emitter<ClientEvents> {
     const write = Symbol();
     this.lastDraftWrites.set(room, write);
     try {
+      if (this.recent) await this.recent.load(room);
       // In an encrypted room a draft stays on this device. Clearing still removes one from before encryption.
       if (!text || !this.rooms.encrypted.has(room)) {
         await (replaces
@@ -324,6 +336,7 @@ export class Client extends Emitter<ClientEvents> {
   show(rooms: readonly RoomId[]): void {
     for (const room of this.shown ?? []) if (!rooms.includes(room)) this.rooms.hear({ viewers: { room, count: 0 } });
     this.shown = rooms.slice(0, SHOWN_MAX);
+    for (const room of this.shown) this.recent?.load(room).catch((error: Error) => this.emit('error', error));
     this.releaseShown?.();
     this.releaseShown = this.rooms.retain(...this.shown);
     if (this.ready && this.ready.level >= 4) this.connection.tell('show', { rooms: this.shown });

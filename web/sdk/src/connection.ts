@@ -16,6 +16,8 @@ export interface ConnectionOptions extends SocketOptions {
   addresses: Addresses;
   /** Called for each attempt. `stale` says that the last token was refused. Throw a permanent `RequestError` to stop. */
   hello: (stale: boolean) => Promise<Hello>;
+  /** Asks for a `ready` with only this many of the rooms that have nothing unread. */
+  recentRooms?: { count: number };
   random?: () => number;
 }
 

@@ -32,7 +32,8 @@ export interface Delivery {
   seed(room: RoomId, seq: number): void;
   /** Forgets all positions. The rooms of the next `ready` start at their heads. */
   reset(): void;
-  onReady(ready: Ready): void;
+  /** If `isPartial`, an unknown room may be one that an earlier `ready` left out, so it starts no lower than its read marker. */
+  onReady(ready: Ready, isPartial?: boolean): void;
   /** Must be called after the frame was handled. */
   onFrame(): void;
   /** Stops emitting and fetching until the next `ready`. */
@@ -40,8 +41,8 @@ export interface Delivery {
   /** Delivers what waited for a listener. */
   onListener(): void;
   onBehind(room: RoomId): void;
-  /** Starts a room at the user's join, unless it has a position. */
-  add(room: RoomId, head: number): void;
+  /** Starts a room at the user's join, but not below `floor`, unless it has a position. */
+  add(room: RoomId, head: number, floor?: number): void;
   /** History is no longer readable, so the events that did arrive are emitted even if a hole precedes them. */
   remove(room: RoomId): void;
   /** Emits the events that are next in order, and queues a fetch for the rest. `fetched` must be contiguous. */
@@ -105,14 +106,14 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
     continues = false;
   }
 
-  function onReady({ user, now, rooms }: Ready): void {
+  function onReady({ user, now, rooms }: Ready, isPartial?: boolean): void {
     if (me && me !== user) reset();
     me = user;
     paused = false;
     const current = new Set(rooms.map(({ room }) => room));
     for (const room of cursors.keys()) if (!current.has(room)) remove(room);
-    for (const { room, head } of rooms) {
-      if (continues) add(room, head);
+    for (const { room, head, read_seq } of rooms) {
+      if (continues) add(room, head, isPartial ? read_seq : 0);
       else seed(room, head);
     }
     continues = true;
@@ -142,10 +143,10 @@ export function orderedDelivery({ history, logOf, hasListener, onEvent, onError,
     if (cursor) cursor.behind = true;
   }
 
-  function add(room: RoomId, head: number): void {
+  function add(room: RoomId, head: number, floor = 0): void {
     if (cursors.has(room)) return;
-    const search = { since: frameAt - CLOCK_MARGIN_MS, head };
-    cursors.set(room, { room, seq: left.get(room) ?? 0, head, search, failures: 0 });
+    const search = floor && floor >= head ? undefined : { since: frameAt - CLOCK_MARGIN_MS, head };
+    cursors.set(room, { room, seq: left.get(room) ?? floor, head, search, failures: 0 });
     left.delete(room);
   }
 

@@ -68,6 +68,8 @@ const NO_AUDIENCE: Omit<Room, 'state' | 'log'> = { receipts: new Map(), readCoun
 export class Rooms extends Emitter<RoomsEvents> {
   me: UserId = '';
   installation = '';
+  /** Whether the user may be in rooms that `all` lacks: see `RecentRooms`. */
+  isPartial = false;
   readonly all = new Map<RoomId, Room>();
   /** The `encrypted_since` of every room that was ever seen encrypted. Nothing that the server says removes an entry. */
   readonly encrypted = new Map<RoomId, number>();
@@ -125,7 +127,7 @@ export class Rooms extends Emitter<RoomsEvents> {
 
   /** What `hello` claims to have, the most recently active room first. */
   resume(): Resume[] {
-    return [...this.all.values()].filter((room) => room.log.spans.length > 0).sort((a, b) => b.state.at - a.state.at).map((room) => ({ room: room.state.room, seq: contiguousSeq(room.log) }));
+    return [...this.all.values()].filter((room) => this.isPartial || room.log.spans.length > 0).sort((a, b) => b.state.at - a.state.at).map(({ state, log }) => ({ room: state.room, seq: log.spans.length > 0 ? contiguousSeq(log) : state.head }));
   }
 
   /** Cached rooms, before the first connection. */
@@ -153,7 +155,14 @@ export class Rooms extends Emitter<RoomsEvents> {
       if (before && state.head - contiguousSeq(before.log) > 100) this.away.add(state.room);
       this.take(state, { viewers: 0 });
     }
-    this.delivery.onReady(ready);
+    this.delivery.onReady(ready, this.isPartial);
+  }
+
+  /** Called by `RecentRooms` with a room that `ready` left out. `event` continues after `floor`. */
+  adopt(state: RoomState, floor: number): void {
+    this.early = this.early.filter(({ room }) => room !== state.room);
+    this.delivery.add(state.room, state.head, floor);
+    this.onRoom(state);
   }
 
   hear(said: ServerEvent): void {

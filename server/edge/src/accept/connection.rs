@@ -57,6 +57,7 @@ struct Upgrade {
     address: IpAddr,
     format: Format,
     level: u8,
+    recent: Option<u32>,
     permits: [AddressPermit; 2],
     request: RequestId,
     counted: Arc<()>,
@@ -211,21 +212,21 @@ impl Listener {
         let mut response = Response::new(Body::empty());
         *response.status_mut() = StatusCode::SWITCHING_PROTOCOLS;
         response.headers_mut().extend(handshake.headers().into_iter().map(|(name, value)| (Some(name), value)));
-        let Handshake { format, level, .. } = handshake;
-        let upgrade = Upgrade { socket, address, format, level, permits: [websocket, unknown], request: id.clone(), counted };
+        let Handshake { format, level, recent, .. } = handshake;
+        let upgrade = Upgrade { socket, address, format, level, recent, permits: [websocket, unknown], request: id.clone(), counted };
         *connection.upgrade.lock() = Some(upgrade);
         response
     }
 
     /// Moves the socket to an I/O worker after hyper has finished with it. Does nothing if the 101 could not be written.
     async fn hand_to_worker(&self, upgrade: Upgrade) {
-        let Upgrade { socket, address, format, level, permits, request, counted } = upgrade;
+        let Upgrade { socket, address, format, level, recent, permits, request, counted } = upgrade;
         let Ok(upgraded) = socket.await else { return };
         let Some((socket, tls, buffered)) = into_raw_parts(upgraded) else { return };
         let Ok(socket) = socket.into_std() else { return };
         self.metrics.handshakes.increment(1);
         drop(counted);
-        self.workers.assign(NewConnection { socket, tls, format, level, address, buffered, request });
+        self.workers.assign(NewConnection { socket, tls, format, level, recent, address, buffered, request });
         permits.into_iter().for_each(AddressPermit::forget);
     }
 }

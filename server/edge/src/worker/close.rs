@@ -133,6 +133,7 @@ impl IoWorker {
     /// Releases the permits of an unauthenticated connection, once it authenticates or closes.
     pub(super) fn release_unauthenticated(&mut self, index: u32) {
         self.release_hello_permit(index);
+        self.recent_rooms.remove(&index);
         if let Some(client) = self.slab.client(index) {
             self.shared.addresses.release(client.address, SocketKind::Unknown);
         }

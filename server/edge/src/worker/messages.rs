@@ -39,6 +39,9 @@ impl IoWorker {
                 entry.phase = Phase::Syncing;
                 entry.outbox = Some(Box::new(Outbox::new(self.now, true)));
                 let address = self.slab.client(index).map(|client| client.address).expect("an open connection has client info");
+                if let Some(recent) = self.recent_rooms.get_mut(&index) {
+                    recent.resume(&hello.resume);
+                }
                 let connection = self.id(index);
                 self.emit(WorkerEvent::Hello { connection, format, address, hello });
             }

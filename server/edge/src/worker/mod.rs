@@ -43,6 +43,7 @@ use schema::{CloseCode, ConnectionId, RoomId};
 use super::heartbeat::{Tick, Timer, Wheel};
 use super::metrics::WorkerMetrics;
 use super::read_window::ReadWindow;
+use super::recent::RecentRooms;
 use super::rooms::Rooms;
 use super::slab::{ClientInfo, Phase, Slab};
 use super::wake::WAKE;
@@ -106,6 +107,8 @@ pub(super) struct IoWorker {
     leaving: Vec<u32>,
     /// Connections that hold a permit for a large `hello`.
     large_hellos: Vec<u32>,
+    /// Connections that asked for their recent rooms only, until `ready`.
+    recent_rooms: HashMap<u32, RecentRooms>,
     /// Timers that have fired and are not checked yet.
     due: Vec<Timer>,
     tally: Tally,
@@ -162,6 +165,7 @@ impl IoWorker {
             ready: Vec::new(),
             leaving: Vec::new(),
             large_hellos: Vec::new(),
+            recent_rooms: HashMap::new(),
             due: Vec::new(),
             tally: Tally::default(),
             delivered_event_times: Vec::new(),
@@ -264,10 +268,11 @@ impl IoWorker {
     }
 
     fn register(&mut self, connection: NewConnection) {
-        let NewConnection { socket, tls, format, level, address, buffered, request } = connection;
+        let NewConnection { socket, tls, format, level, recent, address, buffered, request } = connection;
         let fd = socket.as_raw_fd();
         let client = ClientInfo { user: Default::default(), address, is_anonymous: false, is_focused: false };
         let index = self.slab.insert(socket, format, client, self.now);
+        self.recent_rooms.extend(recent.map(|count| (index, RecentRooms::new(count))));
         let entry = self.slab.at(index);
         (entry.tls, entry.level) = (tls, level);
         let interest = Interest::READABLE | Interest::WRITABLE;

@@ -208,7 +208,7 @@ impl IoWorker {
         }
     }
 
-    fn complete_initial_sync(&mut self, connection: ConnectionId, user: UserId, events: Vec<EncodedEvent>) {
+    fn complete_initial_sync(&mut self, connection: ConnectionId, user: UserId, mut events: Vec<EncodedEvent>) {
         let is_syncing =
             |slab: &mut Slab, index| slab.at(index).phase == Phase::Syncing && slab.client(index).is_some_and(|it| !it.is_anonymous);
         let Some(index) = self.slab.find(connection).filter(|index| is_syncing(&mut self.slab, *index)) else {
@@ -219,6 +219,9 @@ impl IoWorker {
         self.slab.at(index).subscriptions.shrink_to_fit();
         if let Some(replaced) = self.shared.users.add_connection(user, connection, self.now_ms) {
             self.shared.queues[usize::from(replaced.lot)].push(WorkerCommand::Close { connection: replaced, code: CloseCode::Replaced });
+        }
+        if let Some(recent) = self.recent_rooms.remove(&index) {
+            recent.shorten(&mut events);
         }
         self.go_live(index, events);
     }

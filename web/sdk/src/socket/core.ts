@@ -27,6 +27,7 @@ export interface SocketOptions {
 
 export interface CoreOptions extends SocketOptions {
   addresses: Addresses;
+  recentRooms?: { count: number };
   random?: () => number;
 }
 
@@ -141,7 +142,8 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       if (!isCurrent()) return;
       level = protocol.level?.() ?? LEVEL;
       // The level is in the URL, where an older node ignores it.
-      const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${level}`;
+      const recent = options.recentRooms ? `&recent=${options.recentRooms.count}` : '';
+      const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${level}${recent}`;
       socket = options.open?.(url, SUBPROTOCOL) ?? new WebSocket(url, SUBPROTOCOL);
     } catch (error) {
       if (isCurrent()) protocol.onError(error instanceof Error ? error : new Error(String(error)));
