@@ -23,6 +23,7 @@ use tokio::sync::oneshot;
 use tokio::time::Instant;
 
 use crate::clock::now_ms;
+use crate::connect::room_limit::excess_rooms;
 use crate::connect::unavailable::{self, UnavailableSlots};
 use crate::connect::{ConnectRequest, Connector, deferred, disconnect};
 use crate::delivery::room_state;
@@ -93,11 +94,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
         return Err(Refusal::new(0, ErrorCode::Unavailable));
     }
     let mut session_rooms = attach(ctx, user, Attachment { connection, login }).await.map_err(|code| Refusal::new(0, code))?;
-    if session_rooms.len() > limits::CONNECTED_ROOMS_MAX {
-        let (rooms, max) = (session_rooms.len(), limits::CONNECTED_ROOMS_MAX);
-        let message = format!("this user is in {rooms} rooms, but a connection supports at most {max}; leave some, or use webhooks");
-        return Err(Refusal { message, ..Refusal::new(0, ErrorCode::TooLong) });
-    }
+    let excess = excess_rooms(&ctx.reader, user, &session_rooms).await?;
     let slots = UnavailableSlots::default();
     let (verified, unverified) = unlisted(ctx, &slots, user, &session_rooms, &resume).await.map_err(refusal)?;
     unverified.iter().for_each(|room| ctx.subscribers.deferred.lock().reserve(connection, *room));
@@ -107,6 +104,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
+    session_rooms.retain(|entry| !excess.contains(&entry.room));
     let prepared =
         ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.peers.jobs.lock().is_unserved(slot)).await;
     check_open()?;

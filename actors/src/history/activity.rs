@@ -64,6 +64,12 @@ impl Reader {
         Ok(found.into_iter().map(Option::unwrap_or_default).collect())
     }
 
+    /// Returns the time of each room's latest event, in the same order, or 0 for a room that does not exist.
+    #[doc(hidden)]
+    pub async fn last_active(&self, rooms: &[RoomId]) -> Result<Vec<u64>, Error> {
+        Ok(self.activity_of(rooms).await?.into_iter().map(|(_, _, at)| at).collect())
+    }
+
     /// The result is empty if a remote owner does not answer.
     async fn activity_at(&self, owner: Option<NodeId>, rooms: Vec<RoomId>) -> Result<Vec<Option<Activity>>, Error> {
         let Some(owner) = owner else { return self.local_activity(&rooms).await };

@@ -171,6 +171,13 @@ impl Reader {
         Ok(rooms_in(&rows, recent)?.into_keys().collect())
     }
 
+    /// Asks no owner, and so omits the changes that are not projected yet.
+    #[doc(hidden)]
+    pub async fn stored_rooms(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
+        let rows = self.room_list_rows(user).await?;
+        Ok(rows.iter().filter_map(|row| Some(RoomId::from_bytes(row.key.sort[..].try_into().ok()?))).collect())
+    }
+
     pub(super) async fn room_list_rows(&self, user: UserId) -> Result<Vec<Row>, store::Error> {
         let first_page = self.records.scan(room_list(user)).await?;
         with_remaining_rows(&*self.records, first_page).await

@@ -16,6 +16,7 @@ use schema::{ErrorCode, Role, RoomId, UserId, limits, rest};
 use store::{Range, RecordsExt};
 
 use super::Node;
+use crate::connect::room_limit::presence_rooms;
 use crate::delivery::room_state;
 use crate::error::{Refused, code_of};
 use crate::history::EncodedPage;
@@ -266,7 +267,7 @@ impl Node {
             }
         }
         let calls = users_by_owner.into_iter().map(async |(owner, users)| {
-            let request = PeerRequest::Presence { user, rooms: rooms.clone(), users };
+            let request = PeerRequest::Presence { user, rooms: presence_rooms(rooms.clone()), users };
             self.services.peers.rpc(owner, &request).await
         });
         for response in join_all(calls).await {

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quick_cache::sync::Cache;
 use schema::record::{RequestState, StoredRequest};
 use schema::refusal::{Reason, RequestError};
 use schema::{RoomId, RoomKind, UserId};
@@ -12,17 +11,12 @@ use tokio::time::Instant;
 
 use super::Blocks;
 use super::blocks::Lists;
+use super::room_limits::{Limit, RoomLimits};
 use crate::platform::cache::Expiring;
 use crate::tenants::{Entry, Tenants};
 use crate::{Error, now_ms};
 
-/// A user who is in this many rooms cannot create another.
-const ROOMS_MAX: usize = 10_000;
-/// Lower, so that other users cannot keep a user from creating rooms.
-const ADDED_ROOMS_MAX: usize = 9_000;
-/// A node counts a user's rooms again after admitting this fraction of the free space.
-const RECOUNT_DIVISOR: usize = 128;
-/// How long a verdict or a full list is remembered.
+/// How long a verdict is remembered.
 const REMEMBER_MS: u64 = 10_000;
 const CACHED: usize = 100_000;
 const USERS_AT_ONCE: usize = 16;
@@ -41,23 +35,17 @@ pub struct Addition {
 /// The error is the text of the refusal.
 pub type Verdict = Result<(), RequestError>;
 
-#[derive(Clone, Copy)]
-enum Space {
-    /// The additions that need no new count.
-    Free(usize),
-    FullAt(u64),
-}
-
 pub struct Admission {
     blocks: Blocks,
     tenants: Tenants,
     verdicts: Expiring<Addition, Verdict>,
-    space: Cache<(UserId, usize), Space>,
+    limits: RoomLimits,
 }
 
 impl Admission {
     pub fn new(blocks: Blocks, tenants: Tenants) -> Self {
-        Self { blocks, tenants, verdicts: Expiring::new(CACHED, Duration::from_millis(REMEMBER_MS)), space: Cache::new(CACHED) }
+        let limits = RoomLimits::new(blocks.host.clone());
+        Self { blocks, tenants, verdicts: Expiring::new(CACHED, Duration::from_millis(REMEMBER_MS)), limits }
     }
 
     /// The result of [`Self::screen`]. Each can be taken once.
@@ -82,7 +70,8 @@ impl Admission {
         if let Some(refusal) = Box::pin(self.tenants.screen(entry)).await? {
             return Ok(Err(refusal));
         }
-        if addition.creates.is_some() && !self.has_space(*sender, ROOMS_MAX).await? {
+        let limit = if room.is_direct() { Limit::OpenDirect } else { Limit::Create };
+        if addition.creates.is_some() && !self.limits.has_space(*sender, limit).await? {
             return Ok(Err(Reason::TooManyRooms.into()));
         }
         let needs_consent = needs_consent && !addition.users.is_empty() && !host.is_bot(*sender).await?;
@@ -110,7 +99,8 @@ impl Admission {
 
     /// Returns whether the addition is a request. `senders_rooms` is `None` if it cannot be one.
     async fn check(&self, addition: &Addition, user: UserId, senders_rooms: Option<&[RoomId]>) -> Result<Result<bool, Reason>, Error> {
-        if !self.has_space(user, ADDED_ROOMS_MAX).await? {
+        let limit = if addition.room.is_direct() { Limit::ReceiveDirect } else { Limit::Add };
+        if !self.limits.has_space(user, limit).await? {
             return Ok(Err(Reason::TargetTooManyRooms));
         }
         let Some(senders_rooms) = senders_rooms else { return Ok(Ok(false)) };
@@ -138,22 +128,6 @@ impl Admission {
             }
         }
         Ok(false)
-    }
-
-    /// Bots are exempt, because one may talk to every user.
-    async fn has_space(&self, user: UserId, limit: usize) -> Result<bool, Error> {
-        let host = &self.blocks.host;
-        let space = match self.space.get(&(user, limit)) {
-            Some(Space::Free(free @ 1..)) => Space::Free(free - 1),
-            Some(Space::FullAt(at)) if now_ms() < at + REMEMBER_MS => Space::FullAt(at),
-            _ => match limit - host.count_rooms(user, limit).await? {
-                0 if host.is_bot(user).await? => Space::Free(limit),
-                0 => Space::FullAt(now_ms()),
-                free => Space::Free(free / RECOUNT_DIVISOR),
-            },
-        };
-        self.space.insert((user, limit), space);
-        Ok(matches!(space, Space::Free(_)))
     }
 }
 

@@ -22,6 +22,7 @@ mod report_queue;
 mod reports;
 mod requests;
 mod restrictions;
+mod room_limits;
 #[doc(hidden)]
 pub mod room_types;
 pub mod rules;

@@ -6,7 +6,7 @@ use features::audit::{Audit, Query};
 use features::moderation::{Moderation, SERVER};
 use features::{Host, Rejected, derive_cmid, now_ms};
 use schema::client::RoomCommand;
-use schema::record::{RoomListEntry, User};
+use schema::record::{RoomHead, RoomListEntry, RoomRow, User};
 use schema::rest::{AuditActor, CreateReport, ReportCategory, ReportOutcome, UpdateServerSettings};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Expect, RecordsExt, SimStore, Write};
@@ -58,6 +58,60 @@ fn other_users_cannot_fill_a_room_list() {
 
         create(host, busy, RoomKind::Group, &[sender]).await.unwrap();
         assert!(create(host, full, RoomKind::Group, &[]).await.unwrap_err().0.message.contains("you are in too many rooms"));
+    });
+}
+
+/// Stores `count` direct rooms of `user` that `creator` opened, and that were last active `idle_days` ago.
+async fn fill_with_direct_rooms(host: &Host, user: UserId, creator: UserId, count: usize, idle_days: u64) {
+    let at = now_ms() - idle_days * 86_400_000;
+    let mut writes = Vec::new();
+    for _ in 0..count {
+        let room = RoomId(Uuid::new_v8(Uuid::new_v4().into_bytes()));
+        writes.push(Write::put(&RoomListEntry { user, room, role: Role::Owner, seq: 1 }, 1));
+        writes.push(Write::put(
+            &RoomHead { slot: cluster::slot_of(cluster::Kind::Room, room.as_bytes(), fixture::SLOTS), room, head: 1, ordinal: 0, at },
+            1,
+        ));
+        writes.push(Write::put(&RoomRow { room, kind: RoomKind::Direct, pair: Some((creator, user)) }, 1));
+    }
+    host.records().put_many(writes).await.unwrap();
+}
+
+async fn open_direct(host: &Host, from: UserId, to: UserId) -> Result<u64, Rejected> {
+    let create = RoomCommand::Create { kind: RoomKind::Direct, settings: RoomSettings::default(), members: vec![to] };
+    submit(host, from, RoomId::direct(from, to), create).await
+}
+
+#[test]
+fn old_direct_rooms_and_a_full_list_of_groups_leave_a_user_reachable() {
+    run(async |host, _moderation| {
+        let customer = user(host).await;
+        let agent = user(host).await;
+        fill_with_direct_rooms(host, agent, agent, 35_000, 31).await;
+        open_direct(host, customer, agent).await.unwrap();
+        open_direct(host, agent, user(host).await).await.unwrap();
+        create(host, customer, RoomKind::Group, &[agent]).await.unwrap();
+        create(host, agent, RoomKind::Group, &[]).await.unwrap();
+
+        let busy = user(host).await;
+        fill_room_list(host, busy, 10_000).await;
+        open_direct(host, customer, busy).await.unwrap();
+    });
+}
+
+#[test]
+fn active_direct_rooms_limit_their_creator_and_a_flood_does_not_silence_its_target() {
+    run(async |host, _moderation| {
+        let spammer = user(host).await;
+        let target = user(host).await;
+        let other = user(host).await;
+        fill_with_direct_rooms(host, spammer, spammer, 10_000, 29).await;
+        assert!(open_direct(host, spammer, other).await.unwrap_err().0.message.contains("you are in too many rooms"));
+
+        fill_with_direct_rooms(host, target, spammer, 35_000, 29).await;
+        assert!(open_direct(host, other, target).await.unwrap_err().0.message.contains("this user is in too many rooms"));
+        open_direct(host, target, other).await.unwrap();
+        create(host, target, RoomKind::Group, &[other]).await.unwrap();
     });
 }
 

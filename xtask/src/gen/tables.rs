@@ -28,7 +28,7 @@ limits_table! {
     SHOWN_ROOMS_MAX: "Rooms in one `show`.";
     SUBSCRIPTIONS_MAX: "Rooms that one connection may subscribe to as a viewer.";
     RECEIPT_MEMBERS_MAX: "Members of a room above which receipts go only to the authors they concern.";
-    CONNECTED_ROOMS_MAX: "Rooms of a user who connects; beyond that `hello` gets `too_long`.";
+    CONNECTED_ROOMS_MAX: "Rooms of one connection; beyond that the oldest direct rooms are left out, or `hello` gets `too_long`.";
     PAGE_DEFAULT: "Default size of a history page.";
     PAGE_MAX: "Maximum size of a history page.";
     RESUME_ROOM_EVENTS_MAX: "Events replayed per room after `ready`; beyond that the server sends `gap`.";

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use schema::client::Status;
-use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, Key, RoomListEntry};
+use schema::record::{BotRecord, DisabledAccount, DraftRow, ErasureRow, Key};
 use schema::server::RoomState;
 use schema::{ErrorCode, RoomId, UserId};
 use store::{Error, Range, Write};
@@ -69,9 +69,14 @@ impl Host {
         let _ = self.node.read(user, room, seq, ordinal).await;
     }
 
-    /// The number of the user's rooms, up to `limit`. It omits the last few seconds.
-    pub(crate) async fn count_rooms(&self, user: UserId, limit: usize) -> Result<usize, Error> {
-        Ok(self.records().scan(Range::all(RoomListEntry::key_of(user, RoomId::default()), limit)).await?.len())
+    /// The user's rooms according to the store alone, which omits the last few seconds.
+    pub(crate) async fn stored_rooms(&self, user: UserId) -> Result<Vec<RoomId>, Error> {
+        self.node.reader().stored_rooms(user).await
+    }
+
+    /// The time of each room's latest event, in the same order.
+    pub(crate) async fn last_active(&self, rooms: &[RoomId]) -> Result<Vec<u64>, Error> {
+        self.node.reader().last_active(rooms).await
     }
 
     pub(crate) async fn delete_drafts(&self, room: RoomId, users: &[UserId]) -> Result<(), Error> {
