@@ -8,6 +8,7 @@ use schema::hash::FastMap;
 use schema::peer::{PeerRequest, PeerResponse, RoomSnapshot};
 use schema::record::{RoomHead, Watermark};
 use schema::{RoomId, SlotId};
+use store::records::room_heads;
 use store::{Range, RecordsExt};
 use tokio::time::Instant;
 
@@ -84,9 +85,9 @@ impl Reader {
             let limit = (unknown.len() * SCAN_ROWS_PER_ROOM).min(SCAN_ROWS_MAX);
             let end = [last.as_bytes().as_slice(), &[0]].concat();
             let range = Range::all(RoomHead::key_of(slot, first), limit).from(first.as_bytes().to_vec()).to(end);
-            let rows = self.records.list::<RoomHead>(range).await?;
-            heads.extend(rows.iter().filter(|(row, _)| unknown.contains(&row.room)).map(|(row, _)| (row.room, row.head)));
-            let scanned_through = rows.last().filter(|_| rows.len() == limit).map_or(last, |(row, _)| row.room);
+            let rows = room_heads(&*self.records, range).await?;
+            heads.extend(rows.iter().filter(|row| unknown.contains(&row.room)).map(|row| (row.room, row.head)));
+            let scanned_through = rows.last().filter(|_| rows.len() == limit).map_or(last, |row| row.room);
             unknown.retain(|room| *room > scanned_through);
         }
         if is_served() { Ok(heads) } else { Err(not_served()) }

@@ -28,6 +28,7 @@ mod purge;
 mod redact;
 mod rooms;
 mod selected;
+mod summary;
 mod transcript;
 mod unread;
 mod view;
@@ -46,6 +47,7 @@ use schema::record::HistoryRow;
 use schema::{Event, EventBody, RoomId, SlotId, limits};
 use store::ephemeral::Cache;
 use store::{Journal, Range, Records, RecordsExt};
+use tokio::sync::Semaphore;
 
 use crate::clock::CheckedClock;
 use crate::config::PAGES_BYTES_MAX;
@@ -96,6 +98,7 @@ pub struct Reader {
     viewer_settings: Arc<viewer_settings::SettingsCache>,
     damage: Arc<damage::DamageLog>,
     outbox: Arc<confirm::Outbox>,
+    summary_writes: Arc<Semaphore>,
     prefetched: Option<Arc<FastMap<RoomId, PrefetchedTail>>>,
     keeps_edit_history: Arc<AtomicBool>,
     reads_reactions: bool,
@@ -125,6 +128,7 @@ impl Reader {
             viewer_settings: Arc::default(),
             damage: Arc::default(),
             outbox: Arc::default(),
+            summary_writes: Arc::new(Semaphore::new(summary::WRITES_MAX)),
             prefetched: None,
             keeps_edit_history: Arc::new(AtomicBool::new(true)),
             reads_reactions: true,

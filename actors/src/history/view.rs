@@ -1,16 +1,16 @@
-//! Reads a room's summary (kind, settings, size and head) and its members' roles.
+//! Reads a room's view (kind, settings, size and head) and its members' roles.
 
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
 use schema::future::boxed;
 use schema::peer::{PeerRequest, PeerResponse, RoomView, SessionRoom};
-use schema::record::{LastRemoval, MemberRow, RoomEncryption, RoomHead, RoomRow, RoomSize, SettingsRow};
+use schema::record::MemberRow;
 use schema::server::RoomState;
 use schema::{Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
-use store::records::decode;
 use store::{Range, RecordsExt};
 
+use super::summary::view_of;
 use super::{Confirmation, Reader, TailSource};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -91,7 +91,7 @@ impl Reader {
         let tail = self.tail_outline(room).await?;
         let stored = match tail.first().map(|e| &e.body) {
             Some(EventBody::Created { .. }) => None,
-            _ => self.stored_view(room).await?,
+            _ => self.checked_stored_view(room, tail.is_empty()).await?,
         };
         let mut events = tail.iter();
         let Some(mut view) = stored.or_else(|| events.next().and_then(|e| View::created(e))) else { return Ok(None) };
@@ -108,7 +108,14 @@ impl Reader {
     /// Like `view`, but cached per head. If a remote owner has the view in memory, it is fetched from there instead of the store.
     pub(crate) async fn cached_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
         let fetched = self.fetch_tail(room, Confirmation::Lately).await?;
-        let head = self.head_of(room, &fetched).await?;
+        let head = match fetched.source {
+            // The head has to be read anyway, and the summary comes with it.
+            TailSource::Remote { broadcast_head: None } if fetched.tail.is_empty() => match boxed(self.head_and_summary(room)).await? {
+                Some((head, Some(summary))) => return Ok(Some(view_of(head, summary))),
+                stored => stored.map_or(0, |(head, _)| head.head),
+            },
+            _ => self.head_of(room, &fetched).await?,
+        };
         let has_remote_view = matches!(fetched.source, TailSource::Remote { broadcast_head: Some(_) });
         let load = async {
             let remote = if has_remote_view { self.fetch_remote_view(room).await } else { None };
@@ -127,31 +134,11 @@ impl Reader {
 
     /// The room as of its last projection. It needs no owner.
     pub(crate) async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        boxed(async move {
-            // The head is read first. If the other rows are newer, the events after this head set the same values again.
-            let Some((head, _)) = self.records.fetch::<RoomHead>(RoomHead::key_of(self.slot(room), room)).await? else { return Ok(None) };
-            let rows = [SettingsRow::key_of(room), RoomSize::key_of(room), LastRemoval::key_of(room)].map(Range::one);
-            // The room's row is followed by its encryption marker, if it has one.
-            let rows = [Range::all(RoomRow::key_of(room), 2)].into_iter().chain(rows).collect();
-            let found = self.records.scan_all(rows).await?;
-            let [row, settings, size, removal] = &found[..] else {
-                return Err(store::Error::Unknown("store returned an unexpected number of results".into()));
-            };
-            let marker = row.iter().find(|row| row.key == RoomEncryption::key_of(room));
-            let encrypted_since = marker.map(decode::<RoomEncryption>).transpose()?.map(|marker| marker.since);
-            let Some(row) = row.iter().find(|row| row.key.sort.is_empty()).map(decode::<RoomRow>).transpose()? else {
-                self.report_damage(room, &store::Error::Corrupt("the room has a head but no row".into()));
-                return Ok(None);
-            };
-            let settings = settings.first().map(decode::<SettingsRow>).transpose()?.map(|row| row.settings).unwrap_or_default();
-            let members = size.first().map(decode::<RoomSize>).transpose()?.map_or(0, |row| row.members);
-            let removed = removal.first().map(decode::<LastRemoval>).transpose()?.map_or(0, |row| row.seq);
-            let RoomHead { head, ordinal, at, .. } = head;
-            let (settings, removed) = (Arc::new(settings), Some(removed));
-            Ok(Some(View { kind: row.kind, pair: row.pair, settings, members, head, ordinal, at, removed, online: 0, encrypted_since }))
-        })
-        .await
-        .inspect_err(|error| self.report_damage(room, error))
+        self.checked_stored_view(room, false).await
+    }
+
+    async fn checked_stored_view(&self, room: RoomId, is_durable: bool) -> Result<Option<View>, store::Error> {
+        boxed(self.read_stored_view(room, is_durable)).await.inspect_err(|error| self.report_damage(room, error))
     }
 
     /// Returns the user's role as of all applied events.

@@ -4,7 +4,7 @@ use actors::history::project::RepairReport;
 use actors::node::{InboxQuery, RepairRequest, RepairStatus};
 use schema::client::{Resume, RoomCommand};
 use schema::peer::RoomRpc;
-use schema::record::{Annotation, HistoryRow, Key, MemberRow, RoomHead, RoomListEntry, RoomRow, SettingsRow};
+use schema::record::{Annotation, HistoryRow, Key, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSummary, SettingsRow};
 use schema::server::{Behind, Gap};
 use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent, SlotId};
 use store::recovery::LostEvents;
@@ -46,8 +46,9 @@ impl Rooms {
         Self { recording, damaged, intact, events: node.events(user(1), damaged).await }
     }
 
+    /// Also leaves out the room's summary, which would hide the damage from readers.
     fn without(&self, keys: &[Key]) -> SimStore {
-        self.recording.replay(|_, key| key.is_none_or(|key| !keys.contains(key)))
+        self.recording.replay(|_, key| key.is_none_or(|key| !keys.contains(key) && *key != RoomSummary::key_of(SlotId(0), self.damaged)))
     }
 
     async fn with_garbage(&self, key: Key, stamp: u64) -> SimStore {

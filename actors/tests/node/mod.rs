@@ -5,6 +5,7 @@ mod catch_up;
 mod compact;
 mod counting_store;
 mod damage;
+mod dormant;
 mod edits;
 mod emoji;
 mod erasure;

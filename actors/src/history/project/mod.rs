@@ -25,6 +25,7 @@ pub use {authors::author_spans, repair::RepairReport, resume::Resumed, resume::R
 
 #[doc(hidden)]
 pub use crate::compat::resume::resume;
+use crate::history::summary;
 use crate::journal::core::READ_BLOCKS;
 
 /// Returns the rows for `events`, which must belong to one slot and be in journal order.
@@ -32,6 +33,7 @@ pub fn project<'a>(slot: SlotId, events: impl IntoIterator<Item = &'a Event>) ->
     let mut writes = Vec::new();
     for event in events {
         rows(event, &mut writes);
+        writes.extend(summary::deletion(slot, event));
         writes.push(head_row(slot, event));
     }
     newest_only(writes)

@@ -7,12 +7,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
-use schema::record::{MentionRow, Watermark};
+use schema::record::{MentionRow, RoomSummary, Watermark};
 use schema::{Event, EventBody, RoomId, SlotId};
 use store::{Barrier, Error, RecordsExt, SegmentLimits, Write};
 
 use super::projector::Pacing;
 use super::{Projector, erasure, head_row, newest_only, rows};
+use crate::history::summary;
 use crate::telemetry::metrics::metrics;
 
 /// Rows per store call. The store interleaves calls of this size with appends.
@@ -53,6 +54,7 @@ impl Projector {
                 tokio::task::yield_now().await;
             }
         }
+        writes.extend(self.summary_rows(batches));
         self.write(writes, pacing).await?;
         // Heads are written last, so a reader that finds a head also finds all other rows up to it.
         self.write(head_rows(batches), pacing).await?;
@@ -74,6 +76,19 @@ impl Projector {
             return writes;
         }
         writes.retain(|write| !MentionRow::is_legacy_key(&write.key));
+        newest_only(writes)
+    }
+
+    fn summary_rows(&self, batches: &[Batch]) -> Vec<Write> {
+        let stores_summaries = self.reader.stores_summaries();
+        let mut writes = Vec::new();
+        for (slot, _, events) in batches {
+            for event in events {
+                let first = summary::first(*slot, event).filter(|_| stores_summaries);
+                writes.extend(first.map(|first| Write::put(&first, RoomSummary::stamp_at(event.seq))));
+                writes.extend(summary::deletion(*slot, event));
+            }
+        }
         newest_only(writes)
     }
 

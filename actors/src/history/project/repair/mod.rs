@@ -15,7 +15,7 @@ mod write;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schema::record::RoomHead;
+use schema::record::{RoomHead, Table};
 use schema::{Cmid, Event, EventBody, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::recovery::{LostEvents, Position};
@@ -76,7 +76,9 @@ impl Repair<'_> {
         let Position { seq: head, ordinal, at } = scan.last;
         rows.push(Write::put(&RoomHead { slot: room.slot, room: room.id, head, ordinal, at }, head));
         let outdated = room.outdated(rows).await?;
-        let restored_rows = (outdated.len() + scan.short_chunks.len()) as u64;
+        // A reader may be about to store a summary of the damaged rows.
+        let changes_originals = outdated.iter().any(|write| write.key.table != Table::RoomHeads);
+        let mut restored_rows = (outdated.len() + scan.short_chunks.len()) as u64;
         if !self.is_dry_run {
             for LostEvents { first, last, .. } in ranges(room.id, &lost) {
                 tracing::warn!(room = %room.id, first, last, "replacing lost events");
@@ -85,6 +87,11 @@ impl Repair<'_> {
             write::chunks(room, &scan.short_chunks, scan.floor).await?;
             write_all(room.records, scan.author_spans.iter().map(|span| Write::put(span, 1)).collect()).await?;
             write_all(room.records, outdated).await?;
+        }
+        let has_wrong_summary = !changes_originals && room.has_wrong_summary(head).await?;
+        restored_rows += u64::from(has_wrong_summary);
+        if !self.is_dry_run && (changes_originals || has_wrong_summary) {
+            room.delete_summary(head).await?;
         }
         lost.extend(&scan.own_placeholders);
         let report = RepairReport {

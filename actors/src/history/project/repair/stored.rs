@@ -1,13 +1,13 @@
 //! Reads a room's rows as they are stored: without its tail, and with any gaps.
 
 use schema::limits::HISTORY_BUCKET;
-use schema::record::{Annotation, HistoryRow, Key, RoomFloor, RoomHead};
+use schema::record::{Annotation, HistoryRow, Key, RoomFloor, RoomHead, RoomSummary};
 use schema::{Event, RoomId, SlotId};
 use store::records::decode;
 use store::recovery::Position;
 use store::{Error, Range, Records, RecordsExt, Row, Write};
 
-use crate::history::empty_if_damaged;
+use crate::history::{empty_if_damaged, summary};
 
 /// Rows or ranges per store call.
 pub const PAGE_ROWS: usize = 128;
@@ -58,6 +58,25 @@ impl StoredRoom<'_> {
             let Some((last, _)) = self.events(after + 1, after + HISTORY_BUCKET).await?.pop() else { return Ok(end) };
             end = Position::from(&last);
         }
+    }
+
+    /// Whether the summary is unreadable or differs from the original rows, as of `head`.
+    pub async fn has_wrong_summary(self, head: u64) -> Result<bool, Error> {
+        let stored = match self.records.fetch::<RoomSummary>(RoomSummary::key_of(self.slot, self.id)).await {
+            Err(Error::Corrupt(_)) => return Ok(true),
+            stored => stored?,
+        };
+        let Some((stored, _)) = stored else { return Ok(false) };
+        let original = empty_if_damaged(summary::assemble(self.records, self.slot, self.id, head).await)?;
+        Ok(!original.is_some_and(|original| original.is_storable && original.summary == stored))
+    }
+
+    /// The room can gain another summary after its next event.
+    pub async fn delete_summary(self, head: u64) -> Result<(), Error> {
+        let key = RoomSummary::key_of(self.slot, self.id);
+        let stored = empty_if_damaged(self.records.get(key.clone()).await)?;
+        let stamp = RoomSummary::stamp_at(head).max(stored.map_or(0, |row| row.stamp));
+        self.records.put_many(vec![Write::delete(key, stamp)]).await
     }
 
     /// Those of `writes` that the stored rows do not reflect.

@@ -81,5 +81,6 @@ pub async fn correct_size(repair: Repair<'_>, state: &State) -> Result<(), Error
     let event = Event { room: room.id, seq, ordinal: end.ordinal, at: end.at + 1, user: UserId::SYSTEM, cmid, body: EventBody::Erased };
     let mut writes = project(room.slot, [&event]);
     writes.push(Write::put(&RoomSize { room: room.id, members }, seq));
-    write_all(room.records, writes).await
+    write_all(room.records, writes).await?;
+    room.delete_summary(end.seq).await
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use schema::record::{ERASURE_STAMP, Key, MemberRow, Table};
+use schema::record::{ERASURE_STAMP, Key, MemberRow, RoomSummary, Table};
 use schema::wire::from_msgpack;
 use schema::{RoomId, UserId};
 use serde::Deserialize;
@@ -90,6 +90,7 @@ impl Reference {
             Table::History | Table::Mentions | Table::RoomFiles | Table::Retention => false,
             // Viewer settings share the table.
             Table::Rooms => row.key.partition.len() == size_of::<RoomId>(),
+            Table::RoomHeads if RoomSummary::is_key(&row.key) => false,
             _ => row.stamp < 2 * ERASURE_STAMP,
         };
         if is_stamped_with_seq {
