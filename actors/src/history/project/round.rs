@@ -100,14 +100,16 @@ impl Projector {
         let synced = barrier.unwrap_or_else(|| self.reader.records.sync());
         synced.await.inspect_err(|error| self.fail(batches, error))?;
         self.reader.confirm_changes(membership_events(batches)).await.inspect_err(|error| self.fail(batches, error))?;
-        // Concurrent, so that the store can commit the watermarks as one group.
-        let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, trim_every)).collect();
+        let watermarks = batches.iter().map(|(slot, block, _)| Write::put(&Watermark { slot: *slot, block: *block }, *block));
+        // After a failure each slot raises its own, so that one slot's fault does not hold back the others.
+        let is_raised = batches.len() > 1 && self.reader.records.put_max_many(watermarks.collect()).await.is_ok();
+        let raises: Vec<_> = batches.iter().map(|(slot, block, _)| self.raise(*slot, *block, is_raised, trim_every)).collect();
         join_all(raises).await.into_iter().collect()
     }
 
     /// Also trims the journal if the watermark passes a multiple of `trim_every` blocks.
-    async fn raise(&self, slot: SlotId, block: u64, trim_every: Option<u64>) -> Result<(), Error> {
-        let raised = self.reader.records.raise(&Watermark { slot, block }, block).await;
+    async fn raise(&self, slot: SlotId, block: u64, is_raised: bool, trim_every: Option<u64>) -> Result<(), Error> {
+        let raised = if is_raised { Ok(()) } else { self.reader.records.raise(&Watermark { slot, block }, block).await };
         self.record(slot, &raised);
         raised?;
         let tail = self.reader.slot_tail(slot);
