@@ -9,15 +9,13 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::authz::Action;
 use schema::client::Status;
 use schema::peer::{PeerRequest, PeerResponse};
-use schema::record::Receipt;
 use schema::server::{RoomState, UserStatus};
 use schema::wire::Format;
 use schema::{ErrorCode, Role, RoomId, UserId, limits, rest};
-use store::{Range, RecordsExt};
 
 use super::Node;
 use crate::connect::room_limit::presence_rooms;
-use crate::delivery::room_state;
+use crate::delivery::{room_state, stored_receipts};
 use crate::error::{Refused, code_of};
 use crate::history::EncodedPage;
 use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged};
@@ -189,12 +187,10 @@ impl Node {
     ) -> Result<Vec<rest::ReceiptEntry>, ErrorCode> {
         self.services.shed.check(Class::History).map_err(|refused| refused.code)?;
         self.check_member(room, user).await?;
-        let from = after.map(|user| [user.as_bytes().as_slice(), &[0]].concat()).unwrap_or_default();
-        let range = Range::all(Receipt::key_of(room, UserId::default()), limit).from(from);
-        let rows = self.services.reader.records.list::<Receipt>(range).await.map_err(code_of)?;
-        let last = rows.last().map(|(row, _)| row.user).filter(|_| rows.len() == limit);
-        let mut receipts: BTreeMap<UserId, (u64, u64)> = rows.into_iter().map(|(row, _)| (row.user, (row.seq, row.delivered))).collect();
-        // Sessions save receipts a few seconds late, so recent ones are merged in.
+        let stored = stored_receipts::list(&*self.services.reader.records, room, after, limit).await.map_err(code_of)?;
+        let last = stored.last().map(|entry| entry.user).filter(|_| stored.len() == limit);
+        let mut receipts: BTreeMap<UserId, _> = stored.into_iter().map(|entry| (entry.user, (entry.seq, entry.delivered))).collect();
+        // Receipts are saved a few seconds late, so recent ones are merged in.
         let is_on_page = |user: &UserId| after.is_none_or(|after| *user > after) && last.is_none_or(|last| *user <= last);
         for (user, seq, delivered) in self.recent_receipts(room).await.into_iter().filter(|(user, ..)| is_on_page(user)) {
             let receipt = receipts.entry(user).or_default();
