@@ -16,6 +16,7 @@ mod overload;
 mod peer_messages;
 mod presence;
 mod reasons;
+mod receipts;
 mod reconnects;
 mod rereads;
 mod rooms;
