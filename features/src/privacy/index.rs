@@ -19,7 +19,7 @@ const SPANS_CACHED: usize = 100_000;
 const BUFFERED_MAX: usize = 50_000;
 const ROWS_PER_WRITE: usize = 128;
 
-/// The feed consumer that writes the index. It also wakes retention, which saves a second set of cursors.
+/// The feed consumer that writes the index. It also wakes retention, which saves a second consumer.
 pub struct Indexer {
     host: Host,
     waker: Waker,

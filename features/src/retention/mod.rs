@@ -39,7 +39,7 @@ const POLICY_SIGNAL: &str = "retention";
 #[serde(rename_all = "snake_case")]
 enum Task {
     Sweep(RoomId),
-    /// Sweep, and poll for new messages for a while.
+    /// The room's policy has changed: tell its owner, and sweep now and once more.
     Wake(RoomId),
     /// Wake the workspace's channels, and its tenant's other rooms, whose ids follow `after`.
     WakeChannels {
@@ -102,6 +102,7 @@ impl Retention {
         if view.kind == RoomKind::Workspace && max_age_s.is_some() {
             self.cover_groups(room, row.max_age_s).await?;
         }
+        self.announce_policy(room);
         self.schedule(0, task).await?;
         self.host.signal_room(room, POLICY_SIGNAL, "");
         self.describe(&row, &view).await
@@ -126,6 +127,20 @@ impl Retention {
             workspace_max_age_s: self.workspace_max_age(row.room, view.kind, &view.settings).await?.unwrap_or(0),
             disappear_after_s: plan::current_timer(row).unwrap_or(0),
         })
+    }
+
+    /// Makes the room's owner read the policy again, with best effort.
+    fn announce_policy(&self, room: RoomId) {
+        self.host.send_to_slot_owner(self.host.slot_of(room), wake::POLICY_CHANGES, &room.0.to_string());
+    }
+
+    /// The maximum age that applies to the row's room, in seconds.
+    async fn max_age(&self, row: &RetentionRow) -> Result<Option<u32>, store::Error> {
+        if self.host.is_deleted(row.room).await? {
+            return Ok(Some(0));
+        }
+        let Some(view) = self.host.room(row.room).await? else { return Ok(row.max_age_s) };
+        Ok(self.workspace_max_age(row.room, view.kind, &view.settings).await?.into_iter().chain(row.max_age_s).min())
     }
 
     async fn workspace_max_age(&self, room: RoomId, kind: RoomKind, settings: &RoomSettings) -> Result<Option<u32>, store::Error> {

@@ -11,6 +11,7 @@ const TIMERS_MAX: usize = 200;
 /// Older ranges are forgotten: their messages then count as ordinary deleted ones.
 const RANGES_MAX: usize = 16;
 const BATCH_DELAY_MS_MAX: u64 = 3_600_000;
+const REPEATED_EVENTS_MAX: u64 = 32;
 
 pub fn current_timer(row: &RetentionRow) -> Option<u32> {
     row.timers.last().filter(|timer| timer.through.is_none()).map(|timer| timer.seconds)
@@ -35,6 +36,36 @@ pub fn drop_finished_timers(row: &mut RetentionRow) {
     row.timers.retain(|timer| timer.through.is_none_or(|through| timer.cursor < through));
 }
 
+/// The time from which an event ages.
+pub fn sent_at(event: &Event) -> u64 {
+    match &event.body {
+        EventBody::Message(message) => message.origin.as_ref().map_or(event.at, |origin| origin.at.min(event.at)),
+        _ => event.at,
+    }
+}
+
+/// When to sweep for a message. A delay of 1% lets one sweep delete many messages.
+pub fn due(sent_at: u64, lifetime_ms: u64) -> u64 {
+    sent_at + lifetime_ms + (lifetime_ms / 100).min(BATCH_DELAY_MS_MAX)
+}
+
+/// Whether `row` only records the end of a short deletion. The next sweep repeats that with a few reads, which are cheaper than a
+/// conditional write.
+pub fn is_cheap_to_repeat(stored: &RetentionRow, row: &RetentionRow) -> bool {
+    let is_near = |from: u64, to: u64| to.saturating_sub(from) <= REPEATED_EVENTS_MAX;
+    let mut repeated = stored.clone();
+    repeated.pending = stored.pending.filter(|(from, to)| !is_near(*from, *to));
+    if is_near(stored.cursor, row.cursor) {
+        repeated.cursor = row.cursor;
+    }
+    for (timer, advanced) in repeated.timers.iter_mut().zip(&row.timers) {
+        if is_near(timer.cursor, advanced.cursor) {
+            timer.cursor = advanced.cursor;
+        }
+    }
+    stored.pending.is_some() && repeated == *row
+}
+
 /// The result of applying a timer to the events that follow its cursor.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Step {
@@ -47,15 +78,11 @@ pub struct Step {
 pub fn advance(timer: &mut MessageTimer, events: &[Arc<Event>], now: u64) -> Step {
     let (lifetime, mut step) = (u64::from(timer.seconds) * 1_000, Step::default());
     for event in events {
-        let sent_at = match &event.body {
-            EventBody::Message(message) => message.origin.as_ref().map_or(event.at, |origin| origin.at.min(event.at)),
-            _ => event.at,
-        };
+        let sent_at = sent_at(event);
         let is_due = lifetime == 0 || sent_at + lifetime <= now;
         let has_text = event.body.is_message() || event.redacted(Removal::Retention).is_some();
         if has_text && !is_due {
-            // A delay of 1% lets one sweep delete many messages.
-            step.due = Some(sent_at + lifetime + (lifetime / 100).min(BATCH_DELAY_MS_MAX));
+            step.due = Some(due(sent_at, lifetime));
             break;
         }
         if has_text {
@@ -122,6 +149,17 @@ mod tests {
         }
         let timers: Vec<_> = row.timers.iter().map(|timer| (timer.seconds, timer.after, timer.through)).collect();
         assert_eq!((timers, current_timer(&row)), (vec![(30, 2, Some(5)), (90, 5, Some(8))], None));
+    }
+
+    #[test]
+    fn only_the_end_of_a_short_deletion_may_stay_unsaved() {
+        let stored = RetentionRow { pending: Some((2, 5)), cursor: 5, ..RetentionRow::default() };
+        let finished = RetentionRow { pending: None, cursor: 9, ..stored.clone() };
+        assert!(is_cheap_to_repeat(&stored, &finished));
+        assert!(!is_cheap_to_repeat(&RetentionRow { pending: Some((2, 500)), ..stored.clone() }, &finished));
+        assert!(!is_cheap_to_repeat(&stored, &RetentionRow { cursor: 500, ..finished.clone() }));
+        assert!(!is_cheap_to_repeat(&stored, &RetentionRow { due: 1, ..finished.clone() }));
+        assert!(!is_cheap_to_repeat(&stored, &RetentionRow { pending: Some((6, 9)), revision: 1, ..finished }));
     }
 
     #[test]

@@ -9,21 +9,20 @@ use schema::RoomId;
 use schema::fate::Removal;
 use schema::record::{Channel, ExpiredRanges, MessageTimer, RetentionRow};
 use schema::wire::from_msgpack;
-use store::{Put, Range, RecordsExt, Write};
+use store::{Expect, Put, Range, RecordsExt, Write};
 use tokio::time::Instant;
 
 use super::floor_jobs::FloorTask;
-use super::wake::POLL_FOR_MS;
+use super::wake::RECHECK_MS;
 use super::{PAGE_EVENTS, Retention, Task, floor, misdated, plan};
 use crate::jobs::{Handler, Job};
 use crate::platform::host::View;
-use crate::platform::rows;
 use crate::{feed, tenants};
 
 const PAGE_ROOMS: usize = 100;
 /// A room with a backlog yields to other rooms after this long.
 const TIME_SLICE: Duration = Duration::from_secs(2);
-const YIELD_MS: u64 = 500;
+pub(super) const YIELD_MS: u64 = 500;
 /// The signal whose data is the room's expired ranges as JSON. Clients lower their unread counts with it.
 const EXPIRED_SIGNAL: &str = "expired";
 
@@ -33,8 +32,8 @@ impl Handler for Retention {
 
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         match from_msgpack(&job.payload)? {
-            Task::Sweep(room) => self.sweep(room, 0).await,
-            Task::Wake(room) => self.sweep(room, self.host.steady_ms() + POLL_FOR_MS).await,
+            Task::Sweep(room) => self.sweep(room).await,
+            Task::Wake(room) => self.wake(room).await,
             Task::WakeChannels { workspace, after } => self.wake_rooms(workspace, after).await,
         }
     }
@@ -70,17 +69,30 @@ impl Retention {
         Ok(self.host.room(room).await?.is_some())
     }
 
-    async fn sweep(&self, room: RoomId, poll_until: u64) -> anyhow::Result<()> {
+    async fn wake(&self, room: RoomId) -> anyhow::Result<()> {
+        // The owner looks for an inherited policy only in a room that has a row.
+        if self.load(room).await?.1 == Expect::Absent {
+            self.host.records().store(&RetentionRow { room, ..RetentionRow::default() }, Expect::Absent).await?;
+        }
+        self.announce_policy(room);
+        self.sweep(room).await?;
+        Ok(self.schedule(self.host.steady_ms() + RECHECK_MS, Task::Sweep(room)).await?)
+    }
+
+    async fn sweep(&self, room: RoomId) -> anyhow::Result<()> {
         let deadline = Instant::now() + TIME_SLICE;
         self.host.read_barrier(room).await?;
         loop {
             let (stored, expect) = self.load(room).await?;
             self.delete_pending(&stored).await?;
-            if stored.pending.is_some() && self.is_overtaken(&stored, poll_until).await? {
+            if stored.pending.is_some() && self.is_overtaken(&stored).await? {
                 return Ok(());
             }
-            let mut row = RetentionRow { pending: None, poll_until: stored.poll_until.max(poll_until), ..stored.clone() };
+            let mut row = RetentionRow { pending: None, ..stored.clone() };
             let now = self.host.checked_ms()?;
+            if row.poll_until > now {
+                self.schedule(std::mem::take(&mut row.poll_until), Task::Sweep(room)).await?;
+            }
             let next = self.plan(&mut row, now).await?;
             let continues = next == Some(now) && Instant::now() < deadline;
             let may_raise = next != Some(now) && floor::expired_prefix(&row) > 0;
@@ -93,56 +105,45 @@ impl Retention {
                 self.schedule(due, Task::Sweep(room)).await?;
                 row.due = due;
             }
-            let is_saved = row == stored || matches!(self.host.records().store(&row, expect).await?, Put::Done { .. });
+            let needs_no_write = row == stored || !continues && plan::is_cheap_to_repeat(&stored, &row);
+            let is_saved = needs_no_write || matches!(self.host.records().store(&row, expect).await?, Put::Done { .. });
             if is_saved && !continues {
                 if let Some(from) = raisable.filter(|_| held_until.is_none()) {
                     self.schedule_floor_task(0, FloorTask::Raise { room, from }).await?;
                 }
                 return Ok(());
             }
-            if !is_saved && self.is_overtaken(&stored, poll_until).await? {
+            if !is_saved && self.is_overtaken(&stored).await? {
                 return Ok(());
             }
         }
     }
 
-    /// Whether another sweep has stored a later pending range, and will therefore continue. That sweep then inherits `poll_until`.
+    /// Whether another sweep has stored a later pending range, and therefore continues after it.
     ///
     /// Competing sweeps would submit the same deletions, which a room refuses one at a time, and would schedule a job at each conflict.
-    async fn is_overtaken(&self, seen: &RetentionRow, poll_until: u64) -> Result<bool, store::Error> {
-        let revision = seen.revision;
-        let hand_over = move |row: &mut RetentionRow| {
-            let is_overtaken = row.revision > revision && row.pending.is_some();
-            if is_overtaken {
-                row.poll_until = row.poll_until.max(poll_until);
-            }
-            Ok::<_, store::Error>(is_overtaken)
-        };
-        rows::modify(&self.host, RetentionRow { room: seen.room, ..RetentionRow::default() }, hand_over).await
+    async fn is_overtaken(&self, seen: &RetentionRow) -> Result<bool, store::Error> {
+        let (row, _) = self.load(seen.room).await?;
+        Ok(row.revision > seen.revision && row.pending.is_some())
     }
 
     /// Advances the row by at most one pending range. Returns when there is more to do; `None` if only a new message can cause work.
     async fn plan(&self, row: &mut RetentionRow, now: u64) -> anyhow::Result<Option<u64>> {
         let view = self.host.room(row.room).await?.context("the room does not exist")?;
-        let max_age = match self.host.is_deleted(row.room).await? {
-            true => Some(0),
-            false => self.workspace_max_age(row.room, view.kind, &view.settings).await?.into_iter().chain(row.max_age_s).min(),
-        };
+        let max_age = self.max_age(row).await?;
         // A maximum age is a timer that has applied since the room's first event.
         let mut whole_room = max_age.map(|seconds| MessageTimer { seconds, cursor: row.cursor, ..MessageTimer::default() });
         let mut due = Vec::new();
         for timer in whole_room.iter_mut().chain(&mut row.timers) {
             let (from, end) = (timer.cursor + 1, timer.through.unwrap_or(view.head));
-            let step = self.advance(row.room, &view, timer, now, now < row.poll_until).await?;
+            let step = self.advance(row.room, &view, timer, now).await?;
             if let Some(range) = step.expired {
                 plan::merge(&mut row.expired, range);
                 (row.pending, row.revision) = (Some((from, range.seq)), row.revision + 1);
                 due.push(now);
                 break;
             }
-            let polls = timer.through.is_none() && timer.seconds > 0 && now < row.poll_until;
-            let first_possible_expiry = polls.then_some(now + u64::from(timer.seconds) * 1_000);
-            due.extend(step.due.or((timer.cursor < end).then_some(now)).or(first_possible_expiry));
+            due.extend(step.due.or((timer.cursor < end).then_some(now)));
         }
         row.cursor = whole_room.map_or(row.cursor, |timer| timer.cursor);
         plan::drop_finished_timers(row);
@@ -150,7 +151,7 @@ impl Retention {
     }
 
     /// Applies the timer to the next page of events. Old messages at the start of the room are taken in larger steps, one floor each.
-    async fn advance(&self, room: RoomId, view: &View, timer: &mut MessageTimer, now: u64, polls: bool) -> anyhow::Result<plan::Step> {
+    async fn advance(&self, room: RoomId, view: &View, timer: &mut MessageTimer, now: u64) -> anyhow::Result<plan::Step> {
         let end = timer.through.unwrap_or(view.head);
         let last_old = floor::last_old_ordinal(view.ordinal);
         let (limit, mut expired) = (end.min(timer.cursor + floor::STEP_EVENTS_MAX), None);
@@ -166,10 +167,6 @@ impl Retention {
             events.retain(|event| event.seq > timer.cursor);
             let mut step = plan::advance(timer, &events, now);
             step.due = step.due.or(backdated_due);
-            // The room's next message would make a misdated one expire sooner, and may not wake the room.
-            if polls && events.iter().any(|event| event.seq == timer.cursor + 1 && misdated::is_in_future(event, now)) {
-                step.due = step.due.map(|due| due.min(now + lifetime_ms));
-            }
             expired = step.expired.or(expired);
             let is_old = timer.after_ordinal == 0 && events.last().is_some_and(|event| event.ordinal < last_old);
             if step.due.is_some() || !is_old {

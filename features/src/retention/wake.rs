@@ -1,47 +1,89 @@
-//! Starts a sweep when a room needs one, so that a room without messages to expire costs nothing.
+//! Schedules a sweep for the time when a new message expires, unless an earlier one will find the message.
+//!
+//! Each sweep schedules the next while messages remain, so a busy room needs no job from here, and a room without a policy none at all.
 
 use std::sync::Arc;
 use std::time::Duration;
 
+use parking_lot::Mutex;
+use schema::record::RetentionRow;
 use schema::{Event, EventBody, RoomId};
 use store::Expect;
+use tokio::sync::broadcast::Receiver;
+use tokio::sync::broadcast::error::TryRecvError;
 use tokio::time::Instant;
 
 use super::floor_jobs::FloorTask;
-use super::{Retention, Task};
+use super::sweep::YIELD_MS;
+use super::{Retention, Task, plan};
 use crate::platform::cache::Expiring;
+use crate::platform::host::CLOCK_TOLERANCE_MS;
+use crate::platform::rows;
 
-/// A room's policy is read at most this often. Messages in between wake nothing.
+/// The topic on which a room's owner hears that the room's policy has changed.
+pub(super) const POLICY_CHANGES: &str = "retention.policy";
+/// How long a room's policy is cached, which bounds the effect of a lost notice.
 const CHECK_EVERY: Duration = Duration::from_secs(120);
-/// How long a woken room is polled. It must exceed `CHECK_EVERY` plus clock skew, so that polling finds those messages.
-pub(super) const POLL_FOR_MS: u64 = 300_000;
+/// A change of policy is followed by a second sweep, which finds the messages that were judged by the cached policy. The delay must exceed
+/// `CHECK_EVERY` plus clock skew.
+pub(super) const RECHECK_MS: u64 = 300_000;
 const ROOMS_CACHED: usize = 100_000;
+
+#[derive(Clone, Copy)]
+struct Policy {
+    /// How long a new message is kept.
+    lifetime_ms: u64,
+    /// A sweep is stored with this due time.
+    due: u64,
+}
+
+impl Policy {
+    /// When a sweep should delete a message that was sent at that time.
+    fn due_for(self, sent_at: u64, now: u64) -> u64 {
+        plan::due(sent_at.min(now), self.lifetime_ms).max(now + YIELD_MS)
+    }
+
+    fn is_swept_in_time(self, sent_at: u64, now: u64) -> bool {
+        now < self.due && self.due <= self.due_for(sent_at, now)
+    }
+}
 
 /// The part of a feed consumer that serves retention.
 pub struct Waker {
     retention: Retention,
-    checked: Expiring<RoomId, ()>,
+    /// `None` for a room whose messages do not expire.
+    policies: Expiring<RoomId, Option<Policy>>,
+    /// Applied before each use of `policies`.
+    changes: Mutex<Changes>,
+    /// The rooms with a stored sweep that no accepted clock has reached.
+    backstops: Expiring<RoomId, ()>,
+}
+
+struct Changes {
+    notices: Receiver<String>,
+    count: u64,
 }
 
 impl Waker {
     pub fn new(retention: Retention) -> Self {
-        Self { retention, checked: Expiring::new(ROOMS_CACHED, CHECK_EVERY) }
+        Self {
+            policies: Expiring::new(ROOMS_CACHED, CHECK_EVERY),
+            changes: Mutex::new(Changes { notices: retention.host.subscribe(POLICY_CHANGES), count: 0 }),
+            backstops: Expiring::new(ROOMS_CACHED, Duration::from_millis(CLOCK_TOLERANCE_MS)),
+            retention,
+        }
     }
 
     pub fn wants(&self, event: &Event) -> bool {
         match &event.body {
             EventBody::Created { .. } | EventBody::RoomDeleted { .. } | EventBody::HistoryDropped { .. } => true,
-            EventBody::Message(_) => self.checked.get(&event.room).is_none(),
+            EventBody::Message(_) => self.may_need_sweep(event),
             _ => false,
         }
     }
 
     pub async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> Result<(), store::Error> {
         for event in events {
-            let started = Instant::now();
-            if !self.wants(event) {
-                continue;
-            }
             let wakes = match &event.body {
                 EventBody::Created { kind, settings, .. } => self.retention.workspace_max_age(room, *kind, settings).await?.is_some(),
                 EventBody::RoomDeleted { .. } => {
@@ -53,16 +95,92 @@ impl Waker {
                     self.retention.schedule_floor_task(0, purge).await?;
                     false
                 }
-                // Every wake stores the row, also in a room that only inherits its policy.
-                _ => self.retention.load(room).await?.1 != Expect::Absent,
+                _ => false,
             };
             if wakes {
                 self.retention.schedule(0, Task::Wake(room)).await?;
             }
-            if event.body.is_message() {
-                self.checked.insert(room, (), started);
+        }
+        let messages = events.iter().filter(|event| event.body.is_message() && self.may_need_sweep(event));
+        let oldest = messages.map(|message| plan::sent_at(message)).min();
+        match oldest {
+            Some(sent_at) => self.ensure_sweep(room, sent_at).await,
+            None => Ok(()),
+        }
+    }
+
+    fn may_need_sweep(&self, message: &Event) -> bool {
+        self.evict_changed(&mut self.changes.lock());
+        let Some(cached) = self.policies.get(&message.room) else { return true };
+        let Some(policy) = cached else { return false };
+        let Some(now) = self.retention.host.try_checked_ms() else { return true };
+        !policy.is_swept_in_time(plan::sent_at(message), now) || self.needs_backstop(message.room, policy, now)
+    }
+
+    /// A sweep that is due soon may have run already, before the message was posted, on a node whose clock is ahead.
+    fn needs_backstop(&self, room: RoomId, policy: Policy, now: u64) -> bool {
+        policy.due <= now + CLOCK_TOLERANCE_MS && self.backstops.get(&room).is_none()
+    }
+
+    async fn ensure_sweep(&self, room: RoomId, sent_at: u64) -> Result<(), store::Error> {
+        let started = Instant::now();
+        let changes_before = self.changes.lock().count;
+        let mut policy = self.load(room).await?;
+        if let Some(policy) = &mut policy {
+            match self.retention.host.try_checked_ms().filter(|now| policy.is_swept_in_time(sent_at, *now)) {
+                Some(now) if self.needs_backstop(room, *policy, now) => {
+                    self.retention.schedule(now + 2 * CLOCK_TOLERANCE_MS, Task::Sweep(room)).await?;
+                    self.backstops.insert(room, (), started);
+                }
+                Some(_) => {}
+                None => {
+                    policy.due = policy.due_for(sent_at, self.retention.host.steady_ms());
+                    self.schedule_sweep(room, policy.due).await?;
+                }
             }
         }
+        let mut changes = self.changes.lock();
+        self.evict_changed(&mut changes);
+        if changes.count == changes_before {
+            self.policies.insert(room, policy, started);
+        }
         Ok(())
+    }
+
+    async fn schedule_sweep(&self, room: RoomId, due: u64) -> Result<(), store::Error> {
+        let host = &self.retention.host;
+        self.retention.schedule(due, Task::Sweep(room)).await?;
+        let record_due = |row: &mut RetentionRow| {
+            if row.due <= host.steady_ms() || row.due > due {
+                row.due = due;
+            }
+        };
+        rows::edit(host, RetentionRow { room, ..RetentionRow::default() }, record_due).await.map(drop)
+    }
+
+    async fn load(&self, room: RoomId) -> Result<Option<Policy>, store::Error> {
+        let (row, expect) = self.retention.load(room).await?;
+        // Every wake stores the row, also in a room that only inherits its policy.
+        if expect == Expect::Absent {
+            return Ok(None);
+        }
+        let max_age = match self.retention.max_age(&row).await {
+            // Left to a sweep, which is retried until the repair. An error here would stop the author index of the room.
+            Err(store::Error::Corrupt(_)) => Some(0),
+            max_age => max_age?,
+        };
+        let seconds = max_age.into_iter().chain(plan::current_timer(&row)).min();
+        Ok(seconds.map(|seconds| Policy { lifetime_ms: u64::from(seconds) * 1_000, due: row.due }))
+    }
+
+    fn evict_changed(&self, changes: &mut Changes) {
+        loop {
+            match changes.notices.try_recv().map(|room| uuid::Uuid::try_parse(&room)) {
+                Ok(Ok(room)) => _ = self.policies.remove(&RoomId(room)),
+                Ok(Err(_)) | Err(TryRecvError::Lagged(_)) => self.policies.clear(),
+                Err(TryRecvError::Empty | TryRecvError::Closed) => return,
+            }
+            changes.count += 1;
+        }
     }
 }

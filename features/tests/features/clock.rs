@@ -149,8 +149,7 @@ fn messages_dated_in_the_future_expire_with_the_next_one() {
         node.node.clock().shift(JUMP_MS);
         let misdated = ["one", "two", "three"].map(|text| post(node, user(1), room, text));
         assert!(time_of(node, room, misdated[0]) > now_ms() + WEEK_MS);
-        let swept_until = retention_row(node, room).due;
-        until("another sweep has run", || retention_row(node, room).due > swept_until);
+        until("a sweep has found the messages", || retention_row(node, room).due > now_ms() + WEEK_MS);
         node.node.clock().shift(0);
         let later = post(node, user(1), room, "after the correction");
         assert!(time_of(node, room, later) < now_ms() + 60_000);
