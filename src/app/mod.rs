@@ -60,6 +60,8 @@ pub struct Running {
     listener: Arc<Listener>,
     workers: Arc<IoWorkers>,
     features: tokio::task::JoinSet<()>,
+    /// The host on which `features` run.
+    host: features::Host,
     drain_ms: u32,
     _lock: Option<Lock>,
 }

@@ -108,6 +108,7 @@ impl Running {
             // If the node was declared down meanwhile, it has announced itself again and may have received slots.
             placement::drain_slots(&self.member).await;
         }
+        features::feed::hand_over(&self.host).await;
         self.features.shutdown().await;
         self.engagement.save().await;
         self.node.flush().await?;

@@ -83,7 +83,8 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let startup = Startup { config, health, store, records, ephemeral, cluster };
     let prepared = IoWorkers::prepare(&config.limits, worker_count(config))?;
     let actors = startup.start_actors(peers, prepared.queues(), additions).await?;
-    let (features, services, auth) = startup.start_features(&actors, prepared.queues(), additions).await?;
+    let host = features::Host::new(actors.node.clone());
+    let (features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues(), additions).await?;
     let Actors { node, active, engagement, .. } = actors;
 
     let (sink, hellos) = dispatch::event_sink(node.clone(), &services, auth.clone(), active.clone(), prepared.queues(), Handle::current());
@@ -106,7 +107,7 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let Startup { health, store: Opened { lock, .. }, cluster: ClusterHandle { member, .. }, .. } = startup;
     health.serving();
     let drain_ms = config.node.drain_ms;
-    Ok(Running { node, auth, health, http, admin, active, engagement, member, listener, workers, features, drain_ms, _lock: lock })
+    Ok(Running { node, auth, health, http, admin, active, engagement, member, listener, workers, features, host, drain_ms, _lock: lock })
 }
 
 /// Raises the limit on open files, so it must run before the store is opened.
@@ -200,10 +201,11 @@ impl Startup<'_> {
     async fn start_features(
         &self,
         actors: &Actors,
+        host: features::Host,
         queues: Vec<WorkerQueue>,
         additions: &Additions,
     ) -> anyhow::Result<(JoinSet<()>, Services, Auth)> {
-        let (config, host) = (self.config, features::Host::new(actors.node.clone()));
+        let config = self.config;
         let mut cx = Wiring {
             config,
             additions,

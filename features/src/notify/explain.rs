@@ -15,7 +15,7 @@ impl Notifier {
     pub async fn explain(&self, user: UserId, room: RoomId, seq: u64) -> Result<NotifyExplanation, Error> {
         let subject = self.subject(room, seq).await?.ok_or(ErrorCode::NotFound)?;
         // Read before the outcome, so that a processed message without an outcome certainly has none.
-        let is_processed = self.host.stored_cursor(consumer::NAME, room).await? >= seq;
+        let is_processed = crate::feed::stored_cursor(&self.host, consumer::NAME, room).await? >= Some(seq);
         let stored = self.outcomes(&subject, &[user]).await?.pop().unwrap_or_default();
         let recipient = self.recipients(&subject, &[user]).await?.pop().ok_or(ErrorCode::Internal)?;
         let is_too_old = subject.at < self.ready().await?.1.max(expiry::oldest_week(now_ms()) * NOTIFY_WEEK_MS);

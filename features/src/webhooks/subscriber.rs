@@ -118,6 +118,10 @@ impl Consumer for Subscriber {
         (!self.rooms.is_empty()).then_some(&self.rooms[..])
     }
 
+    fn shares_cursors(&self) -> bool {
+        false
+    }
+
     fn starts_at(&self, room: RoomId) -> u64 {
         starts_at(&self.record.borrow(), room)
     }

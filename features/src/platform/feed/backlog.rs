@@ -1,7 +1,7 @@
 //! Pure. Tracks which rooms one consumer has to process, and which cursors are not stored yet. Times are monotonic milliseconds.
 //!
 //! Invariant: a room's `cursor` never passes an event that the consumer wants and has not processed.
-//! Invariant: if a slot is `Scan::Complete`, each of its rooms that is not tracked has been processed up to its head.
+//! Invariant: if a slot is `ScanState::Complete`, each of its rooms that is not tracked has been processed up to its head.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -28,13 +28,29 @@ const SKIPPED_QUIET_MS: u64 = 25_000;
 const SKIPPED_MS_MAX: u64 = 120_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Scan {
-    Needed,
-    Running,
+enum ScanState {
+    /// See [`Scan::tracked_above`].
+    Needed {
+        tracked_above: Option<u64>,
+    },
+    Running(Scan),
     Complete,
     /// Another node has the slot.
     NotServed,
 }
+
+/// One attempt to scan a slot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Scan {
+    pub slot: SlotId,
+    /// The rooms of all journal blocks above this one have been tracked. `None` if any room may have been left out.
+    pub tracked_above: Option<u64>,
+    /// Tells it from a scan that was requested later, which another consumer may lead at the same time.
+    request: u64,
+}
+
+/// A slot, one of its rooms, and the seq up to which that is processed.
+pub type Cursor = (SlotId, RoomId, u64);
 
 /// A room to process, from after `cursor` to `head`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -102,7 +118,9 @@ pub struct Backlog {
     queue: VecDeque<Queued>,
     /// Failed rooms, ordered by the time from which they may be processed.
     retries: BTreeSet<(u64, RoomId)>,
-    scans: Vec<Scan>,
+    scans: Vec<ScanState>,
+    /// The highest watermark at which each slot was opened.
+    watermarks: Vec<u64>,
     last_scanned: usize,
     scan_requests: u64,
     /// Work or a scan was unfinished at the last checkpoint, or has arrived since.
@@ -119,7 +137,8 @@ impl Backlog {
             rooms_max,
             queue: VecDeque::new(),
             retries: BTreeSet::new(),
-            scans: vec![Scan::Needed; slots.into()],
+            scans: vec![ScanState::Needed { tracked_above: None }; slots.into()],
+            watermarks: vec![0; slots.into()],
             last_scanned: 0,
             scan_requests: 0,
             is_active: true,
@@ -132,7 +151,7 @@ impl Backlog {
     pub fn committed(&mut self, slot: SlotId, event: &Arc<Event>, is_wanted: bool, now: u64) -> bool {
         let Event { room: id, seq, .. } = **event;
         self.last_commit = now;
-        let is_up_to_date = seq == 1 || self.scans[usize::from(slot.0)] == Scan::Complete;
+        let is_up_to_date = seq == 1 || self.scans[usize::from(slot.0)] == ScanState::Complete;
         let Some(room) = self.track(slot, id, is_up_to_date.then(|| seq - 1), now) else { return false };
         if !is_wanted && room.waiting_since.is_none() && room.cursor == Some(seq - 1) {
             (room.cursor, room.head) = (Some(seq), seq);
@@ -242,15 +261,28 @@ impl Backlog {
         self.request_scan(work.slot);
     }
 
-    pub fn request_scan(&mut self, slot: SlotId) {
-        self.scans[usize::from(slot.0)] = Scan::Needed;
+    /// This node has taken the slot over. The caller must then report the rooms of the blocks above `watermark` as `found`.
+    pub fn opened(&mut self, slot: SlotId, watermark: Option<u64>) {
+        // A starting consumer reports its slots from another thread than their takeovers, so the later call may have the older number.
+        let highest = &mut self.watermarks[usize::from(slot.0)];
+        *highest = watermark.unwrap_or(0).max(*highest);
+        let tracked_above = watermark.and(Some(*highest));
+        self.need_scan(slot, tracked_above);
+    }
+
+    fn request_scan(&mut self, slot: SlotId) {
+        self.need_scan(slot, None);
+    }
+
+    fn need_scan(&mut self, slot: SlotId, tracked_above: Option<u64>) {
+        self.scans[usize::from(slot.0)] = ScanState::Needed { tracked_above };
         self.scan_requests += 1;
         self.is_active = true;
     }
 
     /// The slots whose work is all tracked, and a counter that rises whenever that may have stopped being true.
     pub fn scanned_slots(&self) -> (Vec<SlotId>, u64) {
-        let complete = (0..=u16::MAX).zip(&self.scans).filter(|(_, scan)| **scan == Scan::Complete);
+        let complete = (0..=u16::MAX).zip(&self.scans).filter(|(_, scan)| **scan == ScanState::Complete);
         (complete.map(|(slot, _)| SlotId(slot)).collect(), self.scan_requests)
     }
 
@@ -259,24 +291,53 @@ impl Backlog {
         self.rooms.values().any(|room| !room.is_damaged && room.waiting_since.is_some_and(|since| since <= time))
     }
 
-    /// Picks the next slot to scan, round robin. Only one scan may run at a time.
-    pub fn begin_scan(&mut self) -> Option<SlotId> {
+    /// For each slot whose work is all tracked, the rooms that have events to process or a cursor to store.
+    pub fn unfinished_rooms(&self) -> Vec<Option<Vec<RoomId>>> {
+        let mut by_slot: Vec<_> = self.scans.iter().map(|scan| (*scan == ScanState::Complete).then(Vec::new)).collect();
+        for (id, room) in &self.rooms {
+            if let Some(rooms) = &mut by_slot[usize::from(room.slot.0)] {
+                rooms.push(*id);
+            }
+        }
+        by_slot
+    }
+
+    /// Picks the next slot to scan, round robin.
+    pub fn begin_scan(&mut self) -> Option<Scan> {
         let slots = self.scans.len();
-        self.last_scanned = (1..=slots).map(|step| (self.last_scanned + step) % slots).find(|slot| self.scans[*slot] == Scan::Needed)?;
-        self.scans[self.last_scanned] = Scan::Running;
-        Some(SlotId(self.last_scanned as u16))
+        let mut order = (1..=slots).map(|step| (self.last_scanned + step) % slots);
+        self.last_scanned = order.find(|slot| matches!(self.scans[*slot], ScanState::Needed { .. }))?;
+        self.join_scan(SlotId(self.last_scanned as u16))
+    }
+
+    /// Begins the scan of this slot, if it needs one.
+    pub fn join_scan(&mut self, slot: SlotId) -> Option<Scan> {
+        let state = &mut self.scans[usize::from(slot.0)];
+        let ScanState::Needed { tracked_above } = *state else { return None };
+        let scan = Scan { slot, tracked_above, request: self.scan_requests };
+        *state = ScanState::Running(scan);
+        Some(scan)
     }
 
     /// Has no effect if another scan was requested meanwhile.
-    pub fn end_scan(&mut self, slot: SlotId, is_served: bool) {
-        let scan = &mut self.scans[usize::from(slot.0)];
-        if *scan == Scan::Running {
-            *scan = if is_served { Scan::Complete } else { Scan::NotServed };
+    pub fn end_scan(&mut self, scan: Scan, is_served: bool) {
+        self.leave_scan(scan, if is_served { ScanState::Complete } else { ScanState::NotServed });
+    }
+
+    /// Has no effect if the scan has ended.
+    pub fn cancel_scan(&mut self, scan: Scan) {
+        self.leave_scan(scan, ScanState::Needed { tracked_above: scan.tracked_above });
+    }
+
+    fn leave_scan(&mut self, scan: Scan, next: ScanState) {
+        let state = &mut self.scans[usize::from(scan.slot.0)];
+        if *state == ScanState::Running(scan) {
+            *state = next;
         }
     }
 
     pub fn pending_scans(&self) -> usize {
-        self.scans.iter().filter(|scan| matches!(scan, Scan::Needed | Scan::Running)).count()
+        self.scans.iter().filter(|scan| matches!(scan, ScanState::Needed { .. } | ScanState::Running(_))).count()
     }
 
     pub fn scan_may_continue(&self, now: u64) -> bool {
@@ -308,12 +369,21 @@ impl Backlog {
     }
 
     /// The cursors to store. Those that only skipped unwanted events are included on request.
-    pub fn unsaved(&self, with_skipped: bool) -> Vec<(SlotId, RoomId, u64)> {
+    pub fn unsaved(&self, with_skipped: bool) -> Vec<Cursor> {
         let due = self.rooms.iter().filter(|(_, room)| room.has_unsaved_work || with_skipped && room.waiting_since.is_none());
         due.filter_map(|(id, room)| Some((room.slot, *id, room.cursor?))).collect()
     }
 
-    pub fn saved(&mut self, cursors: &[(SlotId, RoomId, u64)]) {
+    pub fn is_tracked(&self, id: RoomId) -> bool {
+        self.rooms.contains_key(&id)
+    }
+
+    /// Whether the room's cursor is `seq`, and may be stored without a flush.
+    pub fn has_skipped_to(&self, id: RoomId, seq: u64) -> bool {
+        self.rooms.get(&id).is_some_and(|room| room.cursor == Some(seq) && !room.has_unsaved_work)
+    }
+
+    pub fn saved(&mut self, cursors: &[Cursor]) {
         for (_, id, seq) in cursors {
             match self.rooms.get_mut(id).filter(|room| room.cursor == Some(*seq)) {
                 Some(room) if room.waiting_since.is_some() => room.has_unsaved_work = false,

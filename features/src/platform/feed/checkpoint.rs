@@ -1,13 +1,14 @@
 //! Stores a consumer's cursors and reports its lag: once a second while it has work, and not at all while it is idle.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::gauge;
-use schema::record::FeedCursor;
-use store::Write;
 use tokio::time::sleep;
 
 use super::Consumer;
+use super::backlog::Cursor;
+use super::members::Member;
 use super::worker::Feed;
 
 const TICK: Duration = Duration::from_secs(1);
@@ -72,16 +73,42 @@ impl<C: Consumer> Feed<C> {
         }
         cursors.sort_unstable();
         for chunk in cursors.chunks(CURSORS_PER_WRITE) {
-            let writes = chunk
-                .iter()
-                .map(|&(slot, room, seq)| Write::put(&FeedCursor { consumer: self.consumer.cursor_name().into(), slot, room, seq }, seq));
-            let writes: Vec<Write> = writes.collect();
-            self.host.records().put_many(writes).await?;
-            self.backlog.lock().saved(chunk);
+            self.store_cursors(chunk).await?;
         }
         if with_skipped {
             self.backlog.lock().saved_skipped(now);
         }
         Ok(true)
+    }
+
+    /// Each row also covers the other consumers that have reached the same seq by skipping events, and saves them a write.
+    async fn store_cursors(&self, cursors: &[Cursor]) -> Result<(), store::Error> {
+        let name = self.consumer.cursor_name();
+        let shares = self.consumer.shares_cursors() && self.host.may_share_feed_rows();
+        let _saving = if shares { Some(self.host.feeds.saving.lock().await) } else { None };
+        let others = self.host.feeds.except(name).into_iter().filter(|other| shares && other.shares_cursors());
+        let mut others: Vec<(Arc<dyn Member>, Vec<Cursor>)> = others.map(|other| (other, Vec::new())).collect();
+        let mut writes = Vec::new();
+        for &(slot, room, seq) in cursors {
+            // Another consumer has stored it meanwhile.
+            if !self.backlog.lock().is_tracked(room) {
+                continue;
+            }
+            let mut consumers = vec![name.to_owned()];
+            for (other, covered) in &mut others {
+                if other.backlog().lock().has_skipped_to(room, seq) {
+                    consumers.push(other.cursor_name().to_owned());
+                    covered.push((slot, room, seq));
+                }
+            }
+            writes.push(super::cursors::write(slot, room, seq, consumers));
+        }
+        if writes.is_empty() {
+            return Ok(());
+        }
+        self.host.records().put_many(writes).await?;
+        self.backlog.lock().saved(cursors);
+        others.iter().for_each(|(other, covered)| other.backlog().lock().saved(covered));
+        Ok(())
     }
 }

@@ -2,11 +2,14 @@
 //!
 //! The owner of a slot reads its rooms' history from a stored cursor; a room that is up to date gets its new event without a read.
 //! Each consumer has its own state and workers, and a batch of commits only updates a bounded map, so a stuck consumer delays neither
-//! posting nor other consumers.
+//! posting nor other consumers. Consumers that are up to date share their stored cursors and their scans.
 
 mod backlog;
 mod barrier;
 mod checkpoint;
+mod cursors;
+mod handover;
+mod members;
 mod scan;
 mod seek;
 mod worker;
@@ -17,6 +20,10 @@ use std::time::Duration;
 use schema::{Event, RoomId};
 
 pub use barrier::barrier;
+pub(crate) use cursors::stored_cursor;
+#[doc(hidden)]
+pub use handover::hand_over;
+pub(crate) use members::Members;
 pub use seek::last_seq_before;
 pub use worker::run;
 
@@ -81,6 +88,13 @@ pub trait Consumer: Send + Sync + 'static {
     /// Identifies the stored cursors, for a consumer that starts over when its output is lost.
     fn cursor_name(&self) -> &str {
         self.name()
+    }
+
+    /// Whether its cursors may share rows with those of other consumers. Shared rows are never deleted, so a consumer that removes its
+    /// cursors must return `false`.
+    #[doc(hidden)]
+    fn shares_cursors(&self) -> bool {
+        true
     }
 
     /// Lets `handle` buffer its effects. Returns whether everything handled before this call is durable; cursors are stored only then.

@@ -6,16 +6,14 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use metrics::{Histogram, counter, histogram};
-use schema::record::FeedCursor;
 use schema::{Event, RoomId, SlotId};
-use store::RecordsExt;
 use store::locks::NodeMutex;
 use tokio::sync::Notify;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
 
 use super::backlog::{Backlog, Work};
-use super::{Consumer, Limits, Refused};
+use super::{Consumer, Limits, Refused, handover, stored_cursor};
 use crate::platform::host::{BatchListener, Host};
 use crate::platform::retry::catch_panic;
 
@@ -48,12 +46,16 @@ pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
     // Listening starts before the first scan, so that no commit falls between the two.
     feed.host.listen_batched(Arc::<Feed<C>>::downgrade(&feed));
     (0..feed.host.slots()).for_each(|slot| feed.opened(SlotId(slot)));
+    if feed.consumer.rooms().is_none() {
+        feed.host.feeds.add(Arc::<Feed<C>>::downgrade(&feed));
+    }
     tokio::join!(
         feed.dispatch(limits.concurrency),
         feed.scan_slots(),
         feed.run_checkpoints(),
         feed.answer_barriers(),
-        feed.follow_recoveries()
+        feed.follow_recoveries(),
+        handover::follow_moves(&feed.host)
     );
 }
 
@@ -73,10 +75,13 @@ impl<C: Consumer> BatchListener for Feed<C> {
 
     fn opened(&self, slot: SlotId) {
         // The most recent events are the urgent ones, so they do not wait for the slot's turn to be scanned.
-        let (recent, now) = (self.host.unprojected_heads(slot).unwrap_or_default(), self.now());
+        let recent = self.host.unprojected_heads(slot);
+        // Read second, so that `recent` has the rooms of all blocks above it.
+        let watermark = self.host.watermark(slot);
+        let now = self.now();
         self.update(|backlog| {
-            backlog.request_scan(slot);
-            recent.into_iter().filter(|(room, head)| self.covers(*room) && backlog.found(slot, *room, *head, now)).count() > 0
+            backlog.opened(slot, recent.is_some().then_some(watermark));
+            recent.into_iter().flatten().filter(|(room, head)| self.covers(*room) && backlog.found(slot, *room, *head, now)).count() > 0
         });
         self.scan_requested.notify_one();
     }
@@ -99,12 +104,8 @@ impl<C: Consumer> Feed<C> {
         }
     }
 
-    pub fn enqueue(&self, slot: SlotId, room: RoomId, head: u64) {
-        self.update(|backlog| backlog.found(slot, room, head, self.now()));
-    }
-
     /// Applies a change that returns whether it queued a room, and wakes the loops that it concerns.
-    fn update(&self, change: impl FnOnce(&mut Backlog) -> bool) {
+    pub fn update(&self, change: impl FnOnce(&mut Backlog) -> bool) {
         let mut backlog = self.backlog.lock();
         let before = backlog.checkpoint_due().unwrap_or(u64::MAX);
         let (is_queued, due) = (change(&mut backlog), backlog.checkpoint_due());
@@ -194,11 +195,11 @@ impl<C: Consumer> Feed<C> {
     }
 
     /// Returns the cursor after the room's next batch, and its events.
-    async fn read(&self, Work { slot, room, cursor, head }: Work) -> anyhow::Result<(u64, Vec<Arc<Event>>)> {
+    async fn read(&self, Work { room, cursor, head, .. }: Work) -> anyhow::Result<(u64, Vec<Arc<Event>>)> {
         let cursor = match cursor {
             Some(cursor) => cursor,
-            None => match self.host.records().fetch::<FeedCursor>(FeedCursor::key_of(self.consumer.cursor_name(), slot, room)).await? {
-                Some((stored, _)) => stored.seq,
+            None => match stored_cursor(&self.host, self.consumer.cursor_name(), room).await? {
+                Some(stored) => stored,
                 None => self.consumer.bootstrap(room, head).await?.min(head),
             },
         };

@@ -1,10 +1,10 @@
-//! Slots and their feed cursors.
+//! Slots and their commits.
 
 use std::sync::Weak;
 
-use schema::record::FeedCursor;
+use schema::level::Capability;
 use schema::{RoomId, SlotId};
-use store::{Error, RecordsExt};
+use tokio::sync::futures::Notified;
 
 use super::{BatchListener, CommitListener, Host};
 
@@ -44,8 +44,23 @@ impl Host {
         self.node.reader().commits().drain();
     }
 
-    pub(crate) async fn stored_cursor(&self, consumer: &str, room: RoomId) -> Result<u64, Error> {
-        let key = FeedCursor::key_of(consumer, self.node.reader().slot(room), room);
-        Ok(self.records().fetch::<FeedCursor>(key).await?.map_or(0, |(cursor, _)| cursor.seq))
+    /// The block up to which the slot's journal is projected. It is current only while this node serves the slot.
+    pub(crate) fn watermark(&self, slot: SlotId) -> u64 {
+        self.node.reader().slot_tail(slot).watermark()
+    }
+
+    /// The slot's newest block that the listeners will have received after [`Self::drain_commits`]. Only one caller gets it.
+    pub(crate) fn take_reported_block(&self, slot: SlotId) -> Option<u64> {
+        self.node.reader().slot_tail(slot).take_reported()
+    }
+
+    /// Completes when the slot table changes after this call.
+    pub(crate) fn slots_moved(&self) -> Notified<'_> {
+        self.node.table_changed()
+    }
+
+    /// False while a node may run that reads only each consumer's own cursors.
+    pub(crate) fn may_share_feed_rows(&self) -> bool {
+        self.node.feature_level() >= Capability::ReleaseCheck.level()
     }
 }

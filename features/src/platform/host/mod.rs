@@ -45,6 +45,7 @@ pub struct Host {
     labels: Arc<labels::Labels>,
     import_pauses: Arc<RwLock<()>>,
     pub(super) agenda: Arc<super::jobs::Agenda>,
+    pub(super) feeds: Arc<super::feed::Members>,
     pub(crate) tenancies: Arc<tenancies::Tenancies>,
 }
 
@@ -69,6 +70,7 @@ impl Host {
             import_pauses: Arc::default(),
             views: Arc::new(views::Views::new()),
             agenda: Arc::default(),
+            feeds: Arc::default(),
             tenancies: Arc::default(),
         }
     }

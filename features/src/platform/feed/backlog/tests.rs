@@ -10,8 +10,8 @@ const B: RoomId = RoomId::from_bytes([2; 16]);
 
 fn scanned(rooms_max: usize) -> Backlog {
     let mut backlog = Backlog::new(1, rooms_max);
-    assert_eq!(backlog.begin_scan(), Some(SLOT));
-    backlog.end_scan(SLOT, true);
+    let scan = backlog.begin_scan().unwrap();
+    backlog.end_scan(scan, true);
     backlog
 }
 
@@ -52,11 +52,38 @@ fn events_committed_on_another_node_are_not_skipped_when_the_slot_returns() {
 #[test]
 fn an_overflow_during_a_scan_repeats_the_scan() {
     let mut backlog = Backlog::new(1, 1);
-    backlog.begin_scan();
+    let scan = backlog.begin_scan().unwrap();
     assert!(backlog.committed(SLOT, &event(A, 1), true, 0));
     assert!(!backlog.committed(SLOT, &event(B, 1), true, 0));
-    backlog.end_scan(SLOT, true);
-    assert_eq!(backlog.begin_scan(), Some(SLOT));
+    let repeated = backlog.begin_scan().unwrap();
+    backlog.end_scan(scan, true);
+    assert_eq!(backlog.pending_scans(), 1, "the earlier scan must not complete the later one");
+    backlog.end_scan(repeated, true);
+    assert_eq!(backlog.pending_scans(), 0);
+}
+
+#[test]
+fn a_handover_cannot_replace_the_scan_after_an_overflow() {
+    let mut backlog = Backlog::new(1, 1);
+    backlog.opened(SLOT, Some(7));
+    let cancelled = backlog.begin_scan().unwrap();
+    backlog.cancel_scan(cancelled);
+    assert_eq!(backlog.begin_scan().unwrap().tracked_above, Some(7));
+    backlog.found(SLOT, A, 1, 0);
+    backlog.found(SLOT, B, 1, 0);
+    assert_eq!(backlog.begin_scan().unwrap().tracked_above, None);
+    assert_eq!(backlog.unfinished_rooms(), [None]);
+}
+
+#[test]
+fn work_that_is_not_flushed_keeps_a_room_out_of_shared_cursors() {
+    let mut backlog = scanned(10);
+    backlog.committed(SLOT, &event(A, 7), true, 0);
+    let work = take(&mut backlog, 0).unwrap();
+    backlog.processed(work, 7, 0);
+    backlog.committed(SLOT, &event(A, 8), false, 0);
+    backlog.committed(SLOT, &event(B, 8), false, 0);
+    assert_eq!([A, B].map(|room| backlog.has_skipped_to(room, 8)), [false, true]);
 }
 
 #[test]
