@@ -20,7 +20,10 @@ use crate::platform::rows;
 const HINTS: &str = "jobs.due";
 /// This often, the indexes that were read longest ago are read again, in case a hint was lost.
 const REFRESH_EVERY: Duration = Duration::from_secs(10);
-/// Indexes per refresh, and per store call.
+/// A node spreads its indexes over this many refreshes, within the following limits on one refresh.
+const REFRESHES_PER_ROUND: usize = 8;
+const INDEXES_PER_REFRESH_MIN: usize = 8;
+/// Indexes per store call, and at most per refresh.
 const INDEXES_PER_READ: usize = 32;
 
 /// One bucket of a queue in one slot.
@@ -107,7 +110,8 @@ async fn follow_indexes(host: &Host, has_lost_hints: &AtomicBool) {
         if refreshes {
             refresh_at = tick::next(REFRESH_EVERY);
             stale.sort_unstable();
-            stale.truncate(stale.partition_point(|(read_at, _)| read_at.is_none()) + INDEXES_PER_READ);
+            let refreshed = stale.len().div_ceil(REFRESHES_PER_ROUND).clamp(INDEXES_PER_REFRESH_MIN, INDEXES_PER_READ);
+            stale.truncate(stale.partition_point(|(read_at, _)| read_at.is_none()) + refreshed);
         }
         for part in stale.chunks(INDEXES_PER_READ) {
             if let Err(error) = read_indexes(host, part).await {
