@@ -63,15 +63,16 @@ async fn typing_gives_way_until_the_overload_ends() {
     let cluster = TestCluster::new(2).await;
     let (ada, node) = (cluster.user_owned_by(1), cluster.node(1));
     let room = cluster.create_group(1, 2, ada, &[]).await;
-    let is_typing_forwarded = || {
+    let is_typing_forwarded = async || {
         node.node.handle_client_event(ada, connection_id(1), ClientEvent::Typing(Typing { room, on: true }));
+        tokio::time::sleep(Duration::from_millis(200)).await; // poll: paused time, until the batch is sent
         node.take_sent().iter().any(|(_, message)| matches!(message, PeerMessage::Typing { .. }))
     };
     node.set_output_delay(LATE);
     flood(&cluster, 1, ada, room).await;
-    assert!(!is_typing_forwarded());
+    assert!(!is_typing_forwarded().await);
     tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time
-    assert!(is_typing_forwarded());
+    assert!(is_typing_forwarded().await);
 }
 
 #[tokio::test(start_paused = true)]

@@ -110,13 +110,13 @@ async fn delivery_receipts_cost_one_frame_per_node_and_one_partition_per_room() 
     let before = fixture.frames();
     (2..=MEMBERS).for_each(|member| fixture.deliver(member, HEAD));
     pass(1).await;
+    assert_eq!(fixture.frames() - before, 4, "to the owner and back, for each entry node");
     assert!((2..=MEMBERS).all(|member| fixture.has_author_seen(member, HEAD)));
     let expected: Vec<_> = (2..=MEMBERS).map(|member| (user(member), 0, HEAD)).collect();
     assert_eq!(fixture.listed().await, expected, "before they are stored");
     pass(UNTIL_STORED_S).await;
     assert_eq!(fixture.listed().await, expected);
 
-    assert_eq!(fixture.frames() - before, 4, "to the owner and back, for each entry node");
     let mut sent = fixture.cluster.nodes.iter().flat_map(|node| node.take_sent());
     assert!(sent.all(|(_, message)| matches!(message, PeerMessage::Receipt { .. } | PeerMessage::Receipts { .. })));
     let written = fixture.written.lock();
