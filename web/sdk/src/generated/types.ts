@@ -4161,7 +4161,7 @@ export const LIMITS = {
   SUBSCRIPTIONS_MAX: 100,
   /** Members of a room above which receipts go only to the authors they concern. */
   RECEIPT_MEMBERS_MAX: 100,
-  /** Rooms of a user who connects; beyond that `hello` gets `too_long`. */
+  /** Rooms of one connection; beyond that the oldest direct rooms are left out, or `hello` gets `too_long`. */
   CONNECTED_ROOMS_MAX: 55000,
   /** Default size of a history page. */
   PAGE_DEFAULT: 50,
@@ -4178,5 +4178,5 @@ export const LIMITS = {
 } as const;
 
 /** The protocol's level that these types speak. */
-export const LEVEL = 5;
+export const LEVEL = 6;
 export const SUBPROTOCOLS = ["hubbub.v1.json", "hubbub.v1.msgpack"] as const;
