@@ -1,5 +1,5 @@
-//! Fits a user's rooms into what one connection and one presence message can hold. Direct rooms cannot be left, so they never cause a
-//! refusal: the least recently active ones give way.
+//! Fits a user's rooms into what one connection can hold. Direct rooms cannot be left, so they never cause a refusal: the least
+//! recently active ones give way.
 
 use std::cmp::Reverse;
 use std::collections::HashSet;
@@ -31,14 +31,4 @@ pub(super) async fn excess_rooms(reader: &Reader, user: UserId, rooms: &[Session
     let mut by_activity: Vec<(u64, RoomId)> = times.into_iter().zip(direct).collect();
     by_activity.sort_unstable_by_key(|position| Reverse(*position));
     Ok(by_activity.into_iter().skip(CONNECTED_ROOMS_MAX - others).map(|(_, room)| room).collect())
-}
-
-/// The rooms that a presence message lists. Someone who shares only a room that is left out sees the user as offline.
-pub(crate) fn presence_rooms(mut rooms: Vec<RoomId>) -> Vec<RoomId> {
-    if rooms.len() > CONNECTED_ROOMS_MAX {
-        rooms.sort_by_key(|room| room.is_direct());
-        rooms.truncate(CONNECTED_ROOMS_MAX);
-        rooms.sort_unstable();
-    }
-    rooms
 }

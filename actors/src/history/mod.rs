@@ -67,7 +67,7 @@ use owner::{FetchedTail, TailSource};
 pub use page::{EncodedPage, PageQuery};
 pub use pins::Pinned;
 pub(crate) use prefetched::{PrefetchedTail, replayed_range};
-pub(crate) use rooms::{ROOMS_PAGE, room_list, rooms_in, with_remaining_rows};
+pub(crate) use rooms::{ROOMS_PAGE, presence_rooms, room_list, rooms_in, with_remaining_rows};
 pub use transcript::{AnnotatedMessages, PageStart};
 pub(crate) use unread::Counted;
 pub use unread::Unread;

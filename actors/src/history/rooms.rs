@@ -9,6 +9,7 @@ use cluster::NodeId;
 use futures_util::future::join_all;
 use futures_util::{StreamExt, stream};
 use schema::future::boxed;
+use schema::limits::CONNECTED_ROOMS_MAX;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomListEntry;
 use schema::timing::Backoff;
@@ -195,6 +196,16 @@ pub async fn with_remaining_rows(records: &dyn Records, mut rows: Vec<Row>) -> R
         rows.extend(page);
     }
     Ok(rows)
+}
+
+/// The rooms that a presence message lists. Someone who shares only a room that is left out sees the user as offline.
+pub(crate) fn presence_rooms(mut rooms: Vec<RoomId>) -> Vec<RoomId> {
+    if rooms.len() > CONNECTED_ROOMS_MAX {
+        rooms.sort_by_key(|room| room.is_direct());
+        rooms.truncate(CONNECTED_ROOMS_MAX);
+        rooms.sort_unstable();
+    }
+    rooms
 }
 
 /// Returns the first page of the user's stored room list, which lacks unprojected changes.

@@ -14,11 +14,10 @@ use schema::wire::Format;
 use schema::{ErrorCode, Role, RoomId, UserId, limits, rest};
 
 use super::Node;
-use crate::connect::room_limit::presence_rooms;
 use crate::delivery::{room_state, stored_receipts};
 use crate::error::{Refused, code_of};
 use crate::history::EncodedPage;
-use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged};
+use crate::history::{Confirmation, PageQuery, Pinned, View, empty_if_damaged, presence_rooms};
 use crate::limits::shed::Class;
 use crate::restrictions::Concealed;
 

@@ -6,7 +6,7 @@ use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
 use schema::client::{Draft, Resume, RoomCommand};
 use schema::peer::PeerMessage;
-use schema::record::{HistoryRow, SettingsRow};
+use schema::record::{HistoryRow, RoomSummary, SettingsRow};
 use schema::server::{Behind, Ready, RoomState};
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId, limits};
 use store::op::Op;
@@ -144,7 +144,10 @@ async fn a_deferred_room_that_is_damaged_resumes_with_a_gap() {
 async fn hello_succeeds_while_a_remote_room_has_an_unreadable_summary() {
     let (cluster, ada, healthy, room) = two_rooms().await;
     let (settings, _) = cluster.store.fetch::<SettingsRow>(SettingsRow::key_of(room)).await.unwrap().unwrap();
-    cluster.store.put_many(vec![Write { key: SettingsRow::key_of(room), stamp: 2, value: Some("garbage".into()) }]).await.unwrap();
+    let summary = RoomSummary::key_of(cluster.node(1).node.reader().slot(room), room);
+    for (key, stamp) in [(summary, RoomSummary::stamp_at(1) + 1), (SettingsRow::key_of(room), 2)] {
+        cluster.store.put_many(vec![Write { key, stamp, value: Some("garbage".into()) }]).await.unwrap();
+    }
     let (ready, following) = hello(&cluster, ada, 1, Vec::new()).await;
     assert_eq!((head_in(&ready, healthy), head_in(&ready, room)), (Some(1), Some(0)));
     assert_eq!(following, [ServerEvent::Behind(Behind { room, head: 0 })]);

@@ -23,7 +23,7 @@ async fn a_reply_that_is_lost_across_a_takeover_causes_no_duplicate() {
         let header = cluster.node(1).node.unkeyed_header(room, &post("once")).await;
         cluster.net.cut(NodeId(2), NodeId(1));
         let mut response = cluster.node(1).submit(user(1), header, post("once"));
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time
         assert_eq!(cluster.node(2).node.head(room).await, Ok(2));
         for after in 2..2 + later_posts {
             cluster.node(2).post(user(1), room, after, "later").await.unwrap();

@@ -34,7 +34,7 @@ async fn count_reads<T>(store: &SimStore, work: impl Future<Output = T>) -> (T, 
 
 /// Lets background writes finish.
 async fn settle() {
-    tokio::time::sleep(Duration::from_millis(10)).await;
+    tokio::time::sleep(Duration::from_millis(10)).await; // poll: paused time
 }
 
 fn rename(name: &str) -> RoomCommand {
@@ -85,7 +85,7 @@ async fn a_dormant_room_costs_two_reads_in_the_inbox_of_any_node() {
         }
         cluster.node(3).node.flush().await.unwrap();
         cluster.fail_over(3, 1);
-        tokio::time::sleep(Duration::from_secs(5)).await;
+        tokio::time::sleep(Duration::from_secs(5)).await; // poll: paused time
         let inbox = cluster.node(entry).node.inbox(user(1), InboxQuery { limit: ROOMS, ..InboxQuery::default() });
         let (page, reads) = count_reads(&cluster.store, inbox).await;
         assert_eq!(page.unwrap().0.len(), ROOMS);

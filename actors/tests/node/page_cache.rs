@@ -61,7 +61,11 @@ async fn a_thousand_readers_of_a_cold_page_cause_one_read_of_it() {
     }
     assert_eq!((counting.reads(Table::History), counting.reads(Table::Annotations)), (1, 1));
     assert_eq!(counting.reads(Table::Members), 100, "each user's role is read once");
-    assert_eq!((counting.reads(Table::RoomHeads), counting.reads(Table::Rooms)), (2, 2), "the view and the floor are read once each");
+    assert_eq!(
+        (counting.reads(Table::RoomHeads), counting.reads(Table::Rooms)),
+        (2, 1),
+        "the head, the summary and the floor are read once each"
+    );
 }
 
 #[tokio::test(start_paused = true)]

@@ -14,8 +14,8 @@ use schema::peer::PeerMessage;
 use tokio::sync::Notify;
 
 use super::{Presence, Shard};
-use crate::connect::room_limit::presence_rooms;
 use crate::delivery::Delivery;
+use crate::history::presence_rooms;
 use crate::routing::MessageBatches;
 
 /// The first change after a pause is sent at once, and later ones at this interval.
