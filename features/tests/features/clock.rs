@@ -134,9 +134,10 @@ fn a_message_dated_in_the_past_does_not_expire_early() {
     assert!(time_of(node, room, seq) < now_ms() - WEEK_MS);
     start_with_clock(node, 0);
     start_retention(node, room, UpdateRetention { max_age_s: Some(30 * DAY_S), disappear_after_s: None });
-    until("the room is swept", || retention_row(node, room).cursor > 0);
+    // The message's own date makes the feed ask for a sweep at once.
+    cluster.settle("privacy");
+    until("a sweep has postponed the expiry", || retention_row(node, room).due > now_ms() + 4 * WEEK_MS);
     assert_eq!(expired_through(node, room), 0);
-    assert!(retention_row(node, room).due > now_ms() + 4 * WEEK_MS);
 }
 
 #[test]
