@@ -45,6 +45,30 @@ async fn handed_over_room_accepts_a_post_without_store_reads() {
     assert_eq!(cluster.node(1).post(ada, room, 2, "there").await.map(|committed| committed.seq), Ok(3));
 }
 
+#[tokio::test(start_paused = true)]
+async fn a_handover_does_not_wait_for_the_append_gap_and_commits_its_posts_once() {
+    let cluster = TestCluster::new(2).await;
+    let ada = cluster.user_owned_by(1);
+    let bob = cluster.user_owned_by(2);
+    let room = cluster.create_group(1, 1, ada, &[bob]).await;
+    let gap_ms = 60_000;
+    let gap = Duration::from_millis(gap_ms.into());
+    cluster.nodes.iter().for_each(|node| node.node.set_append_gap_ms(gap_ms));
+    let started = tokio::time::Instant::now();
+    cluster.node(1).post(ada, room, 1, "starts the gap").await.unwrap();
+    let mut waiting = cluster.node(2).submit(bob, header(room, 2), post("waits"));
+    tokio::time::sleep(Duration::from_millis(100)).await;
+    assert!(waiting.try_recv().is_err());
+
+    cluster.node(1).node.flush().await.unwrap();
+    cluster.move_slots(2, |_, _| true);
+    assert_eq!(waiting.await.unwrap().unwrap().seq, 3);
+    assert!(started.elapsed() < gap / 10, "{:?}", started.elapsed());
+    // The old owner's timer fires meanwhile.
+    tokio::time::sleep(gap).await;
+    assert_eq!(cluster.node(1).events(ada, room).await.len(), 3);
+}
+
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn requests_in_flight_during_a_move_commit_exactly_once() {
     let cluster = TestCluster::new(3).await;

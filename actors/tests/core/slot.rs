@@ -13,7 +13,9 @@ const EPOCH: u64 = 7;
 
 fn event(room: u8, seq: u64, bytes: usize) -> Event {
     let body = EventBody::Message(Message { text: "x".repeat(bytes), reply: None, origin: None, ..Default::default() });
-    Event { room: RoomId::from_bytes([room; 16]), seq, ordinal: seq, at: seq, user: UserId::default(), cmid: Cmid::default(), body }
+    // Each room has an author of its own.
+    let user = UserId::from_bytes([room; 16]);
+    Event { room: RoomId::from_bytes([room; 16]), seq, ordinal: seq, at: seq, user, cmid: Cmid::default(), body }
 }
 
 fn unknown() -> Error {
@@ -80,13 +82,18 @@ fn print(effect: &Effect) -> String {
     }
 }
 
+/// Besides the inputs, a script can `start-gap`, and `end-gap head` for the append after that head.
 fn check(script: &str) {
     let mut core = Core::new(SlotId(3), TailLimits { tail_events_max: 200, tail_bytes_max: 1 << 20 });
     let mut printed = Vec::new();
     for line in script.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with("->")) {
         printed.push(line.to_owned());
         let mut effects = Vec::new();
-        core.handle(input(line), &mut effects);
+        match line.strip_prefix("end-gap ") {
+            Some(head) => core.end_gap(batch(head.parse().unwrap()), &mut effects),
+            None if line == "start-gap" => core.start_gap(),
+            None => core.handle(input(line), &mut effects),
+        }
         printed.extend(effects.iter().map(|effect| format!("-> {}", print(effect))));
     }
     crate::core::assert_lines_eq(&printed, script);
@@ -329,5 +336,76 @@ fn lost_room_drops_only_its_unsent_events() {
          applied
          -> applied 1: 1.1
          -> append after 1: 2.1",
+    );
+}
+
+#[test]
+fn events_collect_until_the_gap_ends_and_a_quiet_slot_appends_at_once() {
+    check_serving(
+        "submit 1 1 1 1
+         -> append after 0: 1.1
+         start-gap
+         submit 2 1 1 1
+         applied
+         -> applied 1: 1.1
+         submit 3 1 1 1
+         projected 1
+         end-gap 0
+         -> append after 1: 2.1 3.1
+         start-gap
+         applied
+         -> applied 2: 2.1 3.1
+         end-gap 1
+         submit 1 2 1 1
+         -> append after 2: 1.2",
+    );
+}
+
+#[test]
+fn a_gap_delays_no_retry_and_its_end_starts_no_second_append() {
+    check_serving(
+        "submit 1 1 1 1
+         -> append after 0: 1.1
+         start-gap
+         submit 2 1 1 1
+         unknown
+         -> append again after 0: 1.1
+         end-gap 0
+         applied
+         -> applied 1: 1.1
+         -> append after 1: 2.1",
+    );
+}
+
+#[test]
+fn a_full_block_and_a_lone_author_skip_the_gap_whose_end_is_then_ignored() {
+    check_serving(
+        "submit 1 1 1 1
+         -> append after 0: 1.1
+         start-gap
+         applied
+         -> applied 1: 1.1
+         submit 1 2 1 1
+         -> append after 1: 1.2
+         start-gap
+         applied
+         -> applied 2: 1.2
+         submit 2 1 127 1
+         end-gap 0
+         submit 2 128 1 1
+         -> append after 2: 2.1 to 2.128: 128 events",
+    );
+}
+
+#[test]
+fn a_superseded_slot_appends_nothing_when_its_gap_ends() {
+    check_serving(
+        "submit 1 1 1 1
+         -> append after 0: 1.1
+         start-gap
+         submit 2 1 1 1
+         moved 8 other
+         -> stopped: Superseded { epoch: 8 }
+         end-gap 0",
     );
 }

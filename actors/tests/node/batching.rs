@@ -1,6 +1,7 @@
 //! Requests that arrive together stay batched, both to the journal and back to the I/O worker.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use actors::{Command, Reply};
@@ -9,6 +10,7 @@ use schema::{RoomId, ServerEvent, SlotId};
 use store::Journal;
 use store::op::Op;
 use store::sim::Fault;
+use tokio::time::{Instant, sleep};
 
 use crate::support::{TestNode, connection_id, header, post, user};
 
@@ -36,6 +38,29 @@ async fn batched_requests_become_one_block_and_one_batch_after_their_responses()
     let kinds: Vec<String> = commands.iter().map(kind).collect();
     assert_eq!(kinds, ["ok", "ok", "ok", "ok", "batch of 4"]);
     assert_eq!(blocks(&fixture).await, before + 1);
+}
+
+#[tokio::test(start_paused = true)]
+async fn posts_within_the_append_gap_share_a_block_and_a_lone_post_does_not_wait() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2), user(3)]).await;
+    fixture.node.set_append_gap_ms(50);
+    let before = blocks(&fixture).await;
+    let started = Instant::now();
+    fixture.post(user(1), room, 1, "first").await.unwrap();
+    assert_eq!(started.elapsed(), Duration::ZERO);
+
+    let second = fixture.submit(user(2), header(room, 2), post("second"));
+    sleep(Duration::from_millis(20)).await;
+    assert_eq!(fixture.post(user(3), room, 2, "third").await.unwrap().seq, 4);
+    assert_eq!(second.await.unwrap().unwrap().seq, 3);
+    assert!((50..=52).contains(&started.elapsed().as_millis()), "{:?}", started.elapsed());
+    assert_eq!(blocks(&fixture).await, before + 2);
+
+    sleep(Duration::from_millis(60)).await;
+    let started = Instant::now();
+    fixture.post(user(1), room, 4, "later").await.unwrap();
+    assert_eq!(started.elapsed(), Duration::ZERO);
 }
 
 fn kind(queued: &WorkerCommand) -> String {

@@ -70,6 +70,8 @@ pub enum SlotMail {
         event: Arc<Event>,
     },
     Projected(u64),
+    /// The gap after this batch has passed.
+    GapEnded(uuid::Uuid),
     Restart {
         activation: u16,
     },

@@ -159,6 +159,11 @@ impl Slot {
                 }
             }
             Some(SlotMail::Projected(block)) => self.step(Input::Projected { block }, out),
+            Some(SlotMail::GapEnded(batch)) => {
+                let mut effects = Vec::new();
+                self.core.end_gap(batch, &mut effects);
+                effects.into_iter().for_each(|effect| self.perform(effect, out));
+            }
             Some(SlotMail::Restart { activation }) if activation == self.activation || self.env.has(Bug::StaleRestart) => self.restart(out),
             Some(SlotMail::Activate(room)) if self.grant == 0 => {
                 self.awaiting_activation.remove(&room).into_iter().flatten().for_each(|request| out.reroute(&request));
@@ -208,7 +213,10 @@ impl Slot {
         match effect {
             Effect::ReadWatermark | Effect::Fence { .. } | Effect::ReadTail { .. } => out.tasks.push(self.takeover_step(effect)),
             Effect::Again(step) => out.tasks.push(self.takeover_step(*step)),
-            Effect::Append { append, .. } => {
+            Effect::Append { append, again } => {
+                if !again && has_gap(&append) {
+                    self.core.start_gap();
+                }
                 self.in_flight_events = Block::decode(&append.block).expect("a block").events.len();
                 self.in_flight = Some(append.clone());
                 let (store, slot, activation) = (self.env.store.clone(), self.id, self.activation);
@@ -229,6 +237,10 @@ impl Slot {
                 self.activate_waiting_rooms(out);
             }
             Effect::Applied { block, events } => {
+                // The gap outlasts its append, so that submissions and faults fall into it.
+                if let Some(append) = self.in_flight.as_ref().filter(|append| has_gap(append)) {
+                    self.inbox.push_back(SlotMail::GapEnded(append.batch));
+                }
                 self.on_applied(block, events, out);
                 self.activate_waiting_rooms(out);
             }
@@ -415,6 +427,11 @@ impl Slot {
             }
         }
     }
+}
+
+/// Every run covers appends with a gap, as on a database, and without one.
+fn has_gap(append: &Append) -> bool {
+    append.head.is_multiple_of(2)
 }
 
 fn decode(blocks: Vec<StoredBlock>) -> Vec<(u64, Block)> {
