@@ -14,6 +14,8 @@ use super::{Delivery, stored_receipts};
 use crate::telemetry::metrics::metrics;
 
 const MEMBERS_PAGE: usize = 1_000;
+/// Limits the receipts that wait for a slow store to say whether their user is concealed.
+const CHECKS_MAX: usize = 16_384;
 /// Twice the interval at which the SDK sends delivery receipts, so that a busy room saves every other one.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// The pause between the calls of a regular save, which keeps appends from queueing behind a burst.
@@ -27,11 +29,20 @@ impl Delivery {
         if self.subscribers.head(room).is_none_or(|head| !(1..=head).contains(&seq)) || !self.presence.lists_room(user, room) {
             return;
         }
+        // Receipts have no rate limit, so repeating one must cause no work.
+        if self.relay.recently_delivered(room, user) >= seq {
+            return;
+        }
         if self.reader.restrictions.get().is_none_or(|source| !source.conceals_rooms()) {
             return self.send_receipt(room, user, 0, seq);
         }
+        let check = self.relay.receipt_checks.clone();
+        if Arc::strong_count(&check) > CHECKS_MAX {
+            return metrics().markers_evicted.increment(1);
+        }
         let this = self.clone();
         tokio::spawn(async move {
+            let _check = check;
             if !this.reader.is_concealed_in(user, room).await {
                 this.send_receipt(room, user, 0, seq);
             }

@@ -110,7 +110,9 @@ async fn delivery_receipts_cost_one_frame_per_node_and_one_partition_per_room() 
     let before = fixture.frames();
     (2..=MEMBERS).for_each(|member| fixture.deliver(member, HEAD));
     pass(1).await;
-    assert_eq!(fixture.frames() - before, 4, "to the owner and back, for each entry node");
+    (2..=MEMBERS).for_each(|member| fixture.deliver(member, HEAD));
+    pass(1).await;
+    assert_eq!(fixture.frames() - before, 4, "to the owner and back, for each entry node, and nothing for a repetition");
     assert!((2..=MEMBERS).all(|member| fixture.has_author_seen(member, HEAD)));
     let expected: Vec<_> = (2..=MEMBERS).map(|member| (user(member), 0, HEAD)).collect();
     assert_eq!(fixture.listed().await, expected, "before they are stored");

@@ -46,6 +46,8 @@ pub struct Relay {
     shards: Sharded<Shard>,
     recent_receipts: AtomicUsize,
     pub(super) unsaved_receipts: Mutex<UnsavedReceipts>,
+    /// Each receipt holds a clone while it is checked.
+    pub(super) receipt_checks: Arc<()>,
     /// Ends the sleep of `run`, which does not tick while the relay is empty.
     changed: Notify,
 }
@@ -81,6 +83,10 @@ impl Relay {
     pub(super) fn retain_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         let shard = &mut *self.change(room);
         shard.receipts.retain(room, user, (seq, delivered), shard.tick, &self.recent_receipts);
+    }
+    /// The seq up to which the member has recently reported delivery, or 0.
+    pub(super) fn recently_delivered(&self, room: RoomId, user: UserId) -> u64 {
+        self.shards.lock(room.as_bytes()).receipts.recently_delivered(room, user)
     }
     pub(crate) fn resend_receipts_of(&self, room: RoomId) {
         self.change(room).receipts.resend(room);

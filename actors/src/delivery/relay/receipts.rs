@@ -49,6 +49,9 @@ impl Receipts {
     pub fn recent(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
         self.recent.get(&room).into_iter().flatten().map(|(user, ((seq, delivered), _))| (*user, *seq, *delivered)).collect()
     }
+    pub fn recently_delivered(&self, room: RoomId, user: UserId) -> u64 {
+        self.recent.get(&room).and_then(|markers| markers.get(&user)).map_or(0, |((_, delivered), _)| *delivered)
+    }
     pub fn recent_rooms(&self) -> Vec<RoomId> {
         self.recent.keys().copied().collect()
     }
