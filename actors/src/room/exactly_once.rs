@@ -3,7 +3,7 @@
 //! An earlier attempt can only lie above `after`, the head that the client knew when it first sent the request.
 
 use schema::client::RoomCommand;
-use schema::{ErrorCode, Event, EventBody, limits};
+use schema::{ErrorCode, Event, EventBody, UserId, limits};
 
 use super::core::{Need, RoomRequest};
 use super::state::State;
@@ -39,7 +39,7 @@ pub fn look_up(state: &State, request: &RoomRequest, searched: Option<u64>) -> L
     }
     let from = from.max(searched.map_or(0, |upto| upto + 1));
     let events = (upto + 1).saturating_sub(from);
-    let is_non_member = state.members.role(user).is_none();
+    let is_non_member = user != UserId::SYSTEM && state.members.role(user).is_none();
     match events {
         0 => Lookup::Enough,
         // A viewer knows that the room exists, and must learn that the outcome is unknown.
@@ -68,7 +68,7 @@ mod tests {
     use schema::access::{RoomAccess, ViewerPolicy};
     use schema::client::RequestHeader;
     use schema::event::Message;
-    use schema::{Cmid, Role, RoomId, RoomKind, UserId};
+    use schema::{Cmid, Role, RoomId, RoomKind};
     use uuid::Uuid;
 
     use super::*;

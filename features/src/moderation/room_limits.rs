@@ -75,13 +75,13 @@ impl RoomLimits {
     /// Each step lowers an upper bound and costs more than the one before, so it runs only while the bound is at the limit.
     async fn measure(&self, user: UserId, limit: Limit) -> Result<Space, Error> {
         let max = limit.max();
-        let is_direct = matches!(limit, Limit::OpenDirect | Limit::ReceiveDirect);
-        let mut rooms = self.host.stored_rooms(user).await?;
-        let total = rooms.len();
-        rooms.retain(|room| room.is_direct() == is_direct);
-        if total >= Limit::Add.max() && self.host.is_bot(user).await? {
+        // A bot's room list has no bound, so it must not be read.
+        if self.host.is_bot(user).await? {
             return Ok(Space::Free(max));
         }
+        let is_direct = matches!(limit, Limit::OpenDirect | Limit::ReceiveDirect);
+        let mut rooms = self.host.stored_rooms(user).await?;
+        rooms.retain(|room| room.is_direct() == is_direct);
         if is_direct && rooms.len() >= max {
             let since = now_ms().saturating_sub(ACTIVE_MS);
             let times = self.host.last_active(&rooms).await?;

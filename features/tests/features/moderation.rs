@@ -6,7 +6,7 @@ use features::audit::{Audit, Query};
 use features::moderation::{Moderation, SERVER};
 use features::{Host, Rejected, derive_cmid, now_ms};
 use schema::client::RoomCommand;
-use schema::record::{RoomHead, RoomListEntry, RoomRow, User};
+use schema::record::{BotRecord, RoomHead, RoomListEntry, RoomRow, User};
 use schema::rest::{AuditActor, CreateReport, ReportCategory, ReportOutcome, UpdateServerSettings};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Expect, RecordsExt, SimStore, Write};
@@ -58,6 +58,17 @@ fn other_users_cannot_fill_a_room_list() {
 
         create(host, busy, RoomKind::Group, &[sender]).await.unwrap();
         assert!(create(host, full, RoomKind::Group, &[]).await.unwrap_err().0.message.contains("you are in too many rooms"));
+    });
+}
+
+#[test]
+fn a_bot_has_no_room_limit() {
+    run(async |host, _moderation| {
+        let sender = user(host).await;
+        let bot = user(host).await;
+        host.records().put_many(vec![Write::put(&BotRecord { user: bot }, 1)]).await.unwrap();
+        fill_room_list(host, bot, 10_000).await;
+        create(host, sender, RoomKind::Group, &[bot]).await.unwrap();
     });
 }
 
