@@ -34,7 +34,13 @@ pub fn delivered_row(room: RoomId, user: UserId, seq: u64) -> Write {
 }
 
 /// The rows that store a session's marker as a receipt. It reads the store only below feature level 3.
-pub async fn rows_of_marker(records: &dyn Records, ring: &Ring, room: RoomId, user: UserId, marker: ReadMarker) -> Result<Vec<Write>, Error> {
+pub async fn rows_of_marker(
+    records: &dyn Records,
+    ring: &Ring,
+    room: RoomId,
+    user: UserId,
+    marker: ReadMarker,
+) -> Result<Vec<Write>, Error> {
     let ReadMarker { seq, delivered, .. } = marker;
     if ring.supports(Capability::ReleaseCheck) {
         let read = (seq > 0).then(|| Write::put(&ReceiptPosition { room, user, is_read: true, seq }, seq));

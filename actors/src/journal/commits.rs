@@ -3,6 +3,7 @@
 //! For all [`BatchListener`]s together, a commit costs one push onto a shared queue. A quiet node drains it at once. Under traffic it is
 //! drained once per `DRAIN_INTERVAL`, because the listeners' work is several times cheaper in a batch.
 
+use std::sync::atomic::AtomicU32;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
@@ -47,6 +48,8 @@ pub struct Commits {
     drainer: NodeMutex<Drainer>,
     queued: Notify,
     activity: Notify,
+    /// The minimum time between the starts of a slot's appends. Zero: none.
+    pub(crate) append_gap_ms: AtomicU32,
 }
 
 #[derive(Default)]

@@ -132,7 +132,7 @@ impl Node {
     /// Sets the minimum time between a slot's appends, for a store on which each is expensive. The default is none.
     #[doc(hidden)]
     pub fn set_append_gap_ms(&self, gap_ms: u32) {
-        self.services.slot_context.append_gap_ms.store(gap_ms, Ordering::Relaxed);
+        self.services.reader.commits().append_gap_ms.store(gap_ms, Ordering::Relaxed);
     }
 
     /// Sends a new connection its initial sync. On error, the caller must send the refusal and close the connection.

@@ -124,7 +124,6 @@ impl Services {
             rooms: rooms.clone(),
             activations: (0..slots).map(|_| AtomicU16::new(0)).collect(),
             bell: projector_wakeup,
-            append_gap_ms: Default::default(),
         });
         let connector = Arc::new(Connector {
             config: config.clone(),

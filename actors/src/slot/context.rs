@@ -1,7 +1,7 @@
 //! The handles that slot actors use.
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU16, AtomicU32, Ordering};
+use std::sync::atomic::{AtomicU16, Ordering};
 
 use cluster::Ring;
 use parking_lot::Mutex;
@@ -33,8 +33,6 @@ pub struct SlotContext {
     pub activations: Vec<AtomicU16>,
     /// Wakes the projector when a tail grows long.
     pub bell: Arc<Notify>,
-    /// The minimum time between the starts of a slot's appends. Zero: none.
-    pub append_gap_ms: AtomicU32,
 }
 
 impl SlotContext {

@@ -57,7 +57,7 @@ async fn a_handover_does_not_wait_for_the_append_gap_and_commits_its_posts_once(
     let started = tokio::time::Instant::now();
     cluster.node(1).post(ada, room, 1, "starts the gap").await.unwrap();
     let mut waiting = cluster.node(2).submit(bob, header(room, 2), post("waits"));
-    tokio::time::sleep(Duration::from_millis(100)).await;
+    tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time
     assert!(waiting.try_recv().is_err());
 
     cluster.node(1).node.flush().await.unwrap();
@@ -65,7 +65,7 @@ async fn a_handover_does_not_wait_for_the_append_gap_and_commits_its_posts_once(
     assert_eq!(waiting.await.unwrap().unwrap().seq, 3);
     assert!(started.elapsed() < gap / 10, "{:?}", started.elapsed());
     // The old owner's timer fires meanwhile.
-    tokio::time::sleep(gap).await;
+    tokio::time::sleep(gap).await; // poll: paused time
     assert_eq!(cluster.node(1).events(ada, room).await.len(), 3);
 }
 

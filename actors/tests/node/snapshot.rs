@@ -284,7 +284,7 @@ async fn messages_that_only_retention_knows_as_expired_are_erased() {
         commit(&node, user(1), room, command).await;
     }
     let expired = vec![ExpiredRange { after: 1, after_ordinal: 0, seq: 2, ordinal: 1 }];
-    node.store.store(&RetentionRow { room, expired, ..RetentionRow::default() }, Expect::Absent).await.unwrap();
+    node.store.store(&RetentionRow { room, expired, pending: Some((2, 2)), ..RetentionRow::default() }, Expect::Absent).await.unwrap();
     resume(&node.store).await.unwrap();
     assert_eq!(tables_with_text(&node.store, "secret"), []);
     assert_eq!(tables_with_text(&node.store, "kept"), [Table::History]);

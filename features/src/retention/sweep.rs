@@ -128,7 +128,7 @@ impl Retention {
     }
 
     /// Advances the row by at most one pending range. Returns when there is more to do; `None` if only a new message can cause work.
-    async fn plan(&self, row: &mut RetentionRow, now: u64) -> anyhow::Result<Option<u64>> {
+    pub(super) async fn plan(&self, row: &mut RetentionRow, now: u64) -> anyhow::Result<Option<u64>> {
         let view = self.host.room(row.room).await?.context("the room does not exist")?;
         let max_age = self.max_age(row).await?;
         // A maximum age is a timer that has applied since the room's first event.

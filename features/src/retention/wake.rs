@@ -134,7 +134,9 @@ impl Waker {
                 }
                 Some(_) => {}
                 None => {
-                    policy.due = policy.due_for(sent_at, self.retention.host.steady_ms());
+                    let now = self.retention.host.steady_ms();
+                    let remaining = if (1..=now).contains(&policy.due) { self.due_of_remaining(room, now).await } else { None };
+                    policy.due = policy.due_for(sent_at, now).min(remaining.unwrap_or(u64::MAX).max(now + YIELD_MS));
                     self.schedule_sweep(room, policy.due).await?;
                 }
             }
@@ -145,6 +147,13 @@ impl Waker {
             self.policies.insert(room, policy, started);
         }
         Ok(())
+    }
+
+    /// When the room's oldest remaining message expires. A restore can lose the job that would have deleted it.
+    async fn due_of_remaining(&self, room: RoomId, now: u64) -> Option<u64> {
+        let planned = async { self.retention.plan(&mut self.retention.load(room).await?.0, now).await };
+        // After an error, a sweep finds out.
+        planned.await.unwrap_or(Some(now))
     }
 
     async fn schedule_sweep(&self, room: RoomId, due: u64) -> Result<(), store::Error> {

@@ -7,6 +7,7 @@ use features::jobs::Queue;
 use features::privacy::Indexer;
 use features::retention::Retention;
 use features::{feed, now_ms};
+use schema::peer::Audience;
 use schema::record::{FloorBackfill, JobIndex, JobMigration, JobRow, Key, MessageTimer, Record, RetentionRow, Table};
 use schema::rest::UpdateRetention;
 use schema::wire::to_msgpack;
@@ -145,6 +146,21 @@ fn a_new_timer_applies_although_the_owner_has_cached_that_there_is_none() {
     let seq = world.post();
     assert!(world.fetch::<RetentionRow>(RetentionRow::key_of(world.room)).unwrap().due > 0);
     world.until_expired(seq);
+}
+
+#[test]
+fn the_next_message_replaces_a_lost_sweep_with_one_for_the_oldest_message() {
+    let world = World::start();
+    let timers = vec![MessageTimer { seconds: 3_600, after: 1, cursor: 1, ..MessageTimer::default() }];
+    let row = RetentionRow { room: world.room, timers, due: 1, ..RetentionRow::default() };
+    world.start_feed();
+    let oldest = world.post();
+    let sent_at = world.node().runtime.block_on(world.node().host.events(world.room, oldest, oldest)).unwrap()[0].at;
+    world.node().runtime.block_on(world.counting.inner.store(&row, Expect::Absent)).unwrap();
+    world.node().node.send_notice(Audience::Nodes, "retention.policy".to_owned(), world.room.to_string());
+    until("the clock has advanced", || now_ms() > sent_at + 5);
+    world.post();
+    assert_eq!(world.jobs(), [sent_at + 3_636_000]);
 }
 
 #[test]

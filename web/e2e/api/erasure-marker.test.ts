@@ -69,6 +69,9 @@ async function untilPlanted(removal: Removal): Promise<void> {
   }, SCANNING);
 }
 
+/** A membership change deletes a room's summary, and only the next read stores it again. */
+const CACHES = ['RoomHeads'];
+
 async function untilRemoved(removal: Removal): Promise<void> {
   await vi.waitFor(async () => {
     const { kept, fields, matches } = await scan(removal);
@@ -77,7 +80,7 @@ async function untilRemoved(removal: Removal): Promise<void> {
       fields,
       files: matches.files,
       keptButNotDeclared: without(kept, textTablesWhere(removal, /^Keeps|^$/)),
-      declaredButNotKept: without(textTablesWhere(removal, /^Keeps/), kept),
+      declaredButNotKept: without(textTablesWhere(removal, /^Keeps/), [...kept, ...CACHES]),
     }).toEqual({ notRemoved: {}, fields: [], files: 0, keptButNotDeclared: [], declaredButNotKept: [] });
   }, SCANNING);
 }

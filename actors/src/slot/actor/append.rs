@@ -45,7 +45,7 @@ impl State {
 
     /// Starts the gap that follows the new append `batch`, if the node has one.
     pub(super) fn start_gap(&mut self, batch: Uuid) {
-        let gap_ms = self.ctx.append_gap_ms.load(Ordering::Relaxed);
+        let gap_ms = self.ctx.reader.commits().append_gap_ms.load(Ordering::Relaxed);
         if gap_ms == 0 {
             return;
         }

@@ -49,10 +49,9 @@ pub async fn reproject(room: StoredRoom<'_>, end: u64) -> Result<u64, Error> {
     Ok(highest)
 }
 
-/// Whether retention has recorded the message's deletion as done, and so will not return to it.
+/// Whether retention has recorded the message as expired. A range may stay `pending` after its deletion, so no sweep need return to it.
 fn is_swept(retention: &RetentionRow, seq: u64) -> bool {
     retention.expired.iter().any(|range| range.after < seq && seq <= range.seq)
-        && retention.pending.is_none_or(|(first, last)| !(first..=last).contains(&seq))
 }
 
 /// The other row that `Reader::redact` wrote with this event.
