@@ -70,6 +70,7 @@ export class Client extends Emitter<ClientEvents> {
   readonly rooms: Rooms;
   readonly outbox: Outbox;
   readonly rest: ReturnType<typeof reads>;
+  readonly recentRooms?: RecentRooms;
   ready: Ready | null = null;
   /** Return true for a room that must get no receipts, markers or typing notices, such as a pending message request. */
   isConcealed: (room: RoomId) => boolean = () => false;
@@ -88,7 +89,6 @@ export class Client extends Emitter<ClientEvents> {
   private encryptor: Encryptor | null = null;
   private shown?: RoomId[];
   private releaseShown?: () => void;
-  private readonly recent?: RecentRooms;
 
   constructor(options: ClientInit) {
     super();
@@ -123,6 +123,7 @@ export class Client extends Emitter<ClientEvents> {
       store: options.outbox ?? new MemoryOutbox(),
       send: (order, act, encrypt) => this.submit(order, act, encrypt),
       isEncrypted: (room) => this.rooms.encrypted.has(room),
+      loadRoom: options.recentRooms?.load.bind(options.recentRooms),
       headOf: (room) => this.headOf(room),
     };
     this.outbox = new Outbox(outbox);
@@ -135,8 +136,8 @@ export class Client extends Emitter<ClientEvents> {
     this.rooms.on('error', onError);
     this.connection.on('error', onError);
     // Its listener must run before `onReady`.
-    this.recent = options.recentRooms;
-    this.recent?.attach(this);
+    this.recentRooms = options.recentRooms;
+    this.recentRooms?.attach(this);
     this.connection.on('ready', (ready) => this.onReady(ready));
     this.connection.on('said', (said) => this.onSaid(said));
     this.connection.on('state', (state) => {
@@ -236,12 +237,14 @@ export class Client extends Emitter<ClientEvents> {
     const room = kind === 'direct' ? NIL : uuidv7();
     const done = await this.now(room, { create: { kind, settings, members } });
     // A direct room that exists already has no event that would add it.
-    if (this.recent && kind === 'direct') await this.recent.load(done.room ?? room);
+    if (this.recentRooms && kind === 'direct') await this.recentRooms.load(done.room ?? room);
     return done.room ?? room;
   }
 
   /** An ordered request that a person waits for: tried again, verbatim, while that can help. Not kept over a reload. */
-  now(room: RoomId, act: Act): Promise<Done> {
+  async now(room: RoomId, act: Act): Promise<Done> {
+    // The server refuses an `after` far below the head, except in these two requests.
+    if (this.recentRooms && !('create' in act || 'join' in act)) await this.recentRooms.load(room);
     const order = { room, cmid: uuidv7(), after: this.headOf(room) };
     return retry(() => this.submit(order, act));
   }
@@ -255,7 +258,7 @@ export class Client extends Emitter<ClientEvents> {
   private async submit(order: Omit<Order, 'id'>, act: Act, encrypt = false): Promise<Done> {
     if (!('post' in act || 'edit' in act)) return this.connection.ordered(order, act);
     // A room that is not loaded may be encrypted.
-    if (this.recent) await this.recent.load(order.room);
+    if (this.recentRooms) await this.recentRooms.load(order.room);
     if (!encrypt && !this.rooms.encrypted.has(order.room)) {
       try {
         return await this.connection.ordered(order, act);
@@ -294,7 +297,7 @@ export class Client extends Emitter<ClientEvents> {
     const write = Symbol();
     this.lastDraftWrites.set(room, write);
     try {
-      if (this.recent) await this.recent.load(room);
+      if (this.recentRooms) await this.recentRooms.load(room);
       // In an encrypted room a draft stays on this device. Clearing still removes one from before encryption.
       if (!text || !this.rooms.encrypted.has(room)) {
         await (replaces
@@ -336,7 +339,7 @@ export class Client extends Emitter<ClientEvents> {
   show(rooms: readonly RoomId[]): void {
     for (const room of this.shown ?? []) if (!rooms.includes(room)) this.rooms.hear({ viewers: { room, count: 0 } });
     this.shown = rooms.slice(0, SHOWN_MAX);
-    for (const room of this.shown) this.recent?.load(room).catch((error: Error) => this.emit('error', error));
+    for (const room of this.shown) this.recentRooms?.load(room).catch((error: Error) => this.emit('error', error));
     this.releaseShown?.();
     this.releaseShown = this.rooms.retain(...this.shown);
     if (this.ready && this.ready.level >= 4) this.connection.tell('show', { rooms: this.shown });
@@ -353,7 +356,7 @@ export class Client extends Emitter<ClientEvents> {
   }
 
   private hello(token: string, device: string): Hello {
-    const rooms = this.rooms.resume();
+    const rooms = this.rooms.resume(!!this.recentRooms);
     const resume = fitHello({ token, device }, rooms);
     this.notResumed = rooms.slice(resume.length);
     return { token, device, resume };

@@ -42,6 +42,8 @@ export interface OutboxOptions {
   store: OutboxStore;
   send: (order: Omit<Order, 'id'>, act: Act, encrypt?: boolean) => Promise<Done>;
   isEncrypted?: (room: RoomId) => boolean;
+  /** Awaited before `headOf`, for a room whose head may not be known yet. */
+  loadRoom?: (room: RoomId) => Promise<void>;
   headOf: (room: RoomId) => number;
   now?: () => number;
 }
@@ -175,6 +177,12 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
   private async sendOne(entry: Entry, prev: string | undefined): Promise<void> {
     this.sending.add(entry.cmid);
     try {
+      if (entry.after === null && this.options.loadRoom) {
+        await this.options.loadRoom(entry.room);
+        // The entry, or the one that it would wait for, may have been discarded meanwhile. The next pump decides again.
+        const hasPrev = !prev || this.entries.some(({ cmid, state }) => cmid === prev && state !== 'failed');
+        if (!this.holder || !this.online || !hasPrev || !this.entries.includes(entry)) return;
+      }
       const sent: Entry = entry.after === null ? { ...entry, state: 'sent', after: this.options.headOf(entry.room), prev } : { ...entry, state: 'sent' };
       this.update(sent);
       await this.write(sent);

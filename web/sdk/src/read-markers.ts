@@ -57,6 +57,13 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
     deliveredDue.clear();
   }
 
+  // Unlike the frame, `live` comes only once the event's room has loaded.
+  rooms.on('live', ({ room, user }) => {
+    if (user === rooms.me) return;
+    if (deliveredDue.size === 0) setTimeout(sendDelivered, DELIVERED_EVERY_MS);
+    deliveredDue.add(room);
+  });
+
   return {
     flush,
     read(room, seq, ordinal) {
@@ -90,10 +97,6 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
       // Another device set an unread mark, which an older marker from this one must not clear.
       if ('read' in frame && frame.read.marks.some((mark) => mark.user === rooms.me && mark.unread_from != null)) {
         readDue.delete(frame.read.room);
-      }
-      if ('event' in frame && frame.event.user !== rooms.me) {
-        if (deliveredDue.size === 0) setTimeout(sendDelivered, DELIVERED_EVERY_MS);
-        deliveredDue.add(frame.event.room);
       }
     },
   };

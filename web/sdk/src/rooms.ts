@@ -125,9 +125,9 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.delivery.pause();
   }
 
-  /** What `hello` claims to have, the most recently active room first. */
-  resume(): Resume[] {
-    return [...this.all.values()].filter((room) => this.isPartial || room.log.spans.length > 0).sort((a, b) => b.state.at - a.state.at).map(({ state, log }) => ({ room: state.room, seq: log.spans.length > 0 ? contiguousSeq(log) : state.head }));
+  /** What `hello` claims to have, the most recently active room first. A shortened `ready` needs `withEmptyLogs` to list every room. */
+  resume(withEmptyLogs: boolean = false): Resume[] {
+    return [...this.all.values()].filter((room) => withEmptyLogs || room.log.spans.length > 0).sort((a, b) => b.state.at - a.state.at).map(({ state, log }) => ({ room: state.room, seq: log.spans.length > 0 ? contiguousSeq(log) : state.head }));
   }
 
   /** Cached rooms, before the first connection. */

@@ -40,6 +40,8 @@ export class Timeline {
   private inputs?: unknown[];
   private entries: readonly Entry[] = [];
   private error: Error | null = null;
+  /** The error while `client.rooms` lacks the room. It is null until a room that `ready` may have left out has been looked up. */
+  private absence: Error | null = null;
   /** `refused` lasts until the next connection. */
   private phase: 'idle' | 'running' | 'waiting' | 'refused' = 'idle';
   /** Set until a catch-up has succeeded for this subscription and connection. */
@@ -80,8 +82,9 @@ export class Timeline {
     if (inputs !== this.inputs) messages = reuse(messages, timelineMessages(log, spans, entries, rooms.me));
     this.inputs = inputs;
     const isMissing = ready !== null && !rooms.all.has(this.room);
-    const loading = !isComplete && !isMissing && this.phase !== 'refused';
-    const error = isMissing ? this.notMember : this.error;
+    const absence = rooms.isPartial ? this.absence : this.notMember;
+    const loading = isMissing ? !absence : !isComplete && this.phase !== 'refused';
+    const error = (isMissing && absence) || this.error;
     return (this.snapshot = reuse(this.snapshot, { messages, loading, hasOlder, loadingOlder: this.olderPage !== undefined, error }));
   };
 
@@ -113,7 +116,25 @@ export class Timeline {
     clearTimeout(this.retryTimer);
     if (this.phase !== 'running') this.phase = 'idle';
     this.catchUpDue = true;
+    void this.lookUp();
     this.update();
+  }
+
+  private async lookUp(): Promise<void> {
+    const { rooms, recentRooms } = this.client;
+    this.absence = this.notMember;
+    if (!recentRooms || !rooms.isPartial || rooms.all.has(this.room)) return;
+    this.absence = null;
+    const error = await this.attempt(recentRooms.load(this.room));
+    if (error instanceof RequestError && error.temporary && !rooms.all.has(this.room)) this.retryLater(error);
+    else this.absence = error ?? this.notMember;
+    this.update();
+  }
+
+  private retryLater(refusal?: RequestError): void {
+    const delayMs = Math.max(refusal?.retryAfterMs ?? 0, backoff(this.failures++, Math.random()));
+    clearTimeout(this.retryTimer);
+    if (this.listener) this.retryTimer = setTimeout(() => this.restart(), delayMs);
   }
 
   private update(): void {
@@ -134,8 +155,7 @@ export class Timeline {
       this.phase = 'refused';
     } else {
       this.phase = 'waiting';
-      const delayMs = Math.max(refusal?.retryAfterMs ?? 0, backoff(this.failures++, Math.random()));
-      if (this.listener) this.retryTimer = setTimeout(() => this.restart(), delayMs);
+      this.retryLater(refusal);
     }
     this.update();
   }
