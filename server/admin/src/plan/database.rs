@@ -32,8 +32,8 @@ pub fn database_remarks(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> 
     let reads = number(posts * COLD_POST_SHARE * READS_PER_ROOM_LOAD + connect_reads / SECONDS_BETWEEN_CONNECTS);
     [
         format!(
-            "with cluster.slots = {slots}, the database gets about {transactions} lightweight transactions, {writes} writes and {reads} reads \
-             per second, including receipts, read markers and one connect per user and hour"
+            "with cluster.slots = {slots}, the database gets about {transactions} lightweight transactions, {writes} writes and \
+             {reads} reads per second, including receipts, read markers and one connect per user and hour"
         ),
         format!("reconnecting all users, with {DORMANT_ROOMS} dormant rooms each, takes up to {} reads", number(connect_reads)),
     ]
