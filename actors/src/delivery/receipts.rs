@@ -43,7 +43,10 @@ impl Delivery {
         let this = self.clone();
         tokio::spawn(async move {
             let _check = check;
-            if !this.reader.is_concealed_in(user, room).await {
+            if this.reader.is_concealed_in(user, room).await {
+                // The list of receipts shows it once the user is no longer concealed.
+                this.save_later(room, [(user, seq)]);
+            } else {
                 this.send_receipt(room, user, 0, seq);
             }
         });
@@ -66,8 +69,9 @@ impl Delivery {
 
     /// Handles one tick's receipts of a room that this node owns.
     pub(super) fn broadcast_receipts(self: &Arc<Self>, read: Read) {
-        self.save_later(&read);
         let room = read.room;
+        // A read receipt implies delivery up to its seq.
+        self.save_later(room, read.marks.iter().filter(|mark| mark.delivered > mark.seq).map(|mark| (mark.user, mark.delivered)));
         let Some(head) = self.subscribers.route_receipts(read) else { return };
         let this = self.clone();
         tokio::spawn(async move {
@@ -77,11 +81,10 @@ impl Delivery {
         });
     }
 
-    fn save_later(self: &Arc<Self>, read: &Read) {
+    fn save_later(self: &Arc<Self>, room: RoomId, receipts: impl IntoIterator<Item = (UserId, u64)>) {
         let mut unsaved = self.relay.unsaved_receipts.lock();
-        // A read receipt implies delivery up to its seq.
-        for mark in read.marks.iter().filter(|mark| mark.delivered > mark.seq) {
-            if !unsaved.add((read.room, mark.user), mark.delivered) {
+        for (user, seq) in receipts {
+            if !unsaved.add((room, user), seq) {
                 metrics().markers_evicted.increment(1);
             }
         }
