@@ -66,7 +66,7 @@ fn a_bot_has_no_room_limit() {
     run(async |host, _moderation| {
         let sender = user(host).await;
         let bot = user(host).await;
-        host.records().put_many(vec![Write::put(&BotRecord { user: bot }, 1)]).await.unwrap();
+        host.records().store(&BotRecord { user: bot }, Expect::Absent).await.unwrap();
         fill_room_list(host, bot, 10_000).await;
         create(host, sender, RoomKind::Group, &[bot]).await.unwrap();
     });
