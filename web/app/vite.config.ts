@@ -16,6 +16,8 @@ const node = process.env.HUBBUB_NODE ?? 'http://127.0.0.1:8080';
 export default defineConfig({
   base: './',
   plugins: [react(), tailwindcss(), emoji(), withoutCommonMark(), serviceWorker(), apiViewer(), hosting(), element()],
+  // wouter imports a shim for React 17, which would only enlarge the first load.
+  resolve: { alias: { 'use-sync-external-store/shim/index.js': 'react' } },
   build: {
     target: 'es2023', assetsInlineLimit: 0, sourcemap: false, reportCompressedSize: false,
     // The service worker caches the lazy chunks, so a table of their dependencies would only enlarge the first load.

@@ -9,14 +9,7 @@ export interface Colours {
   sidebar: string;
 }
 
-export const PRESETS = {
-  teal: { accent: '#0b7468', sidebar: '#12312e' },
-  ocean: { accent: '#1d63c9', sidebar: '#10294d' },
-  plum: { accent: '#8a3fb0', sidebar: '#3b1445' },
-  rose: { accent: '#bd2f5c', sidebar: '#451522' },
-  amber: { accent: '#a35a00', sidebar: '#382612' },
-  graphite: { accent: '#525c6b', sidebar: '#24272c' },
-} as const satisfies Record<string, Colours>;
+export const DEFAULT_COLOURS: Colours = { accent: '#0b7468', sidebar: '#12312e' };
 
 /** A theme sets hue and chroma only. Lightness is fixed per variable, so text keeps its contrast with any colour. */
 const SHADES: readonly [variable: string, source: keyof Colours, light: number, dark: number, maxChroma: number][] = [
@@ -31,21 +24,10 @@ const SHADES: readonly [variable: string, source: keyof Colours, light: number, 
 ];
 
 export const layout = (): Layout => LAYOUTS.find((each) => each === localStorage.getItem('hubbub.layout')) ?? 'default';
-export const sameColours = (a: Colours, b: Colours): boolean => a.accent === b.accent && a.sidebar === b.sidebar;
 
 export function colours(): Colours {
   const [, accent, sidebar] = /^(#[\da-f]{6}),(#[\da-f]{6})$/.exec(localStorage.getItem('hubbub.colours') ?? '') ?? [];
-  return accent && sidebar ? { accent, sidebar } : PRESETS.teal;
-}
-
-export function setLayout(to: Layout): void {
-  localStorage.setItem('hubbub.layout', to);
-  applyAppearance();
-}
-
-export function setColours({ accent, sidebar }: Colours): void {
-  localStorage.setItem('hubbub.colours', `${accent},${sidebar}`);
-  applyAppearance();
+  return accent && sidebar ? { accent, sidebar } : DEFAULT_COLOURS;
 }
 
 export function applyAppearance(): void {
@@ -55,7 +37,7 @@ export function applyAppearance(): void {
   for (const [variable, source, light, dark, maxChroma] of SHADES) {
     const shade = (lightness: number): string => `oklch(from ${chosen[source]} ${lightness} min(c, ${maxChroma}) h)`;
     const value = `light-dark(${shade(light)}, ${shade(dark)})`;
-    if (chosen[source] !== PRESETS.teal[source] && CSS.supports('color', value)) style.setProperty(variable, value);
+    if (chosen[source] !== DEFAULT_COLOURS[source] && CSS.supports('color', value)) style.setProperty(variable, value);
     else style.removeProperty(variable);
   }
 }
