@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
-use schema::client::{Resume, RoomCommand, Show};
+use schema::client::{Resume, RoomCommand, Show, Typing};
 use schema::peer::PeerMessage;
 use schema::server::Ready;
 use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent, UserId};
@@ -354,6 +354,29 @@ async fn counts_stop_where_nobody_displays_them_until_a_show_or_a_join() {
     cluster.node(2).node.detach(bob, connection_id(9));
     settle().await;
     assert_eq!(fixture.rooms_with_online_count(1) - before, 20, "a connection without `show` gets every count");
+}
+
+#[tokio::test(start_paused = true)]
+async fn typing_notices_skip_a_node_until_it_displays_the_room() {
+    let fixture = Fixture::new(TestCluster::without_offline_delay(3).await, 1).await;
+    let (cluster, bob, room) = (&fixture.cluster, fixture.bob, fixture.rooms[0]);
+    let is_typing = |event: &ServerEvent| matches!(event, ServerEvent::Typing(typing) if typing.users == [bob]);
+    let received = |node| {
+        cluster.node(node).count_commands(|command| matches!(command, WorkerCommand::Ephemeral { event, .. } if is_typing(event.event())))
+    };
+    cluster.node(1).set_ignores_counts(true);
+    fixture.connect(1, None).await;
+    cluster.node(3).attach(bob, 9, Vec::new()).await;
+    pass(Duration::from_secs(20)).await;
+
+    cluster.node(3).node.handle_client_event(bob, connection_id(9), ClientEvent::Typing(Typing { room, on: true }));
+    pass(Duration::from_secs(1)).await;
+    assert_eq!([received(1), received(3)], [0, 1]);
+
+    cluster.node(1).set_ignores_counts(false);
+    cluster.node(1).node.handle_client_event(fixture.ada, connection_id(1), ClientEvent::Show(Show { rooms: vec![room] }));
+    pass(Duration::from_secs(3)).await;
+    assert_eq!(received(1), 1, "the notice is repeated while the user types");
 }
 
 #[tokio::test(start_paused = true)]

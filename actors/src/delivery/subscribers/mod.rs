@@ -240,7 +240,7 @@ impl Subscribers {
         let mut shard = self.shard(room).lock();
         let Some(entry) = shard.get_mut(&room) else { return };
         if let Some(remote) = &entry.remote {
-            remote::send_ephemeral(&self.peers, room, &remote.subscriptions.followers, &event, except);
+            remote::send_ephemeral(&self.peers, room, &remote.subscriptions, &event, except);
         }
         self.push_ephemeral(entry, room, event, except);
     }

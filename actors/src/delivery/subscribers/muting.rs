@@ -1,4 +1,4 @@
-//! Keeps a room's online counts from nodes where no connection displays them.
+//! Keeps a room's online counts and typing notices from nodes where no connection displays the room.
 //!
 //! A node mutes a room at its owner once all its I/O workers have ignored a count. A join or a `show` unmutes it, and the owner then
 //! reports the current count. Every new subscription is unmuted.

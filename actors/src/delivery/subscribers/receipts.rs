@@ -120,11 +120,16 @@ impl Subscribers {
     }
 
     fn send_receipts(&self, entry: &mut Entry, room: RoomId, batch: ReceiptBatch) {
-        if batch.is_large && batch.messages.as_ref().is_some_and(Vec::is_empty) {
+        let concerns_no_author = batch.messages.as_ref().is_some_and(Vec::is_empty);
+        if batch.is_large && concerns_no_author {
             return;
         }
-        if let Some(nodes) = entry.remote.as_ref().map(|remote| &remote.subscriptions.followers).filter(|nodes| !nodes.is_empty()) {
-            self.peers.broadcast_soon(nodes, &PeerMessage::Receipts { room, batch: batch.clone() });
+        if let Some(subscriptions) = entry.remote.as_ref().map(|remote| &remote.subscriptions) {
+            // An author gets receipts also for a room that is not displayed.
+            let nodes = if concerns_no_author { &subscriptions.attentive_followers() } else { &subscriptions.followers };
+            if !nodes.is_empty() {
+                self.peers.broadcast_soon(nodes, &PeerMessage::Receipts { room, batch: batch.clone() });
+            }
         }
         self.push_receipts(entry, room, batch);
     }

@@ -73,12 +73,12 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
     metrics().remote_frames.increment(subscribers.len() as u64);
 }
 
-pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, subscribers: &[NodeId], event: &ServerEvent, except: Option<ConnectionId>) {
+pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, to: &RemoteSubscriptions, event: &ServerEvent, except: Option<ConnectionId>) {
     if matches!(event, ServerEvent::Typing(_)) {
-        return peers.broadcast_soon(subscribers, &PeerMessage::Told { room, event: event.clone(), except: None });
+        return peers.broadcast_soon(&to.attentive_followers(), &PeerMessage::Told { room, event: event.clone(), except: None });
     }
     let except = except.and_then(|connection| peers.remote_connection(connection));
-    for node in subscribers {
+    for node in &to.followers {
         let except = except.filter(|(connection_node, _)| connection_node == node).map(|(_, connection)| connection);
         peers.send(*node, &PeerMessage::Told { room, event: event.clone(), except });
     }

@@ -12,7 +12,7 @@ pub use crate::compat::aliases::subscribers_remote_state::*;
 pub struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.
     pub followers: Vec<NodeId>,
-    /// The nodes that want no online counts. A former follower stays here until it subscribes again.
+    /// The nodes where no connection displays the room. A former follower stays here until it subscribes again.
     muted: Vec<NodeId>,
     /// The remote owner that this node subscribes to.
     owner: Option<NodeId>,
@@ -70,6 +70,10 @@ impl RemoteSubscriptions {
     }
     pub(super) fn has_muted(&self, node: NodeId) -> bool {
         self.muted.contains(&node)
+    }
+    /// The followers where a connection may display the room.
+    pub(super) fn attentive_followers(&self) -> Vec<NodeId> {
+        self.followers.iter().copied().filter(|node| !self.has_muted(*node)).collect()
     }
 
     /// Starts a subscription for a room that has no local view. Returns the ID of the pending request, which is `request_id` if there was
