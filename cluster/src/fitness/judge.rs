@@ -1,16 +1,21 @@
 //! Pure. Compares the nodes' reports and finds the fewest nodes without which the rest can serve.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use schema::timing::PauseDetector;
 
+use super::comparison::{Comparison, Evidence};
 use super::monitor::{Report, StoreAccess};
-use super::{CHECK_GAP_MAX_MS, CLOCK_SKEW_MS_MAX, Fault};
+use super::{CHECK_GAP_MAX_MS, CLOCK_SKEW_MS_MAX, Fault, UNANSWERED_MS_MAX};
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
-/// Shorter than the monitor's redial time, so that a dead node's last report expires before others report that node.
+/// Longer than a quiet learner's heartbeat interval.
 const REPORT_LIFETIME_MS: u64 = 400;
+/// How long a node counts as just down. It also covers the time in which its rooms can overload their next owner.
+const JUST_DOWN_MS: u64 = 30_000;
+/// Once load has moved with the rooms, it is excused until it has been absent for this long.
+const EXCUSE_MS: u64 = 60_000;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Findings {
@@ -23,6 +28,11 @@ pub struct Findings {
 #[derive(Debug, Default)]
 pub struct Judge {
     heard: BTreeMap<NodeId, Heard>,
+    /// When each node that was just down was first and last seen down.
+    absences: BTreeMap<NodeId, (u64, u64)>,
+    excused_until_ms: u64,
+    /// Heartbeats are expected from this time on.
+    leading_since_ms: u64,
     pauses: PauseDetector<CHECK_GAP_MAX_MS>,
 }
 
@@ -37,7 +47,6 @@ struct Heard {
 struct Reporter<'a> {
     report: &'a Report,
     clock_base_ms: i64,
-    incarnation: u64,
     is_down: bool,
     takes_slots: bool,
 }
@@ -54,12 +63,89 @@ impl Judge {
         self.heard.get(&node).is_some_and(|heard| now_ms.saturating_sub(heard.at_ms) <= within_ms)
     }
 
+    pub fn was_just_down(&self, node: NodeId) -> bool {
+        self.absences.contains_key(&node)
+    }
+
     /// Call it regularly on every node. Returns `None` on a follower, and after a pause, when reports may have waited in a buffer.
     pub fn check(&mut self, state: &State, leading: Option<NodeId>, now_ms: u64) -> Option<Findings> {
-        self.pauses.check(now_ms);
+        if self.pauses.check(now_ms).is_some() || leading.is_none() {
+            self.leading_since_ms = now_ms;
+        }
+        for (id, _) in state.nodes.iter().filter(|(_, node)| node.status == Status::Down) {
+            self.absences.entry(*id).or_insert((now_ms, now_ms)).1 = now_ms;
+        }
+        self.absences.retain(|_, (_, last_ms)| now_ms - *last_ms < JUST_DOWN_MS);
         self.heard.retain(|node, _| state.nodes.contains_key(node));
         let leader = leading.filter(|_| self.pauses.running_ms() > REPORT_LIFETIME_MS)?;
-        Some(find_faults(state, &self.reporters(state, now_ms), leader))
+        let mut findings = find_faults(state, &self.reporters(state, now_ms));
+        self.find_late_nodes(state, leader, &mut findings.faults, now_ms);
+        Some(findings)
+    }
+
+    fn find_late_nodes(&mut self, state: &State, leader: NodeId, faults: &mut BTreeMap<NodeId, Fault>, now_ms: u64) {
+        let mut comparison = self.compare(state, leader, now_ms);
+        comparison.serving.retain(|node| !faults.contains_key(node));
+        let running = state.nodes.len() - comparison.stopped.len();
+        let mut worse = Vec::new();
+        for node in comparison.suspects(|node| (node != leader, state.nodes[&node].incarnation)) {
+            let remaining = comparison.serving.len() - 1;
+            let is_minority = 2 * remaining > running || running == 2 && remaining == 1;
+            let has_heir = comparison.serving.iter().any(|other| *other != node && self.can_take_over(state, *other));
+            let follows_another = self.absences.iter().any(|(other, (first_ms, _))| *other != node && now_ms - first_ms < JUST_DOWN_MS);
+            if !is_minority || !has_heir || !comparison.must_give_way(node, &worse) {
+                worse.push(node);
+            } else if comparison.may_be_load(node) && (follows_another || now_ms < self.excused_until_ms) {
+                // The load came with the rooms, and would go on to their next owner.
+                self.excused_until_ms = now_ms + EXCUSE_MS;
+                worse.push(node);
+            } else {
+                comparison.serving.remove(&node);
+                faults.insert(node, Fault::Links);
+            }
+        }
+        for node in self.absences.keys().filter(|node| state.has_status(**node, Status::Down) && comparison.must_stay_down(**node)) {
+            faults.entry(*node).or_insert(Fault::Links);
+        }
+    }
+
+    fn compare(&self, state: &State, leader: NodeId, now_ms: u64) -> Comparison {
+        let mut comparison = Comparison::default();
+        for (id, node) in state.nodes.iter().filter(|(_, node)| node.status != Status::Joining) {
+            if node.status != Status::Down {
+                comparison.serving.insert(*id);
+            }
+            // Heartbeats are work too. They are all that a leader with a closed port misses.
+            let unanswered_ms = now_ms - self.heard.get(id).map_or(0, |heard| heard.at_ms).max(self.leading_since_ms);
+            if unanswered_ms > UNANSWERED_MS_MAX / 3 && *id != leader {
+                let evidence = Evidence { late_rounds: 0, unanswered_ms, is_severed: unanswered_ms >= UNANSWERED_MS_MAX };
+                comparison.add(leader, *id, evidence);
+            }
+        }
+        for (from, Reporter { report, .. }) in self.reporters(state, now_ms) {
+            comparison.loaded.extend(report.is_loaded.then_some(from));
+            for late in &report.late {
+                let Some(node) = state.nodes.get(&late.node).filter(|_| late.node != from) else { continue };
+                let unanswered_ms = if late.incarnation == node.incarnation { late.unanswered_ms } else { 0 };
+                comparison.add(from, late.node, Evidence { late_rounds: late.late_rounds, unanswered_ms, is_severed: false });
+            }
+            for to in report.unreachable.iter().filter(|to| **to != from && state.nodes.contains_key(*to)) {
+                comparison.add(from, *to, Evidence { late_rounds: 0, unanswered_ms: UNANSWERED_MS_MAX, is_severed: true });
+            }
+        }
+        comparison.stopped.extend(state.nodes.keys().filter(|node| !self.is_running(state, **node, now_ms)));
+        comparison
+    }
+
+    fn is_running(&self, state: &State, node: NodeId, now_ms: u64) -> bool {
+        let status = state.nodes[&node].status;
+        status != Status::Joining && (status != Status::Down || self.has_heard(node, UNANSWERED_MS_MAX, now_ms))
+    }
+
+    /// Goes by the last report, however old, because a sick leader receives none.
+    fn can_take_over(&self, state: &State, node: NodeId) -> bool {
+        let report = self.heard.get(&node).and_then(|heard| heard.report.as_ref());
+        state.has_status(node, Status::Active) && state.nodes[&node].spec.weight > 0 && !report.is_some_and(Report::has_lost_store)
     }
 
     fn reporters(&self, state: &State, now_ms: u64) -> Reporters<'_> {
@@ -70,7 +156,6 @@ impl Judge {
             let reporter = Reporter {
                 report,
                 clock_base_ms: report.wall_ms.wrapping_sub(heard.at_ms).cast_signed(),
-                incarnation: node.incarnation,
                 is_down: node.status == Status::Down,
                 takes_slots: node.status == Status::Active && node.spec.weight > 0,
             };
@@ -80,7 +165,7 @@ impl Judge {
     }
 }
 
-fn find_faults(state: &State, reporters: &Reporters<'_>, leader: NodeId) -> Findings {
+fn find_faults(state: &State, reporters: &Reporters<'_>) -> Findings {
     let clock_base_ms = majority_clock(reporters);
     let up = || reporters.values().filter(|reporter| !reporter.is_down);
     let is_store_shared = 2 * up().filter(|reporter| reporter.report.store == StoreAccess::Working).count() >= up().count();
@@ -94,7 +179,6 @@ fn find_faults(state: &State, reporters: &Reporters<'_>, leader: NodeId) -> Find
             faults.insert(*node, Fault::Membership);
         }
     }
-    find_link_faults(reporters, leader, &mut faults);
     let can_take_over = |(node, reporter): (&NodeId, &Reporter<'_>)| {
         reporter.takes_slots && reporter.report.store == StoreAccess::Working && !faults.contains_key(node)
     };
@@ -111,35 +195,4 @@ fn majority_clock(reporters: &Reporters<'_>) -> Option<i64> {
     let median = *bases.get(bases.len() / 2)?;
     let agreeing = bases.iter().filter(|base| base.abs_diff(median) <= CLOCK_SKEW_MS_MAX).count();
     (agreeing >= 2 && 2 * agreeing > bases.len()).then_some(median)
-}
-
-/// Blames one end of each broken link, until the serving nodes are fully connected.
-fn find_link_faults(reporters: &Reporters<'_>, leader: NodeId, faults: &mut BTreeMap<NodeId, Fault>) {
-    let broken = reporters.iter().flat_map(|(from, reporter)| reporter.report.unreachable.iter().map(move |to| (*from, *to)));
-    let broken: Vec<_> = broken.filter(|(from, to)| from != to && reporters.contains_key(to)).collect();
-    // Links to nodes that are already down count too, so that one node which loses its links one by one does not oust all the others.
-    let mut partners: BTreeMap<NodeId, BTreeSet<NodeId>> = BTreeMap::new();
-    let mut complaints: BTreeMap<NodeId, usize> = BTreeMap::new();
-    for (from, to) in &broken {
-        partners.entry(*from).or_default().insert(*to);
-        partners.entry(*to).or_default().insert(*from);
-        *complaints.entry(*to).or_default() += 1;
-    }
-    let mut suspects: Vec<_> = partners.keys().copied().collect();
-    suspects.sort_by_key(|node| {
-        let reporter = &reporters[node];
-        (reporter.is_down, partners[node].len(), complaints.get(node), *node != leader, reporter.incarnation)
-    });
-    // The least suspect nodes stay, and each later one goes if it has a broken link to one that stays.
-    let mut serving = BTreeSet::new();
-    for node in suspects {
-        if faults.contains_key(&node) {
-            continue;
-        }
-        if !partners[&node].is_disjoint(&serving) {
-            faults.insert(node, Fault::Links);
-        } else if !reporters[&node].is_down {
-            serving.insert(node);
-        }
-    }
 }

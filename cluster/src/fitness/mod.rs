@@ -1,26 +1,28 @@
 //! Decides whether a running node is able to serve. A wrong decision costs slot moves, never data.
 //!
-//! 1. Each node's [`Monitor`] turns its store access and links into a [`Report`], which its heartbeats carry with its time.
+//! 1. Each node's [`Monitor`] and [`WorkLog`] turn its store access and its late work with peers into a [`Report`] for its heartbeats.
 //! 2. The leader's [`Judge`] compares the reports. It finds a [`Fault`] only where other nodes can take over, and commits `Down`.
 //! 3. Each append tells its recipient the leader's finding. The node's [`Standing`] keeps it down until the fault has ended.
-//!
-//! Nothing here measures latency or load, so an overloaded node stays fit. Nodes of releases that send no reports are never found at
-//! fault, and never count as able to take over.
 
+mod comparison;
 mod judge;
 mod monitor;
 mod standing;
+mod work;
 
 use serde::{Deserialize, Serialize};
 
-pub(crate) use judge::{Findings, Judge};
-pub(crate) use monitor::{Monitor, Peer, Report};
-pub(crate) use standing::{Observation, Standing};
+pub use judge::{Findings, Judge};
+pub use monitor::{Monitor, Report, StoreAccess};
+pub use standing::{Observation, Standing};
+pub use work::{Lateness, Peer, WorkLog};
 
 /// The largest accepted difference between a node's clock and the majority's.
 pub const CLOCK_SKEW_MS_MAX: u64 = 30_000;
 /// A longer gap between two checks means that this node was paused, so its observations are out of date.
 const CHECK_GAP_MAX_MS: u64 = 500;
+/// Two nodes cannot communicate if one has waited this long for the other.
+pub const UNANSWERED_MS_MAX: u64 = 3_000;
 
 /// Why a node is unfit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
@@ -30,7 +32,7 @@ pub enum Fault {
     Store,
     #[error("this node's clock differs from the other nodes' by more than 30 s")]
     Clock,
-    #[error("a connection between this node and another cannot be opened; check the peer port in both directions")]
+    #[error("this node's work with its peers is late or fails; check its peer port in both directions, packet loss, the MTU and its CPU")]
     Links,
     /// Also stands for faults that only a later release knows.
     #[error("this node does not follow the cluster's leader; check its peer port in both directions, and its disk")]

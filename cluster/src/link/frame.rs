@@ -5,6 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::NodeId;
 
+/// A chat-lane request that fills a packet, and that the link echoes itself. No MessagePack value starts with this byte.
+pub(crate) static PROBE: [u8; 2_048] = [0xc1; 2_048];
+
 /// The inclusive range of link protocol versions that a build supports.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionRange {
@@ -109,9 +112,9 @@ pub enum Refusal {
 }
 
 impl Frame {
-    /// Whether the frame is a message, request or response, as opposed to a control frame.
+    /// Whether the frame is a message, request or response, as opposed to a control frame or a probe.
     pub fn is_peer_message(&self) -> bool {
-        matches!(self, Self::Say { .. } | Self::Ask { .. } | Self::Answer { .. })
+        matches!(self, Self::Say { .. } | Self::Answer { .. }) || matches!(self, Self::Ask { body, .. } if body[..] != PROBE)
     }
 
     /// The flow-control credit that the frame consumes.

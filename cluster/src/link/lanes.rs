@@ -5,7 +5,7 @@ use std::sync::Arc;
 use tokio::runtime::Handle;
 
 use super::bootstrap::BootstrapRequest;
-use super::frame::Lane;
+use super::frame::{Lane, PROBE, Refusal};
 use super::listener::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use super::quiet::QuietLinks;
 
@@ -31,7 +31,12 @@ impl LinkHandler for Lanes {
         self.handler(message.from).said(message);
     }
     fn asked(&self, request: ReceivedRequest) {
-        self.handler(request.from).asked(request);
+        if request.body[..] != PROBE {
+            return self.handler(request.from).asked(request);
+        }
+        // A probe waits for the runtime as a request does. `Busy` says that load may have delayed it.
+        let echo = if self.quiet_links().is_loaded() { Err(Refusal::Busy) } else { Ok(request.body.clone()) };
+        tokio::spawn(async move { request.respond(echo, 0) });
     }
     fn gone(&self, from: SenderInfo) {
         self.handler(from).gone(from);

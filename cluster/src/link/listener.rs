@@ -15,7 +15,7 @@ use tokio::time::Instant;
 
 use super::bootstrap::{self, BootstrapRequest};
 use super::codec::{Decoder, encode};
-use super::frame::{Frame, Lane, Refusal, ResponseBody};
+use super::frame::{Frame, Lane, PROBE, Refusal, ResponseBody};
 use super::inbound::{Inbound, InboundEvent};
 use super::metrics::metrics;
 use super::outbound::Limits;
@@ -85,7 +85,7 @@ impl ReceivedRequest {
     }
     fn send_response(&mut self, response: ResponseBody, table: Option<u64>) {
         self.responded = true;
-        metrics().messages(self.from.lane).increment(1);
+        metrics().messages(self.from.lane).increment(u64::from(self.body[..] != PROBE));
         let mut core = self.permit.connection.core.lock();
         core.table = table.unwrap_or(core.table);
         core.respond(self.id, response);

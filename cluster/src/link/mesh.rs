@@ -10,7 +10,7 @@ use tokio::runtime::Handle;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
-use super::frame::Lane;
+use super::frame::{Lane, PROBE};
 use super::outbound::{CallError, Limits, SendError};
 use super::peer::{ConnectionObserver, DialLock, DialTarget, Peer, Status};
 use super::quiet::QuietLinks;
@@ -97,12 +97,14 @@ impl Mesh {
 
     /// Queues a request before the future is polled, in order with messages. Fails at once if the node is unreachable or unknown.
     pub fn request(&self, to: NodeId, body: Bytes, timeout: Duration) -> impl Future<Output = Result<Bytes, CallError>> + Send + use<> {
+        let work = (self.lane == Lane::Chat && body[..] != PROBE).then(|| (self.quiet_links.clone(), self.quiet_links.now_ms()));
         let pending = self.inner.read().peers.get(&to).map(|dialled| dialled.peer.request(body, timeout));
         async move {
-            match pending {
-                Some(response) => response.await,
-                None => Err(CallError::Away),
+            let response = pending.ok_or(CallError::Away)?.await;
+            if let Some((links, started_ms)) = work.filter(|_| matches!(response, Ok(_) | Err(CallError::Late))) {
+                links.work(|work, now_ms| work.on_request(to, response.is_ok(), started_ms, now_ms));
             }
+            response
         }
     }
 

@@ -32,6 +32,7 @@ pub use crate::compat::aliases::link::*;
 pub use authority::{Authority, AuthorityError, CertificateRequest, Credentials, NODE_CERTIFICATE_LIFETIME, fingerprint};
 pub use bootstrap::{BootstrapRequest, send_bootstrap_request};
 pub use codec::{Decoder, FrameError, encode};
+pub(crate) use frame::PROBE;
 pub use frame::{Frame, Hello, Lane, Refusal, ResponseBody, VersionRange, Welcome};
 pub use inbound::{Inbound, InboundEvent};
 pub use lanes::Lanes;

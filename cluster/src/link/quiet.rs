@@ -18,6 +18,7 @@ use tokio::time::{Instant, sleep, sleep_until, timeout};
 
 use super::frame::Lane;
 use crate::NodeId;
+use crate::fitness::WorkLog;
 use crate::recovery::{Recovery, Work};
 
 /// How many times longer the chat lane waits for a peer whose cluster lane is connected.
@@ -37,6 +38,8 @@ struct Inner {
     cluster_lane_lost: Notify,
     /// Applies to the chat lane only, because the cluster lane has its own thread.
     recovery: OnceLock<Arc<Recovery>>,
+    work: Mutex<WorkLog>,
+    started: OnceLock<Instant>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -93,9 +96,26 @@ impl QuietLinks {
         handshake.await
     }
 
+    pub(crate) fn has_stalled(&self) -> bool {
+        self.0.recovery.get().is_some_and(|recovery| recovery.has_stalled())
+    }
+
+    pub(crate) fn is_loaded(&self) -> bool {
+        self.0.recovery.get().is_some_and(|recovery| recovery.is_loaded())
+    }
+
+    pub(super) fn now_ms(&self) -> u64 {
+        self.0.started.get_or_init(Instant::now).elapsed().as_millis() as u64
+    }
+
+    /// `change` also gets the log's current time.
+    pub(crate) fn work<T>(&self, change: impl FnOnce(&mut WorkLog, u64) -> T) -> T {
+        change(&mut self.0.work.lock(), self.now_ms())
+    }
+
     /// The factor by which this node's own delay extends the lane's timeouts.
     pub(super) fn own_timeout_factor(&self, lane: Lane) -> u32 {
-        if self.recovery(lane).is_some_and(Recovery::has_stalled) { BUSY_PEER_FACTOR } else { 1 }
+        if lane == Lane::Chat && self.has_stalled() { BUSY_PEER_FACTOR } else { 1 }
     }
 
     /// Lets the connections with `nodes` rest, and watches all others.
@@ -128,9 +148,10 @@ impl QuietLinks {
         self.0.policies.lock().entry(node).or_default().subscribe()
     }
 
-    /// A dialled connection is slow to answer, or cannot be opened. Fitness depends on the cluster lane alone, which load does not
-    /// affect, so that lane must find out whether the path is broken.
+    /// A dialled connection is slow to answer, or cannot be opened. The cluster lane, which load does not affect, must find out whether
+    /// the path is broken.
     pub(super) fn on_doubt(&self, node: NodeId, lane: Lane) {
+        self.0.work.lock().on_doubt(node);
         if lane == Lane::Chat {
             self.probe(node, Lane::Group);
         }

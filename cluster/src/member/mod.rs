@@ -143,6 +143,7 @@ impl Member {
     }
     /// Keeps the mesh's peers and table version in step with the cluster state. Must be called in a Tokio runtime.
     pub fn keep_mesh_updated(&self, mesh: Arc<Mesh>) {
+        self.membership.probe_through(&mesh);
         let mut state = self.membership.watch();
         let task = tokio::spawn(async move {
             loop {

@@ -23,6 +23,8 @@ const SPLIT_VOTES_MAX: u32 = 2;
 const CHECK_INTERVAL_MS: u64 = 50;
 /// The timeout is halved after this long without a needless election.
 const DECAY_INTERVAL_MS: u64 = 30_000;
+/// How long a node that was just down leaves the election to others.
+const DEFERENCE_MS: u64 = 3_000;
 
 /// A node ID and an incarnation.
 type Process = (NodeId, u64);
@@ -82,6 +84,11 @@ impl ElectionBackoff {
         }
     }
 
+    /// Whether the other voters have shown that they cannot win without this node as the candidate.
+    fn is_needed(&self, now_ms: u64) -> bool {
+        self.should_stand_early || now_ms - self.leader_contact_ms >= DEFERENCE_MS + self.wait_ms
+    }
+
     pub fn is_raised(&self) -> bool {
         self.wait_ms > WAIT_MIN_MS
     }
@@ -128,16 +135,20 @@ impl Membership {
                 let metrics = metrics.borrow();
                 (metrics.current_term, metrics.current_leader.map(NodeId), metrics.membership_config.voter_ids().count() <= 1)
             };
+            let candidates = self.candidates(leader);
+            let defers = self.inner.fitness.was_just_down(self.node()) && !candidates.contains(&self.node());
             let leader = leader.and_then(|node| Some((node, self.state().nodes.get(&node)?.incarnation)));
             let may_stand = {
                 let mut backoff = self.inner.election_backoff.lock();
                 let may_stand = backoff.check(term, leader, rand::random(), self.now_ms());
                 backoff.on_heartbeat((self.node(), self.incarnation()), self.now_ms());
-                may_stand && !self.inner.is_abstaining.load(Ordering::Relaxed)
+                may_stand && !self.inner.is_abstaining.load(Ordering::Relaxed) && (!defers || backoff.is_needed(self.now_ms()))
             };
             self.inner.raft.runtime_config().elect(may_stand || is_alone);
-            if may_stand && leader.is_some_and(|(leader, _)| self.is_successor_of_crashed(leader)) && early_term.replace(term) != Some(term)
-            {
+            // If the leader has disconnected, the first candidate stands without waiting for openraft's timer. Only one does, so that
+            // candidates do not compete. If it cannot win, the others stand at their usual time.
+            let has_crashed = leader.is_some_and(|(leader, _)| self.inner.detector.lock().is_disconnected(leader));
+            if may_stand && has_crashed && candidates.first() == Some(&self.node()) && early_term.replace(term) != Some(term) {
                 // This fails only if Raft has stopped, which `stopped` reports.
                 _ = self.inner.raft.trigger().elect().await;
             }
@@ -145,11 +156,12 @@ impl Membership {
         }
     }
 
-    /// If the leader has disconnected, the voter with the lowest ID stands without waiting for openraft's timer. Only one does, so that
-    /// candidates do not compete. If it cannot win, the others stand at their usual time.
-    fn is_successor_of_crashed(&self, leader: NodeId) -> bool {
-        let successor = self.inner.raft.metrics().borrow().membership_config.voter_ids().map(NodeId).filter(|id| *id != leader).min();
-        successor == Some(self.node()) && self.inner.detector.lock().is_disconnected(leader)
+    /// The voters that should succeed `leader`, by ID: those that were not just down, or else all.
+    fn candidates(&self, leader: Option<NodeId>) -> Vec<NodeId> {
+        let voters: Vec<_> = self.inner.raft.metrics().borrow().membership_config.voter_ids().map(NodeId).collect();
+        let (returned, steady): (Vec<_>, Vec<_>) =
+            voters.into_iter().filter(|id| Some(*id) != leader).partition(|id| self.inner.fitness.was_just_down(*id));
+        if steady.is_empty() { returned } else { steady }
     }
 }
 

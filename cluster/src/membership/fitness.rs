@@ -1,6 +1,6 @@
 //! Feeds the decisions in [`crate::fitness`] and publishes this node's fitness.
 
-use std::sync::Arc;
+use std::sync::{Arc, Weak};
 use std::time::SystemTime;
 
 use parking_lot::Mutex;
@@ -9,7 +9,8 @@ use tokio::time::Instant;
 
 use super::Membership;
 use super::frame::Notice;
-use crate::fitness::{CLOCK_SKEW_MS_MAX, Environment, Fault, Findings, Judge, Monitor, Observation, Peer, Report, Standing};
+use crate::fitness::{CLOCK_SKEW_MS_MAX, Environment, Fault, Findings, Judge, Monitor, Observation, Report, Standing};
+use crate::link::Mesh;
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
@@ -21,6 +22,7 @@ const ISOLATION_MS: u64 = 2_000;
 pub(super) struct Fitness {
     started: Instant,
     core: Mutex<Core>,
+    pub chat: Mutex<Weak<Mesh>>,
     unfit: watch::Sender<Option<Fault>>,
 }
 
@@ -75,7 +77,7 @@ impl Core {
 
 impl Fitness {
     pub fn new() -> Self {
-        Self { started: Instant::now(), core: Mutex::default(), unfit: watch::Sender::new(None) }
+        Self { started: Instant::now(), core: Mutex::default(), chat: Mutex::default(), unfit: watch::Sender::new(None) }
     }
 
     fn now_ms(&self) -> u64 {
@@ -88,6 +90,10 @@ impl Fitness {
 
     pub fn has_heard(&self, node: NodeId, within_ms: u64) -> bool {
         self.core.lock().judge.has_heard(node, within_ms, self.now_ms())
+    }
+
+    pub fn was_just_down(&self, node: NodeId) -> bool {
+        self.core.lock().judge.was_just_down(node)
     }
 
     pub fn reaches_store(&self) -> bool {
@@ -164,18 +170,14 @@ impl Membership {
 
     fn update_findings(&self, state: &State) {
         let (local, fitness) = (self.node(), &self.inner.fitness);
-        let mut connected = self.inner.mesh.connected_nodes();
-        connected.sort_unstable();
-        let others = state.nodes.iter().filter(|(id, node)| **id != local && node.status != Status::Joining);
-        let peers =
-            others.map(|(id, node)| Peer { node: *id, incarnation: node.incarnation, is_connected: connected.binary_search(id).is_ok() });
-        let peers: Vec<_> = peers.collect();
+        let (late, unreachable) = self.check_work(state);
+        let is_loaded = self.inner.mesh.quiet_links().is_loaded();
         let leading = (self.is_leader() && self.no_quorum_since().is_none()).then_some(local);
 
         let core = &mut *fitness.core.lock();
         let now_ms = fitness.now_ms();
         let (reaches_store, wall_ms) = (core.reaches_store(), core.wall_ms());
-        core.report = core.monitor.check(reaches_store, &peers, wall_ms, now_ms);
+        core.report = Report { late, unreachable, is_loaded, ..core.monitor.check(reaches_store, wall_ms, now_ms) };
         core.judge.on_heartbeat(local, self.incarnation(), Some(core.report.clone()), now_ms);
         match core.judge.check(state, leading, now_ms) {
             Some(findings) => {
@@ -215,13 +217,7 @@ impl Membership {
         // Without peers and store a node can learn nothing, but it cannot serve either.
         let is_alone = is_isolated && core.report.has_lost_store() && self.inner.mesh.connected_nodes().is_empty();
         let is_excluded = is_alone || core.excluded_incarnation == Some(self.incarnation());
-        // The leader has no findings about a node whose heartbeats do not arrive.
-        let misses_leader = self.leader().is_some_and(|leader| core.report.unreachable.contains(&leader));
-        let fault = match notice.and_then(|notice| notice.fault) {
-            Some(fault) => Some(fault),
-            None if is_excluded && is_isolated => Some(Fault::Membership),
-            None => (misses_leader && notice.is_some()).then_some(Fault::Links),
-        };
+        let fault = notice.and_then(|notice| notice.fault).or((is_excluded && is_isolated).then_some(Fault::Membership));
         Observation {
             is_down: is_excluded || self.is_marked_down(&state),
             fault,

@@ -55,6 +55,8 @@ pub enum RequestBody {
     Vote(VoteRequest<u64>),
     Snapshot(InstallSnapshotRequest<TypeConfig>),
     Propose(Command),
+    /// Asks whether the node is silent. 0.4.0 responds with `Stranger`.
+    Witness(NodeId),
 }
 
 #[derive(Serialize, Deserialize)]
@@ -64,6 +66,9 @@ pub enum Response {
     Vote(Result<VoteResponse<u64>, RaftError<u64>>),
     Snapshot(Result<InstallSnapshotResponse<u64>, RaftError<u64, InstallSnapshotError>>),
     Proposed(Outcome),
+    Witnessed {
+        is_silent: bool,
+    },
     /// This node cannot take the proposal. Contains the leader, if it is known.
     Elsewhere(Option<NodeId>),
     /// The request was for another node or cluster, or could not be decoded.

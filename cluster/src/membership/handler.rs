@@ -95,6 +95,7 @@ impl Membership {
             }
             RequestBody::Snapshot(request) => Response::Snapshot(raft.install_snapshot(request).await),
             RequestBody::Propose(command) => self.write_local(command).await,
+            RequestBody::Witness(suspect) => self.witness(suspect).await,
         }
     }
 

@@ -5,11 +5,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use openraft::{BasicNode, ChangeMembers, RaftMetrics, ServerState};
+use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout};
 
 use super::Membership;
 use super::pacer::MovePacer;
-use crate::detector::CHECK_INTERVAL_MS;
+use crate::detector::{CHECK_INTERVAL_MS, Suspect};
 use crate::plan::{Plan, in_flight, moves_in_flight_max, plan, voters};
 use crate::ring::NodeId;
 use crate::state::{Command, Outcome, State, Status};
@@ -21,26 +22,40 @@ const ENTRY_TIMEOUT: Duration = Duration::from_millis(500);
 const LEARNER_LAG_MAX: u64 = 100;
 
 impl Membership {
-    /// Runs on every node, but proposes only on the leader. A tick commits `Down` for the suspects or, if there are none, the slot plan.
-    /// A slow node therefore has one tick to activate again and keep its slots. A disconnected node loses them at once.
+    /// Runs on every node, but proposes only on the leader. It commits `Down` for confirmed suspects or, if there are none, the slot plan.
+    /// A slow node therefore has until the next tick to activate again and keep its slots. A disconnected node loses them at once.
     pub(super) async fn run_leader_loop(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         // `balanced_version` is the state version whose plan was empty. A plan depends only on the state, so it need not be recomputed.
         let (mut pacer, mut balanced_version) = (MovePacer::default(), None);
         let mut is_plan_urgent = false;
+        // Witnesses are asked in tasks, because the detector would take a wait in this loop for a pause.
+        let mut inquiries = JoinSet::<(Suspect, bool)>::new();
+        let mut asked_about = BTreeSet::new();
         loop {
+            let mut answers = Vec::new();
+            let mut is_tick = false;
             if !std::mem::take(&mut is_plan_urgent) {
-                ticks.tick().await;
+                tokio::select! {
+                    () = ticks.tick() => is_tick = true,
+                    Some(Ok(answer)) = inquiries.join_next() => answers.push(answer),
+                }
             }
+            answers.extend(std::iter::from_fn(|| inquiries.try_join_next()).flatten());
+            asked_about.retain(|node| answers.iter().all(|(suspect, _)| suspect.node != *node));
             let state = self.state();
             self.inner.detector.lock().allow_quiet(&self.inner.quiet.learners.lock(), self.now_ms());
             let suspects = self.inner.detector.lock().check(&state, self.leader(), self.now_ms());
             if !self.is_leader() {
                 continue;
             }
-            let suspects = suspects.iter().filter(|_| !self.is_unreachable());
+            for suspect in suspects.iter().copied().filter(|suspect| is_tick && asked_about.insert(suspect.node)) {
+                let confirmation = self.clone().is_silence_confirmed(suspect.node);
+                inquiries.spawn(async move { (suspect, confirmation.await) });
+            }
+            let confirmed = suspects.iter().filter(|suspect| answers.contains(&(**suspect, true)));
             let mut entries: Vec<_> =
-                suspects.map(|suspect| Command::Down { node: suspect.node, incarnation: suspect.incarnation }).collect();
+                confirmed.map(|suspect| Command::Down { node: suspect.node, incarnation: suspect.incarnation }).collect();
             let faults = self.inner.fitness.faults();
             entries.extend(faults.iter().filter_map(|(id, _)| {
                 let node = state.nodes.get(id).filter(|node| node.status != Status::Down)?;

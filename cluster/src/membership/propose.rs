@@ -61,16 +61,13 @@ impl Membership {
         None
     }
 
-    /// Proposes the command to `node`. Returns `None` if there is no decodable response.
     async fn write_remote(&self, node: NodeId, command: &Command) -> Option<Response> {
-        let request = Request {
-            cluster: self.inner.identity.cluster,
-            to: node,
-            ask: RequestBody::Propose(command.clone()),
-            quorum_ago_ms: None,
-            silence_ms: None,
-            notice: None,
-        };
+        self.ask_node(node, RequestBody::Propose(command.clone())).await
+    }
+
+    /// Returns `None` if there is no decodable response.
+    pub(super) async fn ask_node(&self, node: NodeId, ask: RequestBody) -> Option<Response> {
+        let request = Request { cluster: self.inner.identity.cluster, to: node, ask, quorum_ago_ms: None, silence_ms: None, notice: None };
         let response = self.inner.mesh.request(node, encode(&request).into(), ATTEMPT_TIMEOUT).await.ok()?;
         decode(&response).ok()
     }

@@ -127,11 +127,15 @@ impl Membership {
         }
     }
 
-    /// Finds a broken link that carries no traffic. Each node starts after its own ID, which spreads the probes evenly.
+    /// The other nodes that are up. Each node starts after its own ID, which spreads the probes evenly.
+    pub(super) fn peers_in_turn(&self, state: &State) -> impl Iterator<Item = NodeId> {
+        let local = self.node();
+        up_nodes(state).filter(move |node| *node > local).chain(up_nodes(state).filter(move |node| *node < local))
+    }
+
+    /// Finds a broken link that carries no traffic.
     fn probe_in_turn(&self, round: u64) {
-        let (state, local) = (self.state(), self.node());
-        let (earlier, later): (Vec<_>, Vec<_>) = up_nodes(&state).filter(|node| *node != local).partition(|node| *node < local);
-        let peers = [later, earlier].concat();
+        let peers: Vec<_> = self.peers_in_turn(&self.state()).collect();
         if let Some(index) = round.checked_rem(peers.len() as u64) {
             for lane in [Lane::Group, Lane::Chat] {
                 self.inner.mesh.quiet_links().probe(peers[index as usize], lane);

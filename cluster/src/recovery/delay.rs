@@ -35,6 +35,10 @@ impl Delay {
         self.samples_ms[0]
     }
 
+    pub fn longest_ms(&self) -> u64 {
+        self.samples_ms.into_iter().max().unwrap_or(0)
+    }
+
     /// The median of the recent samples, which a single pause does not raise.
     pub fn standing_ms(&self) -> u64 {
         let mut sorted = self.samples_ms;

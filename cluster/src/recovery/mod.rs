@@ -105,6 +105,11 @@ impl Recovery {
         self.update(|state, now_ms| state.delay.has_stalled(now_ms))
     }
 
+    /// Whether the runtime has lately been delayed, if only in bursts.
+    pub(crate) fn is_loaded(&self) -> bool {
+        self.delay_ms() >= LATE_MS || self.has_stalled() || self.state.lock().delay.longest_ms() >= 3 * LATE_MS
+    }
+
     /// Whether load on either side can explain a slow response from `peer`.
     pub fn is_either_late(&self, peer: NodeId) -> bool {
         self.delay_ms() >= LATE_MS || self.has_stalled() || self.state.lock().late_peers.contains_key(&peer)

@@ -183,6 +183,46 @@ async fn broken_pair_of_followers_costs_one_of_them() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn broken_pair_of_two_nodes_costs_one_of_them() {
+    let fleet = Fleet::of(2).await;
+    fleet.cluster.partition_pair(&fleet.names[0], &fleet.names[1]);
+    fleet.cluster.advance(FAILOVER_MS_MAX as u64).await;
+    assert!(fleet.is_only_loss(0, 1) && fleet.unfit(0).is_none());
+}
+
+#[tokio::test(start_paused = true)]
+async fn silence_needs_a_second_witness() {
+    let fleet = Fleet::of(3).await;
+    let version = fleet.node(0).state().version;
+    fleet.cluster.net.block_dialling(fleet.node(1).node(), fleet.node(0).node());
+    fleet.cluster.advance(2_000).await;
+    assert_eq!(fleet.node(0).state().version, version, "the third node still hears it");
+
+    let fleet = Fleet::of(3).await;
+    fleet.cluster.partition(&[&fleet.names[1]]);
+    fleet.cluster.advance(550).await;
+    assert!(fleet.is_only_loss(0, 1), "a powered-off node closes no connection");
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_that_was_just_down_leaves_the_election_to_another() {
+    for returned in [1, 2] {
+        let mut fleet = Fleet::of(3).await;
+        let node = fleet.node(returned).node();
+        fleet.cluster.kill(&fleet.names[returned]).await;
+        fleet.cluster.advance(1_000).await;
+        fleet.cluster.restart(&fleet.names[returned]).await.set_environment(fleet.machines[returned].clone());
+        fleet.cluster.advance(1_000).await;
+        fleet.node(returned).wait_until_active().await.unwrap();
+        fleet.cluster.settle().await;
+        fleet.cluster.advance(2_000).await;
+        fleet.cluster.kill(&fleet.names[0]).await;
+        fleet.cluster.advance(350).await;
+        assert_eq!(fleet.cluster.leader().as_ref(), Some(&fleet.names[3 - returned]), "{node:?} was just down");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn node_that_cannot_dial_the_leader_is_unfit() {
     let mut fleet = Fleet::of(3).await;
     fleet.cluster.net.block_dialling(fleet.node(1).node(), fleet.node(0).node());

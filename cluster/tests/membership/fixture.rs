@@ -128,6 +128,10 @@ impl TestCluster {
         self.nodes.remove(name).expect("the node should be running").stop().await;
     }
 
+    pub fn clock(&self) -> Arc<dyn Environment> {
+        self.clock.clone()
+    }
+
     pub fn wipe(&mut self, name: &str) {
         self.dirs.remove(name);
     }

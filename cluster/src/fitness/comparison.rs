@@ -1,0 +1,120 @@
+//! Pure. The rule for late work: a node gives way if its work with most of its peers is much later than theirs with each other, or if
+//! it is the worse end of a pair that cannot communicate. A complaint counts against both ends, because the observer may be the sick one.
+
+use std::cmp::Reverse;
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::UNANSWERED_MS_MAX;
+use crate::ring::NodeId;
+
+/// Late rounds, of 16, that count against a serving node, and that keep a node down.
+const LATE_ROUNDS_OUT: u32 = 6;
+const LATE_ROUNDS_HELD: u32 = 4;
+const MUCH_WORSE_FACTOR: u64 = 3;
+/// An idle node has work with only this many peers.
+const SAMPLE_SIZE: usize = 4;
+/// Load does not explain so long a wait for one probe.
+const STUCK_MS: u64 = 10_000;
+
+/// What one node, or both ends together, know about the work between two nodes.
+#[derive(Clone, Copy, Debug, Default)]
+pub(super) struct Evidence {
+    pub late_rounds: u32,
+    pub unanswered_ms: u64,
+    /// The cluster lane fails too, so load is not the cause.
+    pub is_severed: bool,
+}
+
+impl Evidence {
+    fn merge(&mut self, other: Self) {
+        self.late_rounds = self.late_rounds.max(other.late_rounds);
+        self.unanswered_ms = self.unanswered_ms.max(other.unanswered_ms);
+        self.is_severed |= other.is_severed;
+    }
+
+    fn is_cut(&self) -> bool {
+        self.unanswered_ms >= UNANSWERED_MS_MAX
+    }
+
+    fn is_late(&self, rounds_min: u32) -> bool {
+        self.is_cut() || self.late_rounds >= rounds_min
+    }
+
+    fn weight(&self) -> u64 {
+        (u64::from(self.late_rounds) * UNANSWERED_MS_MAX / 16).max(self.unanswered_ms.min(UNANSWERED_MS_MAX))
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Comparison {
+    /// The nodes that are up and have no other fault.
+    pub serving: BTreeSet<NodeId>,
+    /// Every node finds these late, which says nothing about it.
+    pub stopped: BTreeSet<NodeId>,
+    /// The nodes whose own runtime is delayed.
+    pub loaded: BTreeSet<NodeId>,
+    pairs: BTreeMap<NodeId, BTreeMap<NodeId, Evidence>>,
+    /// Observers and the peers that they find late.
+    complaints: BTreeSet<(NodeId, NodeId)>,
+}
+
+impl Comparison {
+    pub fn add(&mut self, from: NodeId, to: NodeId, evidence: Evidence) {
+        self.pairs.entry(from).or_default().entry(to).or_default().merge(evidence);
+        self.pairs.entry(to).or_default().entry(from).or_default().merge(evidence);
+        if evidence.is_late(LATE_ROUNDS_HELD) {
+            self.complaints.insert((from, to));
+        }
+    }
+
+    /// The serving nodes that have any late work, the most suspect first. `rank` breaks ties, and the highest comes first.
+    pub fn suspects<R: Ord>(&self, rank: impl Fn(NodeId) -> R) -> Vec<NodeId> {
+        let mut suspects: Vec<_> = self.pairs.keys().copied().filter(|node| self.serving.contains(node)).collect();
+        suspects.sort_by_cached_key(|node| {
+            // Pairs with nodes that are down count too, so that a node which loses its links one by one does not oust its peers.
+            let pairs = &self.pairs[node];
+            let total: u64 = pairs.iter().filter(|(peer, _)| !self.stopped.contains(*peer)).map(|(_, pair)| pair.weight()).sum();
+            let complaints = pairs.keys().filter(|peer| self.complaints.contains(&(**peer, *node))).count();
+            Reverse((total, complaints, rank(*node)))
+        });
+        suspects
+    }
+
+    /// Pairs with the `worse` suspects, which stay, are not held against the node.
+    pub fn must_give_way(&self, node: NodeId, worse: &[NodeId]) -> bool {
+        let late = self.pairs_of(node).filter(|(peer, pair)| !worse.contains(peer) && pair.is_late(LATE_ROUNDS_OUT));
+        let late: Vec<_> = late.map(|(_, pair)| pair).collect();
+        let Some(weight) = late.iter().map(|pair| pair.weight()).max() else { return false };
+        let peers = self.serving.len() - 1;
+        let is_late = late.iter().any(|pair| pair.is_cut()) || late.len() >= 2 && is_most(late.len(), peers);
+        let is_troubled = |peer: &&NodeId| **peer != node && (self.loaded.contains(*peer) || self.is_comparable(**peer, node, weight));
+        late.iter().any(|pair| pair.is_severed) || is_late && 2 * self.serving.iter().filter(is_troubled).count() < peers
+    }
+
+    /// Whether a node that is down still has late work with a peer that works well with the others.
+    pub fn must_stay_down(&self, node: NodeId) -> bool {
+        self.pairs_of(node)
+            .any(|(peer, pair)| pair.is_severed || pair.is_late(LATE_ROUNDS_HELD) && !self.is_comparable(peer, node, pair.weight()))
+    }
+
+    /// A network fault also delays the node's own requests, and load does not.
+    pub fn may_be_load(&self, node: NodeId) -> bool {
+        self.pairs_of(node)
+            .all(|(peer, pair)| !pair.is_severed && pair.unanswered_ms < STUCK_MS && !self.complaints.contains(&(node, peer)))
+    }
+
+    /// Whether most of the peer's work with nodes other than `suspect` is not much better than `weight`.
+    fn is_comparable(&self, peer: NodeId, suspect: NodeId, weight: u64) -> bool {
+        let similar = self.pairs_of(peer).filter(|(other, pair)| *other != suspect && pair.weight() * MUCH_WORSE_FACTOR > weight);
+        is_most(similar.count(), self.serving.len() - 1 - usize::from(self.serving.contains(&suspect)))
+    }
+
+    fn pairs_of(&self, node: NodeId) -> impl Iterator<Item = (NodeId, Evidence)> {
+        let pairs = self.pairs.get(&node).into_iter().flatten();
+        pairs.filter(|(peer, _)| self.serving.contains(*peer)).map(|(peer, pair)| (*peer, *pair))
+    }
+}
+
+fn is_most(count: usize, peers: usize) -> bool {
+    2 * count > peers.min(SAMPLE_SIZE)
+}

@@ -1,0 +1,162 @@
+//! Tests of which nodes the leader finds at fault, given the late work that they report.
+
+use std::collections::BTreeMap;
+
+use cluster::fitness::{Judge, Lateness, Report, UNANSWERED_MS_MAX};
+use cluster::{Command, NodeId, State, Status};
+
+use crate::membership::fixture::spec;
+
+/// Late rounds, and the time without an answer.
+type Delay = (u32, u64);
+
+const LATE: Delay = (10, 0);
+const CUT: Delay = (0, UNANSWERED_MS_MAX);
+
+/// Nodes are numbered from 1, which leads.
+struct Leader {
+    judge: Judge,
+    state: State,
+    reports: BTreeMap<u64, Report>,
+    now_ms: u64,
+}
+
+impl Leader {
+    fn of(count: u64) -> Self {
+        let mut state = State::default();
+        state.apply(1, &Command::Found { cluster: 1, node: NodeId(1), spec: spec("1"), slots: 4, above: 0 });
+        for node in 2..=count {
+            state.apply(node, &Command::Join { spec: spec(&node.to_string()) });
+        }
+        let reports = (1..=count).map(|node| (node, Report::default())).collect();
+        let mut leader = Self { judge: Judge::default(), state, reports, now_ms: 0 };
+        (1..=count).for_each(|node| leader.activate(node));
+        leader
+    }
+
+    fn activate(&mut self, node: u64) {
+        self.state.apply(self.state.version + 1, &Command::Activate { node: NodeId(node), spec: spec(&node.to_string()), above: 0 });
+    }
+
+    fn complain(&mut self, from: u64, to: u64, (late_rounds, unanswered_ms): Delay) {
+        let incarnation = self.state.nodes[&NodeId(to)].incarnation;
+        self.reports.get_mut(&from).unwrap().late.push(Lateness { node: NodeId(to), incarnation, late_rounds, unanswered_ms });
+    }
+
+    fn all_complain_about(&mut self, node: u64, delay: Delay) {
+        (1..=self.reports.len() as u64).filter(|from| *from != node).for_each(|from| self.complain(from, node, delay));
+    }
+
+    fn clear(&mut self) {
+        self.reports.values_mut().for_each(|report| *report = Report::default());
+    }
+
+    /// Marks the nodes at fault as down and activates the others. Returns those that are down after `seconds`.
+    fn run(&mut self, seconds: u64) -> Vec<u64> {
+        for _ in 0..seconds * 10 {
+            self.now_ms += 100;
+            for (node, report) in &self.reports {
+                let report = Report { wall_ms: self.now_ms, ..report.clone() };
+                self.judge.on_heartbeat(NodeId(*node), self.state.nodes[&NodeId(*node)].incarnation, Some(report), self.now_ms);
+            }
+            let faults = self.judge.check(&self.state, Some(NodeId(1)), self.now_ms).unwrap_or_default().faults;
+            for (id, node) in self.state.nodes.clone() {
+                if faults.contains_key(&id) {
+                    self.state.apply(self.state.version + 1, &Command::Down { node: id, incarnation: node.incarnation });
+                } else if node.status == Status::Down {
+                    self.activate(id.0);
+                }
+            }
+        }
+        self.reports.keys().copied().filter(|node| self.state.has_status(NodeId(*node), Status::Down)).collect()
+    }
+}
+
+#[test]
+fn node_that_most_peers_find_late_gives_way_until_it_is_well_below_the_limit() {
+    for (count, sick) in [(3, 1), (3, 3), (5, 2), (40, 7)] {
+        let mut leader = Leader::of(count);
+        for (late_rounds, expected) in [(5, vec![]), (6, vec![sick]), (4, vec![sick]), (3, vec![])] {
+            leader.clear();
+            leader.all_complain_about(sick, (late_rounds, 0));
+            assert_eq!(leader.run(1), expected);
+        }
+    }
+}
+
+#[test]
+fn sick_observer_expels_only_itself() {
+    for (count, delay) in [(3, LATE), (3, CUT), (5, LATE), (5, CUT)] {
+        let mut leader = Leader::of(count);
+        (2..=count).for_each(|peer| leader.complain(1, peer, delay));
+        assert_eq!(leader.run(5), [1]);
+    }
+    let mut leader = Leader::of(3);
+    leader.complain(1, 2, CUT);
+    leader.complain(1, 3, (0, 2_000));
+    assert_eq!(leader.run(1), [1], "its other probe was merely sent later");
+}
+
+#[test]
+fn exactly_one_of_a_pair_that_cannot_communicate_gives_way() {
+    for count in [2, 3, 5] {
+        let mut leader = Leader::of(count);
+        leader.complain(count, count - 1, LATE);
+        assert!(leader.run(1).is_empty(), "one opinion of late work is not enough");
+        leader.complain(count, count - 1, CUT);
+        leader.complain(count - 1, count, CUT);
+        assert_eq!(leader.run(5), [count]);
+    }
+}
+
+#[test]
+fn shared_overload_expels_nobody() {
+    for count in [3, 5] {
+        let mut leader = Leader::of(count);
+        (1..=count).for_each(|node| leader.all_complain_about(node, if node == 2 { CUT } else { (6, 0) }));
+        assert!(leader.run(5).is_empty());
+    }
+    // Nodes that have stalled report nothing but their load.
+    for count in [2, 3, 5] {
+        let mut leader = Leader::of(count);
+        (2..=count).for_each(|peer| leader.complain(1, peer, CUT));
+        leader.reports.iter_mut().for_each(|(node, report)| report.is_loaded = *node != 1 || count == 2);
+        assert!(leader.run(5).is_empty());
+    }
+}
+
+#[test]
+fn verdicts_remove_only_a_minority() {
+    for (count, expected) in [(2, 1), (3, 1), (4, 1), (5, 2)] {
+        let mut leader = Leader::of(count);
+        leader.reports.values_mut().for_each(|report| report.unreachable = (1..=count).map(NodeId).collect());
+        assert_eq!(leader.run(5).len(), expected);
+    }
+}
+
+#[test]
+fn hot_room_costs_only_its_first_owner_and_hides_no_network_fault() {
+    let mut leader = Leader::of(5);
+    leader.all_complain_about(2, LATE);
+    assert_eq!(leader.run(1), [2]);
+    for owner in [3, 2, 4] {
+        leader.clear();
+        assert!(leader.run(10).is_empty());
+        leader.all_complain_about(owner, LATE);
+        assert!(leader.run(1).is_empty() && leader.run(100).is_empty());
+    }
+    leader.complain(4, 1, LATE);
+    assert_eq!(leader.run(1), [4]);
+    leader.clear();
+    leader.run(61);
+    leader.all_complain_about(3, LATE);
+    assert_eq!(leader.run(1), [3], "the excuse has expired");
+}
+
+#[test]
+fn silence_of_an_earlier_process_is_not_held_against_the_next() {
+    let mut leader = Leader::of(3);
+    leader.all_complain_about(3, CUT);
+    leader.activate(3);
+    assert!(leader.run(1).is_empty());
+}
