@@ -65,11 +65,18 @@ function compile(directory, dist) {
   // Node and browsers need the file extensions that the sources omit.
   for (const file of filesIn(dist)) {
     const source = readFileSync(file, 'utf8');
-    writeFileSync(
-      file,
-      source.replace(IMPORT, (all, before, path, after) => (path.startsWith('.') ? `${before}${path}.js${after}` : all)),
-    );
+    const linked = source.replace(IMPORT, (all, before, path, after) => (path.startsWith('.') ? `${before}${path}.js${after}` : all));
+    writeFileSync(file, file.endsWith('.js') ? halveIndentation(linked) : linked);
   }
+}
+
+/**
+ * The compiler indents by four spaces; two make its output 7% smaller. A template literal that spans lines must keep its spaces.
+ * @param {string} script
+ */
+function halveIndentation(script) {
+  const hasOpenTemplate = script.split('\n').some((line) => line.split('`').length % 2 === 0);
+  return hasOpenTemplate ? script : script.replace(/^(?: {4})+/gm, (indent) => indent.slice(indent.length / 2));
 }
 
 /**
