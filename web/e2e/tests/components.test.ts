@@ -90,6 +90,61 @@ test('a member reads Markdown, reacts, reports, edits and deletes', async () => 
   expect(chat.tab.complaints).toEqual([]);
 });
 
+test('a block closes a direct room and collapses its messages, until it is undone here or elsewhere', async () => {
+  const [ada, ben] = [await backend.user(), await backend.user()];
+  const asAda = new Actor(backend.node.url, await backend.server.issueToken(ada.id));
+  const asBen = new Actor(backend.node.url, await backend.server.issueToken(ben.id));
+  const { room } = await asAda.ask<{ room: string }>('POST /rooms', { kind: 'direct', settings: {}, members: [ben.id] });
+  const first = await asBen.post(room, 'rude');
+  await asAda.ask(`POST /rooms/${room}/messages`, { text: 'stop', reply: first });
+  await asBen.post(room, 'ruder');
+  const chat = await open(`view="inbox" open-room="${room}"`, ada.id);
+  const { page } = chat.tab;
+  const composer = page.getByLabel('Message', { exact: true });
+
+  await chat.act(chat.row(first), 'Block');
+  await picture(chat.tab, 'components-block');
+  await chat.button('Block user').click();
+  await page.getByText('You have blocked this user.').waitFor();
+  // Two messages, the quote and the inbox's preview.
+  await eventually(() => page.getByText('Message from a blocked user').count()).toBe(4);
+  expect([await page.getByText('rude').count(), await composer.count()]).toEqual([0, 0]);
+  expect(await asBen.status(`POST /rooms/${room}/messages`, { text: 'rudest' })).toBe(403);
+  expect(await serious(chat.tab)).toEqual([]);
+  await chat.row(first).getByRole('button', { name: 'Show' }).click();
+  await eventually(() => chat.texts()).toEqual(['rude', 'stop']);
+  await picture(chat.tab, 'components-blocked');
+
+  await chat.button('Unblock').click();
+  await composer.waitFor();
+  await eventually(() => chat.texts()).toEqual(['rude', 'stop', 'ruder']);
+  await asAda.ask(`PUT /me/blocks/${ben.id}`);
+  await eventually(() => chat.texts()).toEqual(['stop']);
+  expect(chat.tab.complaints).toEqual([]);
+});
+
+test("a viewer's block covers pins, lasts over a reload, and can be undone", async () => {
+  const { server } = backend;
+  const [host, fan] = [await backend.user(), await backend.user()];
+  const { id: room } = await server.ensureRoom({ external_id: 'blocks', owner: host.id });
+  const { seq } = await server.post({ room, user: host.id, text: 'Buy now' });
+  await new Actor(backend.node.url, await server.issueToken(host.id)).ask(`PUT /rooms/${room}/messages/${seq}/pin`);
+  await server.setAccess(room, { viewers: 'anyone' });
+  const chat = await open('name="blocks"', fan.id);
+  const { page } = chat.tab;
+  const collapsed = () => page.getByText('Message from a blocked user').count();
+
+  await chat.act(chat.row(seq), 'Block', 'Block user');
+  await eventually(collapsed).toBe(2);
+  await page.reload();
+  await eventually(collapsed).toBe(2);
+  expect(await page.getByText('Buy now').count()).toBe(0);
+  await picture(chat.tab, 'components-live-blocked');
+  await chat.row(seq).getByRole('button', { name: 'Show' }).click();
+  await chat.act(chat.row(seq), 'Unblock');
+  await eventually(() => page.getByText('Buy now').count()).toBe(2);
+});
+
 test('a member attaches files, of which a viewer sees only the names until the room shows them', async () => {
   const { room, chat } = await ticket('files');
   const { page } = chat.tab;

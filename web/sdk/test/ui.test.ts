@@ -55,18 +55,22 @@ const granted = (rights: Rights): string =>
     .join(' ');
 const room = (changes: Partial<RoomState>) => ({ room: { kind: 'group', role: 'member', settings: {}, ...changes } as RoomState });
 const posting = (changes: object) => ({ posting: { limits: {}, exempt: false, ...changes } as PostingStatus });
-const MEMBER = 'attach click delete edit post react report unreact';
+const MEMBER = 'attach block click delete edit post react report unreact';
 
 test.each<[string, Partial<Membership>, string]>([
   ['a member', {}, MEMBER],
-  ['a moderator', room({ role: 'moderator' }), 'attach click delete edit moderate post react report unreact'],
+  ['a moderator', room({ role: 'moderator' }), 'attach block click delete edit moderate post react report unreact'],
   ["a direct room's owner", room({ kind: 'direct', role: 'owner', peer: user(1) }), MEMBER],
-  ["an archived room's owner", room({ role: 'owner', settings: { archived: true } }), 'report'],
-  ['a timed-out moderator', { ...room({ role: 'moderator' }), ...posting({ sanction: { kind: 'timeout' } }) }, 'delete report unreact'],
-  ['a user who blocked the peer', { blocked: true }, 'delete report unreact'],
-  ['a reader of announcements', posting({ limits: { announcement_only: true } }), 'click delete react report unreact'],
-  ['a customer', posting({ denied: ['edit', 'delete', 'upload'] }), 'click post react report unreact'],
-  ['a member who may not post', posting({ denied: ['post', 'click_button'] }), 'delete edit react report unreact'],
+  ["an archived room's owner", room({ role: 'owner', settings: { archived: true } }), 'block report'],
+  [
+    'a timed-out moderator',
+    { ...room({ role: 'moderator' }), ...posting({ sanction: { kind: 'timeout' } }) },
+    'block delete report unreact',
+  ],
+  ['a user who blocked the peer', { blocked: true }, 'block delete report unreact'],
+  ['a reader of announcements', posting({ limits: { announcement_only: true } }), 'block click delete react report unreact'],
+  ['a customer', posting({ denied: ['edit', 'delete', 'upload'] }), 'block click post react report unreact'],
+  ['a member who may not post', posting({ denied: ['post', 'click_button'] }), 'block delete edit react report unreact'],
   ['a limited moderator', { ...room({ role: 'moderator' }), ...posting({ denied: ['delete_others'] }) }, MEMBER],
   ['an exempt member', posting({ limits: { announcement_only: true }, exempt: true }), MEMBER],
 ])('the rights of %s', (_, changes, expected) => {
@@ -76,16 +80,16 @@ test.each<[string, Partial<Membership>, string]>([
 test("a viewer's rights follow the room's access", () => {
   const access = { viewers: 'anyone', post: true, react: false } as const;
   expect(granted(viewerRights(false, access, true))).toBe('');
-  expect(granted(viewerRights(true, access, false))).toBe('delete edit post report unreact');
-  expect(granted(without(viewerRights(true, access, true), ['edit']))).toBe('delete moderate post react report unreact');
+  expect(granted(viewerRights(true, access, false))).toBe('block delete edit post report unreact');
+  expect(granted(without(viewerRights(true, access, true), ['edit']))).toBe('block delete moderate post react report unreact');
   expect([true, false].map((react) => viewerRights(true, { ...access, react }, false, { signals: true }).float)).toEqual([true, false]);
 });
 
 test.each<[RoomRight[], boolean, string]>([
-  [['post'], false, 'delete edit float react report unreact'],
-  [['react'], false, 'delete edit post report unreact'],
-  [['edit', 'delete'], false, 'float post react report unreact'],
-  [['post', 'edit', 'delete', 'react'], true, 'delete edit float moderate post react report unreact'],
+  [['post'], false, 'block delete edit float react report unreact'],
+  [['react'], false, 'block delete edit post report unreact'],
+  [['edit', 'delete'], false, 'block float post react report unreact'],
+  [['post', 'edit', 'delete', 'react'], true, 'block delete edit float moderate post react report unreact'],
 ])('the rights of a viewer of a room that denies %s, with moderator %s', (denied, moderator, expected) => {
   const access = { viewers: 'anyone', post: true, react: true } as const;
   expect(granted(viewerRights(true, access, moderator, { signals: true, denied }))).toBe(expected);

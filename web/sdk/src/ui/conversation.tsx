@@ -1,6 +1,6 @@
 // A member's view of one room.
 
-import { useMemo, useRef, useState, type ReactElement, type ReactNode } from 'react';
+import { useMemo, useRef, useState, type MouseEvent, type ReactElement, type ReactNode } from 'react';
 import { useConnection } from '../react/connection';
 import { useMessages } from '../react/messages';
 import { usePresence } from '../react/presence';
@@ -14,7 +14,7 @@ import { Composer as DefaultComposer, type ComposerProps } from './composer';
 import { Header as DefaultHeader } from './header';
 import { ClientFiles, useMemberView } from './member-view';
 import { MessageLog } from './message-log';
-import { RoomContext, type DisplayedMessage } from './room';
+import { RoomContext, useRoomView, type DisplayedMessage } from './room';
 import { Root, useSettings, type CommonProps } from './root';
 import { useRequest } from './use-request';
 import { useRights } from './use-rights';
@@ -76,7 +76,11 @@ export function ConversationPane(props: PaneProps): ReactElement {
   const deletion = useRequest();
   const view = useMemberView(room, rights, chat, deletion.run);
   const stored = chat.messages;
-  const messages = useMemo(() => [...stored, ...streams.map((stream) => streamed(stream, stored.at(-1)?.at ?? 0))], [stored, streams]);
+  const blocked = view.blocks.users;
+  const messages = useMemo(() => {
+    const shown = streams.filter(({ user }) => !blocked.includes(user));
+    return [...stored, ...shown.map((stream) => streamed(stream, stored.at(-1)?.at ?? 0))];
+  }, [stored, streams, blocked]);
 
   const scrollToEnd = (): void => scroller.current?.scrollTo({ top: 0 });
   const send = (message: OutgoingMessage): Promise<void> => {
@@ -112,10 +116,34 @@ export function ConversationPane(props: PaneProps): ReactElement {
           </p>
         )}
         {deletion.outcome}
-        {restriction && <p className="hubbub-notice">{labels[restriction]}</p>}
+        {restriction === 'blocked' ? <BlockedNotice room={room} /> : restriction && <p className="hubbub-notice">{labels[restriction]}</p>}
         {rights.post && <Composer onSend={send} onTyping={setTyping} onUpload={rights.attach ? upload : undefined} />}
       </div>
     </RoomContext.Provider>
+  );
+}
+
+/** Replaces the composer of a direct room whose peer the user has blocked. */
+function BlockedNotice({ room }: Pick<PaneProps, 'room'>): ReactElement {
+  const { labels } = useSettings();
+  const { rights, blocks } = useRoomView();
+  const { outcome, run } = useRequest();
+  const peer = useRoom(room)?.peer ?? '';
+  const unblock = ({ currentTarget }: MouseEvent): void => {
+    // The button is about to disappear.
+    currentTarget.closest<HTMLElement>('.hubbub-pane')?.focus();
+    run(blocks.set(peer, false));
+  };
+  return (
+    <div className="hubbub-notice">
+      {labels.blocked}{' '}
+      {rights.block && (
+        <button type="button" className="hubbub-choice" onClick={unblock}>
+          {labels.unblock}
+        </button>
+      )}
+      {outcome}
+    </div>
   );
 }
 

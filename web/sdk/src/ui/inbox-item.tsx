@@ -4,6 +4,7 @@ import type { ReactElement } from 'react';
 import { plain } from '../markdown/parse';
 import type { InboxRoom, UserId } from '../types';
 import { Avatar as DefaultAvatar } from './avatar';
+import { useMemberBlocks } from './member-blocks';
 import { useSettings } from './root';
 
 /** The props of the `InboxItem` part. */
@@ -28,6 +29,8 @@ export function InboxItem({ room, title, peer, selected, onSelect }: InboxItemPr
   const { Avatar = DefaultAvatar } = parts;
   const { last_message: last, participants, unread = 0 } = room;
   const nameOf = (id: string): string => participants.find(({ user }) => user === id)?.display || labels.someone;
+  const { users: blocked } = useMemberBlocks();
+  const preview = last && (blocked.includes(last.user) ? labels.blockedMessage : plain(last.text, nameOf));
   const at = new Date(last?.at ?? room.at);
   return (
     <button type="button" className="hubbub-item" aria-current={selected} data-unread={unread > 0 ? '' : undefined} onClick={onSelect}>
@@ -41,7 +44,7 @@ export function InboxItem({ room, title, peer, selected, onSelect }: InboxItemPr
         {isToday(at.getTime()) ? time.format(at) : at.toLocaleDateString(locale, { day: 'numeric', month: 'short' })}
       </time>
       <span className="hubbub-preview">
-        <bdi>{last ? plain(last.text, nameOf) : labels.noMessages}</bdi>
+        <bdi>{preview ?? labels.noMessages}</bdi>
       </span>
       {unread > 0 && (
         <span className="hubbub-badge" role="img" aria-label={labels.unread(unread)}>

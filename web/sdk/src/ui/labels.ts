@@ -84,6 +84,12 @@ const ENGLISH = {
   inappropriate: 'Inappropriate',
   other: 'Other',
   reported: 'Reported to the moderators.',
+  block: 'Block',
+  blockEffect: 'Blocked users cannot message you directly, and their messages are hidden.',
+  confirmBlock: 'Block user',
+  unblock: 'Unblock',
+  blockedMessage: 'Message from a blocked user',
+  showBlocked: 'Show',
   clicked: (label: string): string => `Sent: ${label}`,
 
   /** The server's messages are in English. To translate them, switch on `code`. */

@@ -10,6 +10,7 @@ import type { RoomViewer } from '../viewer/viewer';
 import { Composer as DefaultComposer } from './composer';
 import { FloatingReactions as DefaultFloatingReactions } from './floating-reactions';
 import { Header as DefaultHeader } from './header';
+import { useLiveBlocks } from './live-blocks';
 import { useLiveDrafts } from './live-drafts';
 import { MessageLog } from './message-log';
 import { Pins as DefaultPins } from './pins';
@@ -91,6 +92,7 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
   const attachmentUrl = useMemo(() => policy && viewer.attachmentUrl.bind(viewer), [viewer, policy]);
   const draftKey = `${viewer.room}/live`;
   const { drafts, pending } = useLiveDrafts(me, draftKey, persist);
+  const blocks = useLiveBlocks(viewer, me, state === 'live');
   // A live chat shows no message that is pushed, so it reports only that it is not in use.
   useEffect(
     () => (me ? watchAttention((isInUse) => !isInUse && viewer.state === 'live' && viewer.allowPushes()) : undefined),
@@ -100,6 +102,7 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
     (): RoomView => ({
       me,
       rights: without(rights, hide),
+      blocks,
       drafts,
       draftKey,
       WithName,
@@ -114,7 +117,7 @@ function LivePane({ viewer, title, moderator = false, persist = true }: LiveChat
       attachmentUrl,
       onActions: (open) => (open ? pause('actions') : resume('actions')),
     }),
-    [viewer, me, rights, drafts, draftKey, attachmentUrl, hide, pause, resume],
+    [viewer, me, rights, blocks, drafts, draftKey, attachmentUrl, hide, pause, resume],
   );
 
   const follow = (): void => {

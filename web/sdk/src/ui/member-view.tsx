@@ -5,13 +5,13 @@ import { PageState } from '../browser/page-state';
 import type { Client } from '../client';
 import { FileCache } from '../file-cache';
 import { FilesApi } from '../files';
-import { ModerationApi } from '../moderation';
 import { useConnection } from '../react/connection';
 import type { MessageActions } from '../react/messages';
 import { useDisplayName } from '../react/profiles';
 import { storeOf, useClient } from '../react/provider';
-import type { RoomId, UserId } from '../types';
+import type { CreateReport, RoomId, UserId } from '../types';
 import { Buttons } from './buttons';
+import { useMemberBlocks } from './member-blocks';
 import type { Rights } from './rights';
 import type { RoomView } from './room';
 
@@ -33,6 +33,7 @@ export function useMemberView(room: RoomId, rights: Rights, actions: MessageActi
   const { react, edit, remove, retry, discard } = actions;
   const client = useClient();
   const { user: me } = useConnection();
+  const blocks = useMemberBlocks();
   const member = useMemo((): RoomView['member'] => {
     const { api, cache } = storeOf(client, ClientFiles);
     return {
@@ -47,15 +48,17 @@ export function useMemberView(room: RoomId, rights: Rights, actions: MessageActi
     (): RoomView => ({
       me,
       rights,
+      blocks,
       drafts: storeOf(client, PageState).drafts,
       draftKey: room,
       WithName,
       react,
       edit,
       remove: async (seq) => onDelete(remove(seq)),
-      report: (seq, category) => new ModerationApi(client.auth.ask).report({ room, seq, category }),
+      // `ModerationApi` would add all of its methods to the bundle.
+      report: (seq, category) => client.auth.ask('/v1/reports', { method: 'POST', body: { room, seq, category } satisfies CreateReport }),
       member,
     }),
-    [client, room, me, rights, react, edit, remove, onDelete, member],
+    [client, room, me, rights, blocks, react, edit, remove, onDelete, member],
   );
 }

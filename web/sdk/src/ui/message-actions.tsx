@@ -2,15 +2,18 @@
 
 import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement, type ReactNode } from 'react';
 import { editKey } from '../browser/drafts';
+import { SYSTEM_USER } from '../events';
 import { emojiKey } from '../marks';
 import { Composer } from './composer';
 import { IconButton } from './icon-button';
-import type { Rights } from './rights';
-import { isOwnReaction, useRoomView, type DisplayedMessage } from './room';
+import { isOwnReaction, useRoomView, type DisplayedMessage, type RoomView } from './room';
 import { useSettings } from './root';
 import { useRequest } from './use-request';
 
-type Step = 'menu' | 'edit' | 'delete' | 'report';
+const ACTIONS = ['edit', 'report', 'block', 'unblock', 'delete'] as const;
+
+type Action = (typeof ACTIONS)[number];
+type Step = 'menu' | Exclude<Action, 'unblock'>;
 
 interface MessageActionsProps {
   message: DisplayedMessage;
@@ -22,9 +25,22 @@ interface MessageActionsProps {
 
 const CATEGORIES = ['spam', 'harassment', 'inappropriate', 'other'] as const;
 
-function allowedSteps({ own }: DisplayedMessage, rights: Rights): Exclude<Step, 'menu'>[] {
-  const allowed = { edit: own && rights.edit, report: !own && rights.report, delete: own ? rights.delete : rights.moderate };
-  return (['edit', 'report', 'delete'] as const).filter((step) => allowed[step]);
+function allowedActions({ own, user }: DisplayedMessage, { rights, blocks }: RoomView): Action[] {
+  const mayBlock = !own && user !== SYSTEM_USER && rights.block;
+  const isBlocked = blocks.users.includes(user);
+  const allowed = {
+    edit: own && rights.edit,
+    report: !own && rights.report,
+    block: mayBlock && !isBlocked,
+    unblock: mayBlock && isBlocked,
+    delete: own ? rights.delete : rights.moderate,
+  };
+  return ACTIONS.filter((action) => allowed[action]);
+}
+
+/** Call it before a row is removed or replaced. The focus would otherwise fall back to the top of the page. */
+export function focusList(inRow: Element | null): void {
+  inRow?.closest<HTMLElement>('.hubbub-log, .hubbub-pins')?.focus();
 }
 
 export function MessageActions({ message, seq, isTabStop, describedBy }: MessageActionsProps): ReactNode {
@@ -33,9 +49,9 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
   const { outcome, run } = useRequest();
   const [step, setStep] = useState<Step>();
   const anchor = useRef<HTMLDivElement>(null);
-  const steps = allowedSteps(message, room.rights);
+  const actions = allowedActions(message, room);
   const offered = room.rights.react ? emoji : [];
-  const hasActions = steps.length + offered.length > 0;
+  const hasActions = actions.length + offered.length > 0;
   const isOpen = hasActions && step !== undefined;
   const { onActions } = room;
   useEffect(() => {
@@ -65,9 +81,13 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
   };
   const remove = (): void => {
     finish(room.remove(seq));
-    // The focus would otherwise fall back to the top of the page with the message.
-    anchor.current?.closest<HTMLElement>('[role="log"]')?.focus();
+    focusList(anchor.current);
   };
+  const setBlocked = (on: boolean): void => {
+    finish(room.blocks.set(message.user, on));
+    focusList(anchor.current);
+  };
+  const choose = (action: Action): void => (action === 'unblock' ? setBlocked(false) : setStep(action));
   const hasReacted = (each: string): boolean =>
     message.reactions.some((reaction) => emojiKey(reaction.emoji) === emojiKey(each) && isOwnReaction(reaction, room.me));
 
@@ -102,13 +122,15 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
           )}
           {step === 'menu' && (
             <div>
-              {steps.map((next) => (
-                <Choice key={next} danger={next === 'delete'} label={labels[next]} onClick={() => setStep(next)} />
+              {actions.map((action) => (
+                <Choice key={action} danger={action === 'delete'} label={labels[action]} onClick={() => choose(action)} />
               ))}
             </div>
           )}
           {step === 'edit' && <Composer editing={message.text} seq={seq} onSend={({ text }) => room.edit(seq, text).then(close)} />}
           {step === 'delete' && <Choice danger label={labels.confirmDelete} onClick={remove} />}
+          {step === 'block' && <small>{labels.blockEffect}</small>}
+          {step === 'block' && <Choice danger label={labels.confirmBlock} onClick={() => setBlocked(true)} />}
           {step === 'report' && <small>{labels.reportReason}</small>}
           {step === 'report' &&
             CATEGORIES.map((category) => (

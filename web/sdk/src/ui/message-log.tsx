@@ -1,7 +1,8 @@
 // The scrolling list of messages. It is a reversed column, which stays at its end without measuring anything.
 
-import { Fragment, memo, useMemo, type KeyboardEvent, type ReactElement, type ReactNode, type RefObject } from 'react';
-import { Message as DefaultMessage, type MessageProps } from './message';
+import { Fragment, useMemo, type KeyboardEvent, type ReactElement, type ReactNode, type RefObject } from 'react';
+import type { MessageProps } from './message';
+import { MessageRow } from './message-row';
 import type { DisplayedMessage } from './room';
 import { useSettings } from './root';
 
@@ -34,7 +35,7 @@ export function MessageLog({ messages, layout, announce, scroller, onScroll, chi
     return (
       <Fragment key={message.key}>
         {startsDay && <div className="hubbub-day">{day.format(message.at)}</div>}
-        <Row message={message} quoted={quoted} layout={layout} continues={continues} isTabStop={message === newest} />
+        <MessageRow message={message} quoted={quoted} layout={layout} continues={continues} isTabStop={message === newest} />
       </Fragment>
     );
   });
@@ -55,15 +56,10 @@ export function MessageLog({ messages, layout, announce, scroller, onScroll, chi
   );
 }
 
-const Row = memo(function Row(props: MessageProps): ReactElement {
-  const { Message = DefaultMessage } = useSettings().parts;
-  return <Message {...props} />;
-});
-
 /** The arrow keys move between the messages' action buttons, so that a long list is one tab stop. */
 function moveFocus(event: KeyboardEvent<HTMLElement>): void {
   if (event.key !== 'ArrowUp' && event.key !== 'ArrowDown') return;
-  const buttons = Array.from(event.currentTarget.querySelectorAll<HTMLElement>('.hubbub-more button'));
+  const buttons = Array.from(event.currentTarget.querySelectorAll<HTMLElement>('.hubbub-more button, .hubbub-blocked button'));
   const index = buttons.indexOf(event.target as HTMLElement);
   if (index < 0) return;
   event.preventDefault();

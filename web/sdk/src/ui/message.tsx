@@ -29,7 +29,7 @@ export interface MessageProps {
 
 /** Shows a message with its author, attachments, buttons, reactions and actions. */
 export function Message({ message, quoted, layout, continues, isTabStop }: MessageProps): ReactElement {
-  const { labels, parts } = useSettings();
+  const { parts } = useSettings();
   const { Attachment = DefaultAttachment, Reactions = DefaultReactions, Text = DefaultText } = parts;
   const { member } = useRoomView();
   const id = useId();
@@ -47,11 +47,7 @@ export function Message({ message, quoted, layout, continues, isTabStop }: Messa
     >
       <Byline message={message} layout={layout} />{' '}
       <div className="hubbub-content" id={id}>
-        {message.reply != null && (
-          <p className="hubbub-quote" dir="auto">
-            {quoted ? plain(quoted.text, () => labels.someone) : labels.earlierMessage}
-          </p>
-        )}
+        {message.reply != null && <Quote quoted={quoted} />}
         {hasText && <Text message={message} />}
         {attachments.map((file) => (
           <Attachment key={file.id} file={file} seq={seq} />
@@ -62,6 +58,17 @@ export function Message({ message, quoted, layout, continues, isTabStop }: Messa
       {member && buttonsOf(custom).length > 0 && <member.Buttons message={message} />}
       <Reactions message={message} />
     </article>
+  );
+}
+
+function Quote({ quoted }: Pick<MessageProps, 'quoted'>): ReactElement {
+  const { labels } = useSettings();
+  const { blocks } = useRoomView();
+  const text = quoted && (blocks.users.includes(quoted.user) ? labels.blockedMessage : plain(quoted.text, () => labels.someone));
+  return (
+    <p className="hubbub-quote" dir="auto">
+      {text ?? labels.earlierMessage}
+    </p>
   );
 }
 

@@ -1,7 +1,7 @@
 // The pinned messages above a live chat.
 
 import type { ReactElement } from 'react';
-import { Message as DefaultMessage } from './message';
+import { MessageRow } from './message-row';
 import type { DisplayedMessage } from './room';
 import { useSettings } from './root';
 
@@ -13,13 +13,12 @@ export interface PinsProps {
 
 /** Shows the pinned messages, the newest first, in an area that scrolls when they are many. */
 export function Pins({ messages }: PinsProps): ReactElement {
-  const { labels, parts } = useSettings();
-  const { Message = DefaultMessage } = parts;
+  const { labels } = useSettings();
   return (
     <section className="hubbub-pins" aria-label={labels.pinned} tabIndex={0}>
       <small aria-hidden="true">{labels.pinned}</small>
       {messages.toReversed().map((message) => (
-        <Message key={message.key} message={message} layout="line" continues={false} isTabStop />
+        <MessageRow key={message.key} message={message} layout="line" continues={false} isTabStop />
       ))}
     </section>
   );

@@ -7,7 +7,7 @@ import type { PostingStatus, RoomAccess, RoomRight, RoomState, UserId, ViewerOpt
  * Something that a user may do. `delete` is for their own messages, `moderate` deletes other users',
  * `click` is for bots' buttons, and `float` for floating reactions.
  */
-export type Right = 'post' | 'attach' | 'edit' | 'delete' | 'moderate' | 'react' | 'unreact' | 'click' | 'report' | 'float';
+export type Right = 'post' | 'attach' | 'edit' | 'delete' | 'moderate' | 'react' | 'unreact' | 'click' | 'report' | 'block' | 'float';
 export type Rights = Readonly<Partial<Record<Right, boolean>>>;
 
 /** Why a member cannot post. Each is the name of a label. */
@@ -51,6 +51,7 @@ export function memberRights(membership: Membership): Rights {
     unreact: withdraw,
     moderate: moderate && may('delete_others'),
     report: true,
+    block: true,
   };
 }
 
@@ -73,6 +74,7 @@ export function viewerRights(
     unreact: true,
     moderate: moderator,
     report: true,
+    block: true,
   };
 }
 

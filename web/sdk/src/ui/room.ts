@@ -7,6 +7,7 @@ import type { Reaction } from '../marks';
 import type { TimelineMessage } from '../react/timeline-messages';
 import type { ReportCategory, UserId } from '../types';
 import type { AttachmentVariant } from '../viewer/rest';
+import type { Blocks } from './blocks';
 import type { Rights } from './rights';
 
 /** In a live chat, a reaction has `count` and `own`, and its `users` do not name other users. */
@@ -26,6 +27,7 @@ export interface DisplayedMessage extends TimelineMessage {
 export interface RoomView {
   me: UserId | null;
   rights: Rights;
+  blocks: Blocks;
   drafts: Drafts;
   draftKey: string;
   /** Passes a user's display name to its child, and renders again when the name arrives. */

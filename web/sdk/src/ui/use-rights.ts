@@ -5,8 +5,9 @@ import { useConnection } from '../react/connection';
 import { useClient } from '../react/provider';
 import { useRoom } from '../react/rooms';
 import { withEffectiveRole } from '../roles';
-import type { BlockedUsers, PostingStatus, RoomId } from '../types';
+import type { PostingStatus, RoomId } from '../types';
 import { watchResource } from '../watch-resource';
+import { useMemberBlocks } from './member-blocks';
 import { memberRights, restrictionOf, without, type Restriction, type Rights } from './rights';
 import { useSettings } from './root';
 
@@ -21,15 +22,11 @@ export function useRights(id: RoomId): { rights: Rights; restriction?: Restricti
   const summary = useRoom(id);
   const workspace = useRoom(summary?.workspace ?? '');
   const [posting, setPosting] = useState<PostingStatus>();
-  const [blocked, setBlocked] = useState(false);
+  const { users } = useMemberBlocks();
   const role = state === 'open' ? summary?.role : undefined;
-  const peer = state === 'open' ? summary?.peer : undefined;
+  const blocked = users.includes(summary?.peer ?? '');
 
   useEffect(() => role && watchResource<PostingStatus>(client, `/v1/rooms/${id}/posting`, 'posting', setPosting), [client, id, role]);
-  useEffect(() => {
-    if (!peer) return undefined;
-    return watchResource<BlockedUsers>(client, '/v1/me/blocks', 'blocks', ({ users }) => setBlocked(users.includes(peer)));
-  }, [client, peer]);
   // No signal announces the end of a timeout.
   useEffect(() => {
     const until = posting?.sanction?.until;

@@ -6,6 +6,7 @@ import { RequestError } from '../codes';
 import { Emitter } from '../emitter';
 import { decodePage, SYSTEM_USER } from '../events';
 import type {
+  BlockedUsers,
   Act,
   CreatedReport,
   Custom,
@@ -221,6 +222,21 @@ export class RoomViewer extends Emitter<RoomViewerEvents> {
   async report(seq: number, category: ReportCategory): Promise<CreatedReport> {
     const { room, access } = this.subscribed(true);
     return this.rest.report(access.viewers, { room, seq, category });
+  }
+
+  /** The users whom the signed-in user has blocked. Their messages still arrive, so hide them yourself. */
+  async blockedUsers(): Promise<UserId[]> {
+    return (await this.rest.request<BlockedUsers>('/v1/me/blocks', { method: 'GET' })).users;
+  }
+
+  /** Blocks a user for the signed-in user, in every room. */
+  block(user: UserId): Promise<void> {
+    return this.rest.request(`/v1/me/blocks/${user}`, { method: 'PUT' });
+  }
+
+  /** Undoes `block`. */
+  unblock(user: UserId): Promise<void> {
+    return this.rest.request(`/v1/me/blocks/${user}`, { method: 'DELETE' });
   }
 
   /**
