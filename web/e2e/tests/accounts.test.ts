@@ -104,6 +104,27 @@ test("a reset revokes the user's API keys on request, and the user reviews what 
   });
 });
 
+test('a reset can sign out and lock the account at once, and then has a new link', async () => {
+  const eve = await api.person('Eve');
+  const admin = await Tab.signedIn(browser, node.url, ann);
+  await admin.page.goto(`${node.url}/admin/users`);
+  await rowAction(admin, 'Eve', 'Reset password');
+  const earlier = await field(admin, 'Password reset link').inputValue();
+  await picture(admin, 'recovery-lock');
+  await button(admin, 'Sign out and lock now').click();
+  await sees(admin, 'Eve is signed out everywhere');
+  await picture(admin, 'recovery-locked');
+  await expect(api.ask('GET', '/v1/me', eve)).rejects.toThrow('401');
+  const signIn = (password: string) => api.ask('POST', '/v1/auth/login', null, { name: eve.name, password, device: crypto.randomUUID() });
+  await expect(signIn(eve.password)).rejects.toThrow('401');
+
+  const redeem = (url: string) =>
+    api.ask('POST', '/v1/auth/password/reset', null, { code: new URL(url).hash.slice(1), password: PASSWORD });
+  await expect(redeem(earlier)).rejects.toThrow('404');
+  await redeem(await takeLink(admin));
+  expect(await signIn(PASSWORD)).toMatchObject({ user: eve.id });
+});
+
 test('an administrator disables and enables an account, resets its password and promotes it', async () => {
   const cat = await api.person('Cat');
   const [admin, tab] = [await Tab.signedIn(browser, node.url, ann), await Tab.signedIn(browser, node.url, cat)];

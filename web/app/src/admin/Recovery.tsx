@@ -4,13 +4,14 @@ import { SecurityApi, type AccountCredential, type AccountCredentials, type Admi
 import { useState, type ReactNode } from 'react';
 import { useConfirm } from '../components/Confirm';
 import { Dialog } from '../components/Dialog';
-import { ErrorText } from '../components/Form';
+import { ErrorText, Notice } from '../components/Form';
 import { Icon } from '../components/Icon';
 import { Pending, Row } from '../components/List';
 import { SecretLink } from '../components/SecretLink';
 import { Toggle } from '../components/Toggle';
 import { CredentialList, RecentChanges } from '../identity/CredentialList';
 import { useApi, useManagement } from '../model/api';
+import { publicApi } from '../model/publicApi';
 import { dayOf } from '../model/times';
 import { useLoad, type Loaded } from '../model/useLoad';
 import { useBusy } from '../rooms/useBusy';
@@ -99,7 +100,7 @@ export function ResetDialog({ user, onClose }: Props): ReactNode {
     <Dialog title={accountsText('users.reset')} hint={code && accountsText('users.resetText', { name })} onClose={onClose}>
       <div className="space-y-4">
         {code ? (
-          <SecretLink label={accountsText('users.resetLink')} path="/reset" code={code} />
+          <ResetLink user={user} issued={code} />
         ) : needsNoDecision ? (
           <Pending source={direct} />
         ) : (
@@ -109,6 +110,41 @@ export function ResetDialog({ user, onClose }: Props): ReactNode {
         {code && user.admin && needsNoDecision && <Keys user={user} keys={[]} />}
       </div>
     </Dialog>
+  );
+}
+
+/** `crypto.randomUUID` is missing on plain-HTTP origins. */
+const randomPassword = (): string => crypto.getRandomValues(new Uint32Array(6)).join('-');
+
+/** A reset link alone leaves the old password and its devices working. Locking redeems a code with a password that nobody learns. */
+function ResetLink({ user, issued }: { user: AdminUser; issued: string }): ReactNode {
+  const api = useManagement();
+  const name = nameOf(user);
+  const [code, setCode] = useState<string | null>(issued);
+  const [isLocked, setLocked] = useState(false);
+  const { busy, error, run } = useBusy();
+  const issue = async (): Promise<string> => (await api.createPasswordReset(user.id)).code;
+  const lock = async (): Promise<void> => {
+    // The shown code is void from here on, even if a later step fails. It may also have been cancelled already.
+    setCode(null);
+    await publicApi().resetPassword(await issue(), randomPassword());
+    setCode(await issue());
+    setLocked(true);
+  };
+  return (
+    <>
+      {isLocked && <Notice>{t('lock.done', { name })}</Notice>}
+      {code && <SecretLink key={code} label={accountsText('users.resetLink')} path="/reset" code={code} />}
+      {user.has_password && !isLocked && (
+        <div className="space-y-2 border-t border-line pt-4">
+          <p className="text-sm text-ink-2">{t('lock.text', { name })}</p>
+          <button type="button" className="btn btn-quiet w-full text-danger" disabled={busy} onClick={() => void run(lock)}>
+            {t('lock.action')}
+          </button>
+          <ErrorText>{error}</ErrorText>
+        </div>
+      )}
+    </>
   );
 }
 
