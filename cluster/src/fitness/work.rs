@@ -1,7 +1,7 @@
 //! Pure. Records how much of this node's work with each peer is late, and decides which peers to probe.
 //!
 //! A round is late if most of the work that ended in it was. One stall makes one late round, whatever its length, so a paused peer has
-//! a clean record as soon as it answers again.
+//! a clean record as soon as it answers again. If the next work is late too, its length counts.
 
 use std::collections::BTreeMap;
 
@@ -16,6 +16,8 @@ const ROUND_MS: u64 = 250;
 const PROBE_LATE_MS: u64 = 200;
 /// For a request, which may wait for the store, and for a probe that load on either side has delayed.
 const WORK_LATE_MS: u64 = 1_000;
+/// Repeated lateness counts once for each such period, up to five times.
+const REPEAT_MS: u64 = 400;
 const PROBES_PER_ROUND_MAX: usize = 4;
 /// Keeps a heartbeat within one packet.
 const REPORTED_MAX: usize = 16;
@@ -56,6 +58,8 @@ struct Record {
     /// Late minus prompt work in this round. `None` without any.
     balance: Option<i64>,
     late_round_ms: u64,
+    /// When the last late work started.
+    late_since_ms: u64,
     answered_ms: u64,
     unanswered_since_ms: Option<u64>,
     probed_ms: u64,
@@ -70,6 +74,20 @@ impl Record {
         if !is_late || started_ms >= self.late_round_ms {
             *self.balance.get_or_insert(0) += if is_late { 1 } else { -1 };
         }
+        if is_late {
+            self.late_since_ms = started_ms;
+        }
+    }
+
+    fn end_round(&mut self, now_ms: u64) {
+        let Some(balance) = self.balance.take() else { return };
+        if balance <= 0 {
+            self.history <<= 1;
+            return;
+        }
+        let rounds = if self.history & 1 == 1 { ((now_ms - self.late_since_ms) / REPEAT_MS).clamp(1, 5) } else { 1 };
+        self.history = !(!self.history << rounds);
+        self.late_round_ms = now_ms;
     }
 
     fn unanswered_ms(&self, now_ms: u64) -> u64 {
@@ -129,9 +147,8 @@ impl WorkLog {
                 record.unanswered_since_ms = record.unanswered_since_ms.map(|_| now_ms);
                 record.balance = None;
             }
-            if let Some(balance) = record.balance.take_if(|_| is_new_round) {
-                record.history = record.history << 1 | u16::from(balance > 0);
-                record.late_round_ms = if balance > 0 { now_ms } else { record.late_round_ms };
+            if is_new_round {
+                record.end_round(now_ms);
             }
             has_suspect |= peer.is_up && record.is_suspect(now_ms);
         }

@@ -50,7 +50,7 @@ impl Membership {
                 continue;
             }
             for suspect in suspects.iter().copied().filter(|suspect| is_tick && asked_about.insert(suspect.node)) {
-                let confirmation = self.clone().is_silence_confirmed(suspect.node);
+                let confirmation = self.clone().confirm_silence(suspect.node);
                 inquiries.spawn(async move { (suspect, confirmation.await) });
             }
             let confirmed = suspects.iter().filter(|suspect| answers.contains(&(**suspect, true)));

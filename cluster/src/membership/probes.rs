@@ -78,7 +78,7 @@ impl Membership {
     }
 
     /// Whether another node also finds the suspect silent. A witness whose connection to it has closed confirms that at once.
-    pub(super) async fn is_silence_confirmed(self, suspect: NodeId) -> bool {
+    pub(super) async fn confirm_silence(self, suspect: NodeId) -> bool {
         let is_heard = |node: NodeId| self.inner.fitness.has_heard(node, WITNESS_WAIT_MS);
         // A suspect that is heard has restarted, and its new process would answer a witness.
         if is_heard(suspect) || self.peers_in_turn(&self.state()).all(|node| node == suspect) {

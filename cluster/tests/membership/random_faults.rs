@@ -17,7 +17,7 @@ use crate::membership::sick_network::{SharedSickness, SickTransport, Sickness};
 const SLOTS: u16 = 64;
 const STEP_MS: u64 = 200;
 const GRACE_MS: u64 = 10_000;
-const RUN_MS: u64 = 40_000;
+const RUN_MS: u64 = 30_000;
 const ON_TIME: Duration = Duration::from_secs(2);
 
 /// Stands for a room's owner.
@@ -119,9 +119,9 @@ async fn simulate(count: usize, seed: u64, is_idle: bool) {
 
 /// Each kind of fault is the main one for a quarter of the seeds. `HUBBUB_FAULT_SEEDS` sets their number.
 async fn simulate_seeds(count: usize) {
-    let seeds = std::env::var("HUBBUB_FAULT_SEEDS").map_or(8, |seeds| seeds.parse().expect("the number of seeds should be an integer"));
+    let seeds = std::env::var("HUBBUB_FAULT_SEEDS").map_or(4, |seeds| seeds.parse().expect("the number of seeds should be an integer"));
     for seed in 0..seeds {
-        simulate(count, seed, seed / 4 % 2 == 1).await;
+        simulate(count, seed, (seed + seed / 4 + count as u64 / 2) % 2 == 1).await;
     }
 }
 

@@ -85,6 +85,13 @@ fn one_stall_is_one_late_round_but_constant_delay_fills_the_record() {
 }
 
 #[test]
+fn two_long_delays_in_a_row_suffice_for_a_verdict() {
+    let mut observer = Observer::with_peers(1);
+    observer.run(7_000, 2_600);
+    assert_eq!(observer.lateness().0, 6);
+}
+
+#[test]
 fn own_stall_or_pause_is_not_held_against_a_peer() {
     let mut observer = Observer::with_peers(1);
     observer.has_stalled = true;
