@@ -30,6 +30,8 @@ pub mod recovery;
 pub mod remote;
 mod requeue;
 mod retry;
+#[doc(hidden)]
+pub mod scratch;
 mod segment_limits;
 pub mod sim;
 

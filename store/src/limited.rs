@@ -2,19 +2,25 @@
 //! for queueing and one for the call, and a circuit breaker. A queueing timeout does not count against the backend, so a slow backend still
 //! gets as many calls as it can serve. While the breaker is open, a task probes the backend, so that recovery depends on no caller.
 //!
+//! A slow call that a later one has overtaken waits for its own partition and not for a busy backend, so it moves to a larger pool of
+//! permits. Slow partitions then do not hold up the calls for the others.
+//!
 //! A cancelled call releases its permit, so a caller can apply a shorter deadline. Plain writes and syncs bypass the limits: no request
 //! waits for them, and each backend limits its own queue.
 
 use std::future::Future;
+use std::pin::pin;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use metrics::{Counter, Gauge, counter, gauge};
-use schema::record::{Installation, Key};
-use tokio::sync::Semaphore;
+use schema::SlotId;
+use schema::record::{Key, Watermark};
+use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
@@ -27,12 +33,20 @@ pub use crate::compat::aliases::limited::*;
 const SELF_PROBE_INTERVAL: Duration = Duration::from_millis(250);
 /// A timeout that is noticed this much too late shows that this process was not running the call, so the backend is not to blame.
 const OVERDUE: Duration = Duration::from_millis(250);
+const SLOW_THRESHOLD: Duration = Duration::from_millis(100);
+/// The size of the pool for overtaken calls, in multiples of the concurrency limit.
+const OVERTAKEN_FACTOR: usize = 8;
 const PAUSED: &str = "the store is not responding and calls are paused";
 
 pub struct LimitedRecords {
     records: Arc<dyn Records>,
     permits: Semaphore,
     permits_max: usize,
+    overtaken_permits: Semaphore,
+    /// Calls are numbered in the order of their start.
+    last_started: AtomicU64,
+    /// The highest number of a call that succeeded within `SLOW_THRESHOLD`.
+    last_fast: AtomicU64,
     utilisation: Gauge,
     timeout: Duration,
     circuit: Arc<Circuit>,
@@ -48,6 +62,9 @@ impl LimitedRecords {
             records,
             permits: Semaphore::new(calls_max.max(1)),
             permits_max: calls_max.max(1),
+            overtaken_permits: Semaphore::new(calls_max.max(1).saturating_mul(OVERTAKEN_FACTOR).min(Semaphore::MAX_PERMITS)),
+            last_started: AtomicU64::new(0),
+            last_fast: AtomicU64::new(0),
             utilisation: gauge!(
                 description: "Queue utilisation, 0 to 1. At 1, new work waits or is rejected.",
                 "hubbub_queue_used_ratio", "queue" => "store_calls"
@@ -76,16 +93,13 @@ impl LimitedRecords {
             return Err(Error::Unknown(format!("{PAUSED}; retry later")));
         }
         // The semaphore is never closed, so only the timeout can fail.
-        let Ok(_permit) = tokio::time::timeout(self.timeout, self.permits.acquire()).await else {
+        let Ok(Ok(permit)) = tokio::time::timeout(self.timeout, self.permits.acquire()).await else {
             self.timed_out.increment(1);
             return Err(Error::Unknown("the store is overloaded; retry later".into()));
         };
-        let admitted = async {
-            self.utilisation.set(1.0 - self.permits.available_permits() as f64 / self.permits_max as f64);
-            call.await
-        };
+        self.utilisation.set(1.0 - self.permits.available_permits() as f64 / self.permits_max as f64);
         let deadline = Instant::now() + self.timeout;
-        let result = tokio::time::timeout_at(deadline, admitted).await.unwrap_or_else(|_| {
+        let result = self.run_until(deadline, permit, call).await.unwrap_or_else(|| {
             self.timed_out.increment(1);
             Err(Error::Unknown("store call timed out".into()))
         });
@@ -95,6 +109,36 @@ impl LimitedRecords {
             self.record_failure();
         }
         result
+    }
+
+    /// Returns `None` at the deadline.
+    async fn run_until<'a, T>(
+        &'a self,
+        deadline: Instant,
+        mut permit: SemaphorePermit<'a>,
+        call: impl Future<Output = Result<T, Error>>,
+    ) -> Option<Result<T, Error>> {
+        let number = self.last_started.fetch_add(1, Ordering::Relaxed) + 1;
+        let mut call = pin!(call);
+        let mut is_slow = false;
+        loop {
+            if let Ok(result) = tokio::time::timeout_at(deadline.min(Instant::now() + SLOW_THRESHOLD), call.as_mut()).await {
+                if !is_slow && result.is_ok() {
+                    self.last_fast.fetch_max(number, Ordering::Relaxed);
+                }
+                return Some(result);
+            }
+            if Instant::now() >= deadline {
+                return None;
+            }
+            is_slow = true;
+            if self.last_fast.load(Ordering::Relaxed) > number
+                && let Ok(overtaken) = self.overtaken_permits.try_acquire()
+            {
+                drop(std::mem::replace(&mut permit, overtaken));
+                return tokio::time::timeout_at(deadline, call).await.ok();
+            }
+        }
     }
 
     fn record_failure(&self) {
@@ -140,15 +184,19 @@ impl Circuit {
         has_changed
     }
 
-    /// Probes overlap, so that one which the outage swallowed does not delay the next. A failed probe is not recorded: callers then still
-    /// get their turn, which closes the breaker if only the probed row is unavailable.
+    /// Probes overlap, so that one which the outage swallowed does not delay the next. Each reads another partition, so that the breaker
+    /// closes if only some are unavailable. A failed probe is not recorded, and callers still get their turn.
     async fn probe_until_closed(self: Arc<Self>, records: Arc<dyn Records>, timeout: Duration) {
         let mut ticks = tokio::time::interval(SELF_PROBE_INTERVAL);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut probes = FuturesUnordered::new();
+        let mut slot = SlotId(0);
         while self.is_open() {
             tokio::select! {
-                _ = ticks.tick() => probes.push(tokio::time::timeout(timeout, records.get(Installation::key_of()))),
+                _ = ticks.tick() => {
+                    probes.push(tokio::time::timeout(timeout, records.get(Watermark::key_of(slot))));
+                    slot.0 = slot.0.wrapping_add(1);
+                }
                 Some(result) = probes.next() => {
                     if !matches!(result, Err(_) | Ok(Err(Error::Unknown(_)))) {
                         self.record(false);

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicU64, AtomicUsize};
 use std::time::Duration;
 
-use super::overload::TARGET_DELAY_MS;
+use super::overload::{PRESSURE_EXTREME, TARGET_DELAY_MS};
 
 const WINDOW_MS: u64 = 100;
 /// A backlog counts only if most responses take this long. Requests that wait for one slot then do not hold up the other slots.
@@ -20,6 +20,8 @@ pub struct CommitQueue {
     window_start_ms: AtomicU64,
     answered: AtomicUsize,
     answered_slowly: AtomicUsize,
+    /// Those that missed the target delay.
+    answered_late: AtomicUsize,
     limit: AtomicUsize,
     slow_until_ms: AtomicU64,
 }
@@ -35,6 +37,7 @@ impl CommitQueue {
         self.answered.fetch_add(1, Relaxed);
         if waited >= SLOW {
             self.answered_slowly.fetch_add(1, Relaxed);
+            self.answered_late.fetch_add(usize::from(waited >= Duration::from_millis(TARGET_DELAY_MS.into())), Relaxed);
         }
         let start_ms = self.window_start_ms.load(Relaxed);
         if now_ms < start_ms + WINDOW_MS || self.window_start_ms.compare_exchange(start_ms, now_ms, Relaxed, Relaxed).is_err() {
@@ -42,7 +45,12 @@ impl CommitQueue {
         }
         let answered = self.answered.swap(0, Relaxed);
         self.limit.store(answered * TARGET_DELAY_MS as usize / (now_ms - start_ms) as usize, Relaxed);
-        if self.answered_slowly.swap(0, Relaxed) * 4 >= answered * 3 {
+        let is_mostly_slow = self.answered_slowly.swap(0, Relaxed) * 4 >= answered * 3;
+        let is_mostly_late = self.answered_late.swap(0, Relaxed) * 2 >= answered;
+        if self.backlog() > PRESSURE_EXTREME && !is_mostly_late {
+            // Most requests pass this backlog, so it belongs to slots whose partitions are slow.
+            self.slow_until_ms.store(0, Relaxed);
+        } else if is_mostly_slow {
             self.slow_until_ms.store(now_ms + SLOW_HOLD_MS, Relaxed);
         }
     }
@@ -52,6 +60,10 @@ impl CommitQueue {
         if now_ms >= self.slow_until_ms.load(Relaxed) {
             return 0.0;
         }
+        self.backlog()
+    }
+
+    fn backlog(&self) -> f32 {
         self.pending.load(Relaxed) as f32 / self.limit.load(Relaxed).max(LIMIT_MIN) as f32
     }
 }
@@ -72,6 +84,15 @@ mod tests {
     fn pressure_is_the_expected_wait_over_the_target() {
         assert_eq!(queue(6_000, 2_000, 80).pressure(WINDOW_MS), 3.0);
         assert_eq!(queue(512, 10, 80).pressure(WINDOW_MS), 0.5, "a slow store keeps the minimum limit");
+    }
+
+    #[test]
+    fn a_long_backlog_is_pressure_only_while_most_requests_wait_behind_it() {
+        assert_eq!(queue(20_000, 2_000, 40).pressure(WINDOW_MS), 0.0);
+        let queue = queue(22_000, 2_000, 3_000);
+        assert_eq!(queue.pressure(WINDOW_MS), 11.0);
+        (1..=2_000).for_each(|n| queue.leave(Duration::from_millis(40), if n == 2_000 { 2 * WINDOW_MS } else { WINDOW_MS }));
+        assert_eq!(queue.pressure(2 * WINDOW_MS), 0.0);
     }
 
     #[test]

@@ -56,6 +56,21 @@ async fn concurrent_calls_are_limited_and_cancellation_releases_the_permit() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn slow_calls_that_others_overtake_do_not_use_up_the_limit() {
+    let store = SimStore::default();
+    let records = Arc::new(LimitedRecords::new(Arc::new(store.clone()), 4, TIMEOUT));
+    store.stall_scans(Some(key().table));
+    let mut slow_calls = tokio::task::JoinSet::new();
+    for _ in 0..20 {
+        let scanned = records.clone();
+        slow_calls.spawn(async move { scanned.scan(store::Range::all(key(), 1)).await });
+        tokio::time::sleep(Duration::from_millis(50)).await;
+        assert_eq!(poll_once(records.get(key())), Poll::Ready(Ok(None)));
+    }
+    assert!(slow_calls.join_all().await.iter().all(is_unknown), "the slow calls still time out");
+}
+
+#[tokio::test(start_paused = true)]
 async fn timeouts_while_queued_do_not_mark_the_store_unavailable() {
     let store = SimStore::default();
     let records = Arc::new(LimitedRecords::new(Arc::new(store.clone()), 1, TIMEOUT));

@@ -3,14 +3,21 @@
 //!
 //! Callers queue in their [`Lane`], and only the head of each lane waits for a permit. An append therefore overtakes any backlog of other
 //! statements, which still get a share of the permits.
+//!
+//! Slow partitions delay only their own statements. A slow statement returns its permit early unless most statements are slow; a slot has
+//! one append in flight, which bounds those. A partition that has stalled uses a second pool of permits until it responds again, because
+//! its retries would otherwise outnumber the other statements of a quiet node.
 
+use std::collections::HashSet;
 use std::future::Future;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::pin::pin;
 use std::time::Duration;
 
+use schema::SlotId;
 use schema::record::Key;
-use tokio::sync::Semaphore;
-use tokio::time::Instant;
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, timeout};
 
 use super::metrics::Metrics;
 use crate::Error;
@@ -19,8 +26,12 @@ use crate::locks::NodeMutex;
 const LIMIT_INITIAL: usize = 32;
 const LIMIT_MIN: usize = 4;
 const LIMIT_MAX: usize = 64;
-/// A slower response indicates that the statement queued in the database behind our other statements.
+/// If most responses are slower, the statements queue in the database behind our other statements.
 const SLOW_THRESHOLD: Duration = Duration::from_millis(100);
+/// Far more than the queueing that the limit allows, so the cause is the partition's replicas.
+const STALL_THRESHOLD: Duration = Duration::from_secs(1);
+/// A stalled partition may never be written again, so all are forgotten at this number.
+const STALLED_MAX: usize = 16_384;
 /// While both lanes have a queue, this many journal statements start for each other statement.
 const JOURNAL_SHARE: usize = 4;
 /// Far more than `LIMIT_MAX`, so that two busy partitions rarely share a lock.
@@ -33,46 +44,82 @@ pub enum Lane {
     Other,
 }
 
-/// Pure. The limit rises by one after a fast response while callers are queued, falls by a fifth after a slow response, and halves after an
-/// unknown outcome. It changes at most once per round (Chiu and Jain, 1989: additive increase, multiplicative decrease).
+/// Identifies a partition of records, or a slot's journal.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub struct Partition(u64);
+
+impl From<SlotId> for Partition {
+    fn from(slot: SlotId) -> Self {
+        Self(slot.0.into())
+    }
+}
+
+impl From<&Key> for Partition {
+    fn from(key: &Key) -> Self {
+        let mut hasher = DefaultHasher::new();
+        (key.table, &key.partition).hash(&mut hasher);
+        Self(hasher.finish())
+    }
+}
+
+/// Pure. A round has as many samples as the limit. The limit falls by a fifth after a round that was mostly slow, and rises by one after
+/// any other in which callers were queued (Chiu and Jain, 1989: additive increase, multiplicative decrease).
 #[derive(Debug)]
 struct Limit {
     max: usize,
-    /// Responses left until the limit may change again.
-    round: usize,
+    /// Whether the last round was mostly slow.
+    is_congested: bool,
+    round: Round,
+}
+
+#[derive(Debug, Default)]
+struct Round {
+    samples: usize,
+    fast: usize,
+    slow: usize,
+    has_waiters: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Sample {
-    Fast { has_waiters: bool },
+    Fast {
+        has_waiters: bool,
+    },
+    /// The statement passed `SLOW_THRESHOLD`, or its outcome is unknown.
     Slow,
-    Unknown,
+    /// The same on a partition that had stalled before. It can prolong congestion while nothing is fast, but never starts it.
+    StillStalled,
 }
 
 impl Limit {
     fn new() -> Self {
-        Self { max: LIMIT_INITIAL, round: LIMIT_INITIAL }
+        Self { max: LIMIT_INITIAL, is_congested: false, round: Round::default() }
     }
 
     fn record(&mut self, sample: Sample) {
-        self.round = self.round.saturating_sub(1);
-        let max = match sample {
-            Sample::Unknown => self.max / 2,
-            Sample::Slow => self.max * 4 / 5,
-            Sample::Fast { has_waiters: true } => self.max + 1,
-            Sample::Fast { has_waiters: false } => self.max,
-        };
-        let max = max.clamp(LIMIT_MIN, LIMIT_MAX);
-        if max != self.max && self.round == 0 {
-            *self = Self { max, round: max };
+        match sample {
+            Sample::Fast { has_waiters } => {
+                self.round.fast += 1;
+                self.round.has_waiters |= has_waiters;
+            }
+            Sample::Slow => self.round.slow += 1,
+            Sample::StillStalled if self.is_congested => {}
+            Sample::StillStalled => return,
         }
+        self.round.samples += 1;
+        if self.round.samples < self.max {
+            return;
+        }
+        let Round { fast, slow, has_waiters, .. } = std::mem::take(&mut self.round);
+        self.is_congested = slow > fast || fast == 0;
+        let max = if self.is_congested { self.max * 4 / 5 } else { self.max + usize::from(has_waiters) };
+        self.max = max.clamp(LIMIT_MIN, LIMIT_MAX);
     }
 }
 
 pub struct Gate {
-    permits: Semaphore,
-    /// The callers of each lane that may wait for a permit.
-    heads: [Semaphore; 2],
+    responsive: Pool,
+    stalled: Pool,
     partitions: Box<[tokio::sync::Mutex<()>]>,
     state: NodeMutex<State>,
     metrics: Metrics,
@@ -80,59 +127,120 @@ pub struct Gate {
 
 struct State {
     limit: Limit,
-    /// Permits in existence. This exceeds the limit until the surplus permits are returned.
-    permits: usize,
+    stalled: HashSet<Partition>,
     waiting: usize,
 }
 
 impl Gate {
     pub fn new(metrics: Metrics) -> Self {
         metrics.conditional_max.set(LIMIT_INITIAL as f64);
-        let state = State { limit: Limit::new(), permits: LIMIT_INITIAL, waiting: 0 };
-        let (heads, partitions) =
-            ([JOURNAL_SHARE, 1].map(Semaphore::new), (0..PARTITION_LOCKS).map(|_| tokio::sync::Mutex::new(())).collect());
-        Self { permits: Semaphore::new(LIMIT_INITIAL), heads, partitions, state: state.into(), metrics }
+        let state = State { limit: Limit::new(), stalled: HashSet::new(), waiting: 0 };
+        let partitions = (0..PARTITION_LOCKS).map(|_| tokio::sync::Mutex::new(())).collect();
+        Self { responsive: Pool::new(), stalled: Pool::new(), partitions, state: state.into(), metrics }
     }
 
-    /// Waits for this node's earlier statements on the row's partition. Concurrent Paxos rounds on one partition abort each other, and
-    /// their slow responses would lower the limit for appends too.
-    pub async fn lock_partition(&self, key: &Key) -> tokio::sync::MutexGuard<'_, ()> {
-        let mut hasher = DefaultHasher::new();
-        (key.table, &key.partition).hash(&mut hasher);
-        self.partitions[hasher.finish() as usize % PARTITION_LOCKS].lock().await
+    /// Waits for this node's earlier statements on the partition. Concurrent Paxos rounds on one partition abort each other, and their
+    /// slow responses would lower the limit for appends too.
+    pub async fn lock_partition(&self, partition: Partition) -> tokio::sync::MutexGuard<'_, ()> {
+        self.partitions[partition.0 as usize % PARTITION_LOCKS].lock().await
     }
 
     /// Runs a statement once a permit is free. Cancelling the call releases the permit.
-    pub async fn run<T>(&self, lane: Lane, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+    pub async fn run<T>(&self, lane: Lane, partition: Partition, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
+        let had_stalled = self.state.lock().stalled.contains(&partition);
+        let pool = if had_stalled { &self.stalled } else { &self.responsive };
+        let slow_sample = if had_stalled { Sample::StillStalled } else { Sample::Slow };
         let waiting = WaitGuard::new(self);
-        // The semaphores are never closed.
-        let head = self.heads[lane as usize].acquire().await;
-        let permit = self.permits.acquire().await;
-        drop((head, waiting));
+        let mut permit = pool.acquire(lane).await;
+        drop(waiting);
+
         let started = Instant::now();
-        let result = statement.await;
+        let mut statement = pin!(statement);
+        let mut is_slow = false;
+        let result = loop {
+            if let Ok(result) = timeout(SLOW_THRESHOLD, statement.as_mut()).await {
+                break result;
+            }
+            let mut state = self.state.lock();
+            if !std::mem::replace(&mut is_slow, true) {
+                state.limit.record(slow_sample);
+            }
+            // The caller may give up before the statement ends.
+            state.set_stalled(partition, had_stalled || started.elapsed() >= STALL_THRESHOLD);
+            if !state.limit.is_congested {
+                self.release(pool, permit.take(), state.limit.max);
+            }
+        };
         let elapsed = started.elapsed();
         self.metrics.conditional_seconds.record(elapsed);
+
         let is_unknown = matches!(result, Err(Error::Unknown(_)));
         let mut state = self.state.lock();
-        let has_waiters = state.waiting > 0;
-        state.limit.record(match is_unknown {
-            true => Sample::Unknown,
-            false if elapsed > SLOW_THRESHOLD => Sample::Slow,
-            false => Sample::Fast { has_waiters },
-        });
-        let max = state.limit.max;
-        if state.permits > max {
-            state.permits -= 1;
-            if let Ok(permit) = permit {
-                permit.forget();
-            }
-        } else if state.permits < max {
-            self.permits.add_permits(max - state.permits);
-            state.permits = max;
+        if !is_slow {
+            let has_waiters = state.waiting > 0;
+            state.limit.record(if is_unknown { slow_sample } else { Sample::Fast { has_waiters } });
         }
-        self.metrics.conditional_max.set(max as f64);
+        state.set_stalled(partition, is_unknown || (is_slow && elapsed >= STALL_THRESHOLD));
+        self.release(pool, permit, state.limit.max);
         result
+    }
+
+    fn release(&self, pool: &Pool, permit: Option<SemaphorePermit<'_>>, max: usize) {
+        pool.release(permit, max);
+        self.responsive.resize(max);
+        self.stalled.resize(max);
+        self.metrics.conditional_max.set(max as f64);
+    }
+}
+
+impl State {
+    fn set_stalled(&mut self, partition: Partition, is_stalled: bool) {
+        if !is_stalled {
+            self.stalled.remove(&partition);
+        } else if self.stalled.insert(partition) && self.stalled.len() > STALLED_MAX {
+            self.stalled.clear();
+        }
+    }
+}
+
+/// Permits whose number follows the limit.
+struct Pool {
+    permits: Semaphore,
+    /// Permits in existence. This exceeds the limit until the surplus permits are returned.
+    size: NodeMutex<usize>,
+    /// The callers of each lane that may wait for a permit.
+    heads: [Semaphore; 2],
+}
+
+impl Pool {
+    fn new() -> Self {
+        Self { permits: Semaphore::new(LIMIT_INITIAL), size: LIMIT_INITIAL.into(), heads: [JOURNAL_SHARE, 1].map(Semaphore::new) }
+    }
+
+    /// The semaphores are never closed, so this returns a permit.
+    async fn acquire(&self, lane: Lane) -> Option<SemaphorePermit<'_>> {
+        let _head = self.heads[lane as usize].acquire().await;
+        self.permits.acquire().await.ok()
+    }
+
+    fn release(&self, permit: Option<SemaphorePermit<'_>>, max: usize) {
+        let mut size = self.size.lock();
+        if let Some(permit) = permit
+            && *size > max
+        {
+            *size -= 1;
+            permit.forget();
+        }
+    }
+
+    fn resize(&self, max: usize) {
+        let mut size = self.size.lock();
+        if *size < max {
+            self.permits.add_permits(max - *size);
+            *size = max;
+        } else if *size > max {
+            *size -= self.permits.forget_permits(*size - max);
+        }
     }
 }
 
@@ -156,44 +264,126 @@ impl Drop for WaitGuard<'_> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use tokio::task::JoinSet;
+    use tokio::time::sleep;
+
     use super::*;
 
-    fn limit_after(rounds: usize, sample: Sample) -> usize {
+    const FAST: Sample = Sample::Fast { has_waiters: false };
+
+    /// Repeats the samples for whole rounds.
+    fn limit_after(rounds: usize, samples: &[Sample]) -> usize {
         let mut limit = Limit::new();
-        (0..rounds).for_each(|_| {
-            let round = limit.round;
-            (0..round).for_each(|_| limit.record(sample));
-        });
+        for _ in 0..rounds {
+            samples.iter().cycle().take(limit.max).for_each(|sample| limit.record(*sample));
+        }
         limit.max
     }
 
     #[test]
     fn limit_grows_by_one_per_round_while_callers_wait() {
-        assert_eq!(limit_after(3, Sample::Fast { has_waiters: true }), LIMIT_INITIAL + 3);
-        assert_eq!(limit_after(3, Sample::Fast { has_waiters: false }), LIMIT_INITIAL);
-        assert_eq!(limit_after(LIMIT_MAX, Sample::Fast { has_waiters: true }), LIMIT_MAX);
+        assert_eq!(limit_after(3, &[Sample::Fast { has_waiters: true }]), LIMIT_INITIAL + 3);
+        assert_eq!(limit_after(3, &[FAST]), LIMIT_INITIAL);
+        assert_eq!(limit_after(LIMIT_MAX, &[Sample::Fast { has_waiters: true }]), LIMIT_MAX);
     }
 
     #[test]
-    fn limit_shrinks_after_slow_or_unknown_responses_to_the_minimum() {
-        assert_eq!(limit_after(1, Sample::Unknown), LIMIT_INITIAL / 2);
-        assert_eq!(limit_after(1, Sample::Slow), LIMIT_INITIAL * 4 / 5);
-        assert_eq!(limit_after(20, Sample::Unknown), LIMIT_MIN);
+    fn limit_shrinks_only_when_most_of_a_round_is_slow() {
+        assert_eq!(limit_after(1, &[Sample::Slow, Sample::Slow, FAST]), LIMIT_INITIAL * 4 / 5);
+        assert_eq!(limit_after(20, &[Sample::Slow]), LIMIT_MIN);
+        assert_eq!(limit_after(20, &[Sample::Slow, FAST, FAST]), LIMIT_INITIAL);
+        assert_eq!(limit_after(20, &[Sample::StillStalled]), LIMIT_INITIAL);
+    }
+
+    async fn append(gate: &Gate, slot: u16, statement: impl Future<Output = Result<(), Error>>) -> Duration {
+        let started = Instant::now();
+        let _ = gate.run(Lane::Journal, SlotId(slot).into(), statement).await;
+        started.elapsed()
+    }
+
+    async fn respond(after_ms: u64, result: Result<(), Error>) -> Result<(), Error> {
+        sleep(Duration::from_millis(after_ms)).await;
+        result
+    }
+
+    /// Keeps one statement in flight on each of 300 slots, while another slot appends twice a second. Returns its longest wait.
+    async fn longest_wait_beside(gate: Arc<Gate>, after_ms: u64, result: Result<(), Error>) -> Duration {
+        let mut slots = JoinSet::new();
+        for slot in 1..=300 {
+            let gate = gate.clone();
+            let result = result.clone();
+            slots.spawn(async move {
+                // They fail one by one, as posts reach them.
+                sleep(Duration::from_millis(u64::from(slot) * 1_500)).await;
+                loop {
+                    append(&gate, slot, respond(after_ms, result.clone())).await;
+                }
+            });
+        }
+        let mut longest = Duration::ZERO;
+        for _ in 0..1_000 {
+            sleep(Duration::from_millis(500)).await;
+            longest = longest.max(append(&gate, 0, respond(5, Ok(()))).await);
+        }
+        longest
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn slow_or_failing_partitions_do_not_delay_another() {
+        for result in [Ok(()), Err(Error::Unknown(String::new()))] {
+            let gate = Arc::new(Gate::new(Metrics::new()));
+            assert!(longest_wait_beside(gate.clone(), 3_000, result).await < SLOW_THRESHOLD);
+            assert!(gate.state.lock().limit.max >= LIMIT_INITIAL);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_burst_passes_the_slow_third_of_its_slots() {
+        let gate = Gate::new(Metrics::new());
+        let is_slow = |slot: u16| slot.is_multiple_of(3);
+        let appends = (0..300).map(|slot| append(&gate, slot, respond(if is_slow(slot) { 3_000 } else { 5 }, Ok(()))));
+        let waits = futures_util::future::join_all(appends).await;
+        assert!((0..300).all(|slot| is_slow(slot) || waits[usize::from(slot)] < STALL_THRESHOLD), "{waits:?}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_database_that_is_slow_throughout_gets_few_statements() {
+        for after_ms in [300, 3_000] {
+            let gate = Gate::new(Metrics::new());
+            let running = AtomicUsize::new(0);
+            let at_last_start = AtomicUsize::new(0);
+            let statement = async || {
+                at_last_start.store(running.fetch_add(1, Ordering::Relaxed) + 1, Ordering::Relaxed);
+                let result = respond(after_ms, Ok(())).await;
+                running.fetch_sub(1, Ordering::Relaxed);
+                result
+            };
+            let slot = async |slot| {
+                for _ in 0..5 {
+                    append(&gate, slot, statement()).await;
+                }
+            };
+            futures_util::future::join_all((0..100).map(slot)).await;
+            assert!(at_last_start.into_inner() <= LIMIT_MIN, "{after_ms} ms");
+        }
     }
 
     /// Queues the statements in order at a gate with one free permit, and returns the order in which they start.
     async fn start_order(lanes: Vec<Lane>) -> Vec<Lane> {
         let (gate, started) = (Gate::new(Metrics::new()), NodeMutex::new(Vec::new()));
-        let mut held = gate.permits.acquire_many(LIMIT_INITIAL as u32).await.unwrap();
+        let mut held = gate.responsive.permits.acquire_many(LIMIT_INITIAL as u32).await.unwrap();
         let statement = |lane| {
             let started = &started;
-            gate.run(lane, async move {
+            gate.run(lane, SlotId(0).into(), async move {
                 started.lock().push(lane);
                 tokio::task::yield_now().await;
                 Ok(())
             })
         };
-        let mut all = std::pin::pin!(futures_util::future::join_all(lanes.into_iter().map(statement)));
+        let mut all = pin!(futures_util::future::join_all(lanes.into_iter().map(statement)));
         assert!(futures_util::FutureExt::now_or_never(all.as_mut()).is_none());
         drop(held.split(1));
         all.await;
@@ -215,9 +405,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_busy_partition_delays_only_its_own_statements() {
-        let (gate, key) = (Gate::new(Metrics::new()), schema::record::Username::key_of);
-        let is_free = |name: &str| crate::conformance::lose_response(gate.lock_partition(&key(name))).is_ready();
-        let held = gate.lock_partition(&key("user1")).await;
+        let gate = Gate::new(Metrics::new());
+        let partition = |name: &str| Partition::from(&schema::record::Username::key_of(name));
+        let is_free = |name: &str| crate::conformance::lose_response(gate.lock_partition(partition(name))).is_ready();
+        let held = gate.lock_partition(partition("user1")).await;
         assert!(!is_free("user2") && is_free("ada"));
         drop(held);
         assert!(is_free("user2"));
@@ -226,12 +417,13 @@ mod tests {
     #[tokio::test]
     async fn permits_follow_the_limit_and_do_not_leak() {
         let gate = Gate::new(Metrics::new());
-        for _ in 0..200 {
-            let _ = gate.run(Lane::Journal, async { Err::<(), _>(Error::Unknown(String::new())) }).await;
+        let sizes = || [&gate.responsive, &gate.stalled].map(|pool| (*pool.size.lock(), pool.permits.available_permits()));
+        for slot in 0..200 {
+            append(&gate, slot, async { Err(Error::Unknown(String::new())) }).await;
         }
-        assert_eq!((gate.state.lock().permits, gate.permits.available_permits()), (LIMIT_MIN, LIMIT_MIN));
-        let cancelled = gate.run(Lane::Other, std::future::pending::<Result<(), Error>>());
+        assert_eq!(sizes(), [(LIMIT_MIN, LIMIT_MIN); 2]);
+        let cancelled = gate.run(Lane::Other, SlotId(0).into(), std::future::pending::<Result<(), Error>>());
         drop(crate::conformance::lose_response(cancelled));
-        assert_eq!(gate.permits.available_permits(), LIMIT_MIN);
+        assert_eq!(sizes(), [(LIMIT_MIN, LIMIT_MIN); 2]);
     }
 }

@@ -51,9 +51,9 @@ pub use self::deep::{CheckResult, verify_deep};
 #[doc(hidden)]
 pub use self::journal::SalvagedJournal;
 pub use self::migrate::{SchemaState, migrate, schema_state};
-use crate::Error;
 use crate::grant::take_grant;
 use crate::locks::NodeMutex;
+use crate::{Error, scratch};
 use gate::Gate;
 use journal::{Position, Segment};
 use link::Link;
@@ -73,6 +73,19 @@ pub async fn verify(config: &CqlConfig) -> Result<Vec<String>, Error> {
     Ok(inspect::findings(&session, &config.keyspace).await)
 }
 
+/// Like [`verify`], and then runs real statements on scratch items. Returns the error of the clean-up, which does not fail the check.
+#[doc(hidden)]
+pub async fn verify_writes(config: &CqlConfig) -> Result<Option<Error>, Error> {
+    let (session, ref config) = data_center::connect(config).await?;
+    migrate::ensure_current(&session, config).await?;
+    Statements::prepare(&session, config, Table::ALL).await?;
+    // As at the base feature level, the deletion leaves no page marker.
+    let cql = Cql::with_session(session, config, false).await?;
+    // `Journal::append` sends no statement for a slot without segments.
+    cql.append_to(&scratch::append(), 1, false).await?;
+    scratch::check(&cql).await
+}
+
 /// Returns a warning if the keyspace uses ScyllaDB's tablets.
 #[doc(hidden)]
 pub async fn tablets_finding(config: &CqlConfig) -> Result<Option<String>, Error> {
@@ -88,6 +101,8 @@ pub struct Cql {
     /// The first segment of each slot after the last trim.
     oldest: NodeMutex<HashMap<SlotId, Segment>>,
     gate: Gate,
+    /// The database's error for the last conditional statement that it answered.
+    write_failure: NodeMutex<Option<String>>,
     metrics: Metrics,
     config: CqlConfig,
     backup_lock: tokio::sync::Mutex<()>,
@@ -133,12 +148,32 @@ impl Cql {
         let config = config.clone();
         let link = Link::start(session, config.clone());
         let upgraded = AtomicBool::new(is_upgraded);
-        Ok(Self { link, statements, positions, oldest, gate, metrics, config, backup_lock, last_survey, upgraded, grant: 0, findings })
+        Ok(Self {
+            link,
+            statements,
+            positions,
+            oldest,
+            gate,
+            write_failure: NodeMutex::default(),
+            metrics,
+            config,
+            backup_lock,
+            last_survey,
+            upgraded,
+            grant: 0,
+            findings,
+        })
     }
 
     /// Returns an error message if no database node is connected or answers. It sends no query, so a health probe may call it often.
     pub fn check(&self) -> Result<(), String> {
         self.link.check()
+    }
+
+    /// Returns an error message if the database failed the last conditional write that it answered.
+    #[doc(hidden)]
+    pub fn check_writes(&self) -> Result<(), String> {
+        self.write_failure.lock().as_ref().map_or(Ok(()), |why| Err(format!("the database failed the last write: {why}")))
     }
 
     /// Warnings about database settings that can lose data or reject writes, one sentence each.

@@ -2,6 +2,7 @@
 
 use std::ops::ControlFlow;
 
+use schema::SlotId;
 use schema::record::{Key, Table};
 use scylla::deserialize::row::DeserializeRow;
 use scylla::errors::ExecutionError;
@@ -12,8 +13,9 @@ use scylla::statement::Consistency;
 use scylla::statement::prepared::PreparedStatement;
 
 use super::Cql;
-use super::gate::Lane;
-use super::reply::{Refusal, decode_error, refusal, to_store_error};
+use super::gate::{Lane, Partition};
+use super::link::is_answer;
+use super::reply::{Refusal, decode_error, refusal, root_message, to_store_error};
 use super::statements::TableStatements;
 use crate::Error;
 
@@ -23,9 +25,14 @@ impl Cql {
         self.statements.for_table(&self.link.session(), &self.config, table).await.map_err(|error| Error::Unknown(error.to_string()))
     }
 
-    /// Waits for a permit from the gate. Returns `Ok(None)` if the statement was applied.
-    pub(super) async fn conditional(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
-        self.conditional_in(Lane::Other, statement, values).await
+    /// Runs a statement on the slot's journal once the gate has a permit. Returns `Ok(None)` if the statement was applied.
+    pub(super) async fn conditional(
+        &self,
+        slot: SlotId,
+        statement: &PreparedStatement,
+        values: impl SerializeRow,
+    ) -> Result<Option<Refusal>, Error> {
+        self.conditional_in(Lane::Other, slot.into(), statement, values).await
     }
 
     /// Like [`Self::conditional`], for a statement that changes the record `key`.
@@ -35,22 +42,38 @@ impl Cql {
         statement: &PreparedStatement,
         values: impl SerializeRow,
     ) -> Result<Option<Refusal>, Error> {
-        let _partition = self.gate.lock_partition(key).await;
-        self.conditional(statement, values).await
+        let partition = Partition::from(key);
+        let _lock = self.gate.lock_partition(partition).await;
+        self.conditional_in(Lane::Other, partition, statement, values).await
     }
 
     /// Like [`Self::conditional`], for a statement that posts wait for. It goes first at the gate.
-    pub(super) async fn urgent(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
-        self.conditional_in(Lane::Journal, statement, values).await
+    pub(super) async fn urgent(
+        &self,
+        slot: SlotId,
+        statement: &PreparedStatement,
+        values: impl SerializeRow,
+    ) -> Result<Option<Refusal>, Error> {
+        self.conditional_in(Lane::Journal, slot.into(), statement, values).await
     }
 
-    async fn conditional_in(&self, lane: Lane, statement: &PreparedStatement, values: impl SerializeRow) -> Result<Option<Refusal>, Error> {
+    async fn conditional_in(
+        &self,
+        lane: Lane,
+        partition: Partition,
+        statement: &PreparedStatement,
+        values: impl SerializeRow,
+    ) -> Result<Option<Refusal>, Error> {
         let sent = async {
             self.metrics.conditional.increment(1);
             let result = self.link.session().execute_unpaged(statement, values).await;
+            // The link reports a database that does not answer.
+            if is_answer(&result) {
+                *self.write_failure.lock() = result.as_ref().err().map(|error| root_message(error));
+            }
             refusal(self.record(result)?)
         };
-        self.gate.run(lane, sent).await
+        self.gate.run(lane, partition, sent).await
     }
 
     pub(super) async fn write(&self, statement: &PreparedStatement, values: impl SerializeRow) -> Result<(), Error> {

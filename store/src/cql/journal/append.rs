@@ -54,11 +54,11 @@ impl Cql {
         Err(too_many_changes(slot))
     }
 
-    async fn append_to(&self, append: &Append, segment: u64, seals: bool) -> Result<Option<Refusal>, Error> {
+    pub(in crate::cql) async fn append_to(&self, append: &Append, segment: u64, seals: bool) -> Result<Option<Refusal>, Error> {
         let Append { slot, epoch, head, batch, block } = append;
         let number = signed(head + 1);
         let values = (number, batch, seals, block, column(*slot), signed(segment), number, signed(*epoch), signed(*head), batch);
-        self.urgent(&self.statements.journal.append, values).await
+        self.urgent(*slot, &self.statements.journal.append, values).await
     }
 
     /// Returns the slot's append position, which is usually cached from the fence. `None` means that the slot was never fenced.

@@ -74,7 +74,7 @@ impl Cql {
 
     async fn fence_segment(&self, slot: SlotId, segment: u64, epoch: u64) -> Result<Step, Error> {
         let values = (signed(epoch), column(slot), signed(segment), signed(epoch));
-        if let Some(refusal) = self.urgent(&self.statements.journal.fence, values).await? {
+        if let Some(refusal) = self.urgent(slot, &self.statements.journal.fence, values).await? {
             return Ok(refusal.number("epoch").map_or(Step::Missing, |epoch| Step::Done(Fenced::Stale { epoch })));
         }
         // The statement above settled all writes in flight and is itself on a quorum, so a quorum read needs no further Paxos round.

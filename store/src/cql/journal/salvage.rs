@@ -54,7 +54,7 @@ impl SalvagedJournal {
         // A node that was left running can add segments until its last one is fenced.
         while let Some(segment) = self.segments(slot).await?.into_iter().rfind(|segment| !fenced.contains(segment)) {
             let values = (signed(epoch), column(slot), signed(segment), signed(epoch));
-            let refusal = self.cql.urgent(&self.cql.statements.journal.fence, values).await?;
+            let refusal = self.cql.urgent(slot, &self.cql.statements.journal.fence, values).await?;
             if let Some(epoch) = refusal.and_then(|refusal| refusal.number("epoch")) {
                 return Ok(Fenced::Stale { epoch });
             }

@@ -99,13 +99,13 @@ impl Cql {
     /// The statement is rejected if the segment exists, which is also a success.
     pub(super) async fn create_segment(&self, slot: SlotId, segment: u64, state: SegmentState) -> Result<(), Error> {
         let values = (column(slot), signed(segment), signed(state.epoch), signed(state.head), state.last_batch);
-        self.urgent(&self.statements.journal.create_segment, values).await.map(drop)
+        self.urgent(slot, &self.statements.journal.create_segment, values).await.map(drop)
     }
 
     /// The write is conditional so that it is as durable as the blocks that follow it.
     pub(super) async fn list_segment(&self, slot: SlotId, segment: u64) -> Result<Segment, Error> {
         let now = now_ms();
-        let listed = self.urgent(&self.statements.journal.list_segment, (column(slot), signed(segment), signed(now))).await?;
+        let listed = self.urgent(slot, &self.statements.journal.list_segment, (column(slot), signed(segment), signed(now))).await?;
         Ok(Segment { first: segment, opened_at: listed.and_then(|row| row.number("opened_at")).unwrap_or(now) })
     }
 }

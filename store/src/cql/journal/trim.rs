@@ -47,7 +47,7 @@ impl Cql {
         };
         if !state.is_sealed {
             let values = (column(slot), signed(last.first), signed(state.epoch), signed(state.head));
-            if !last.ends_with(state.head, now_ms()) || self.conditional(&self.statements.journal.seal, values).await?.is_some() {
+            if !last.ends_with(state.head, now_ms()) || self.conditional(slot, &self.statements.journal.seal, values).await?.is_some() {
                 return Ok(None);
             }
         }
