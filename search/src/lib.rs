@@ -35,6 +35,8 @@ pub use embedded::{Embedded, count_terms};
 pub use expression::Expression;
 pub use filter::Filter;
 pub use index::{Backend, Index};
+#[doc(hidden)]
+pub use opensearch::Refused;
 pub use opensearch::{IndexPolicy, OpenSearch, OpenSearchConfig};
 pub use query::{Phrase, Query};
 pub use term::Term;

@@ -87,24 +87,24 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
 
 /// Opens the store. Recovery after a crash may be slow, so it runs off the async worker threads.
 pub async fn open(config: &Config) -> anyhow::Result<Opened> {
-    open_with(config, &Additions::default()).await
+    open_with(config, &Additions::default(), None).await
 }
 
-async fn open_with(config: &Config, additions: &Additions) -> anyhow::Result<Opened> {
+async fn open_with(config: &Config, additions: &Additions, health: Option<&Health>) -> anyhow::Result<Opened> {
     // Every slot costs time at start-up, which a single node would pay for nothing.
     let new_slots = if config.cluster.listen.is_empty() { SLOTS } else { additions.cluster.slots };
     make_private(&config.node.data_dir)?;
     match config.store.backend {
         Backend::Embedded => embedded(config).await,
         Backend::Remote => remote(config, new_slots).await,
-        Backend::Cql => cql(config, new_slots).await,
+        Backend::Cql => cql(config, new_slots, health).await,
     }
 }
 
 /// Like [`open`], for a node that serves: an embedded store also gets its scheduled scrubs, and its disk is watched.
 pub(crate) async fn open_serving(config: &Config, additions: &Additions, health: &Health) -> anyhow::Result<Opened> {
     if config.store.backend != Backend::Embedded {
-        return open_with(config, additions).await;
+        return open_with(config, additions, Some(health)).await;
     }
     make_private(&config.node.data_dir)?;
     let store = open_own_embedded(config).await?;
@@ -259,10 +259,14 @@ async fn remote(config: &Config, new_slots: u16) -> anyhow::Result<Opened> {
     Ok(shared(store, data, Remote::check, no_backup, lock).with_keys(keys))
 }
 
-async fn cql(config: &Config, new_slots: u16) -> anyhow::Result<Opened> {
+async fn cql(config: &Config, new_slots: u16, health: Option<&Health>) -> anyhow::Result<Opened> {
     let lock = lock_data_dir(&config.node.data_dir)?;
     let store = Arc::new(Cql::open(&config.cql.settings(config.store.call_ms)).await?);
     binding::admit(store.clone(), config).await?;
+    if let Some(health) = health {
+        let written = Arc::downgrade(&store);
+        health.note_while("writes", move || written.upgrade().map_or(Ok(()), |store| store.check_writes()));
+    }
     let findings = store.findings().to_vec();
     findings.iter().for_each(|finding| tracing::warn!("{finding}"));
     let keys = unlock(&*store, config).await?;
@@ -297,7 +301,7 @@ fn shared<S: Journal + Records>(
     }
 }
 
-async fn open_remote(settings: &config::Store) -> anyhow::Result<Remote> {
+pub(super) async fn open_remote(settings: &config::Store) -> anyhow::Result<Remote> {
     let secret = Secret::read(&settings.secret_file)?;
     let authority = Some(settings.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty());
     let within = Duration::from_millis(settings.call_ms.into());

@@ -379,6 +379,9 @@ pub enum ConfigCommand {
         /// Also try each configured service, and say what to change
         #[arg(long)]
         connect: bool,
+        /// Also write to the bucket that takes backups
+        #[arg(long, requires = "connect", value_name = "s3://BUCKET/PREFIX")]
+        backup: Option<PathBuf>,
     },
 }
 

@@ -6,14 +6,15 @@ use serde_json::{Value, json};
 
 use super::args::ConfigCommand;
 use super::output;
-use crate::app::probes::Probes;
+use crate::app::service_checks::ServiceChecks;
+use crate::backup::Location;
 use crate::config::{Additions, Config, Loaded};
 
 pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions, json: bool) -> anyhow::Result<()> {
     for warning in &loaded.warnings {
         eprintln!("hubbub: {warning}");
     }
-    let ConfigCommand::Check { connect } = command else {
+    let ConfigCommand::Check { connect, backup } = command else {
         output::print(&if json { format!("{}\n", loaded.to_json_with(additions)) } else { loaded.print_with(additions) });
         return Ok(());
     };
@@ -26,7 +27,8 @@ pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions
     if !json {
         output::print(&format!("the configuration is valid; keys set: {}\n", loaded.sources.len()));
     }
-    let services = if *connect { probe(&loaded.config, additions, json).await? } else { Vec::new() };
+    let backup = backup.as_deref().map(Location::parse).transpose()?;
+    let services = if *connect { check_services(&loaded.config, additions, backup, json).await? } else { Vec::new() };
     let failed = services.iter().filter(|service| service["ok"] == false).count();
     if json {
         let mut report = json!({ "ok": failed == 0, "set": loaded.sources });
@@ -40,19 +42,25 @@ pub async fn run(command: &ConfigCommand, loaded: &Loaded, additions: &Additions
 }
 
 /// Prints each result as it arrives, unless the output is JSON.
-async fn probe(config: &Config, additions: &Additions, json: bool) -> anyhow::Result<Vec<Value>> {
-    let (mut probes, mut services) = (FuturesUnordered::from_iter(Probes::of(config, additions)?.0), Vec::new());
+async fn check_services(config: &Config, additions: &Additions, backup: Option<Location>, json: bool) -> anyhow::Result<Vec<Value>> {
+    let mut checks = FuturesUnordered::from_iter(ServiceChecks::of(config, additions, backup)?.0);
+    let mut services = Vec::new();
     if !json {
         features::outbound::describe_proxies().iter().for_each(|line| output::print(&format!("{line}\n")));
-        output::print(&format!("services to try: {}\n", probes.len()));
+        output::print(&format!("services to try: {}\n", checks.len()));
     }
-    while let Some((service, result)) = probes.next().await {
-        match &result {
+    while let Some((service, outcome)) = checks.next().await {
+        match &outcome {
             _ if json => {}
-            Ok(()) => output::print(&format!("ok      {service}\n")),
+            Ok(None) => output::print(&format!("ok      {service}\n")),
+            Ok(Some(warning)) => output::print(&format!("ok      {service}; warning: {warning}\n")),
             Err(problem) => output::print(&format!("FAILED  {service}: {problem}\n")),
         }
-        services.push(json!({ "service": service, "ok": result.is_ok(), "problem": result.err() }));
+        let mut entry = json!({ "service": service, "ok": outcome.is_ok(), "problem": outcome.as_ref().err() });
+        if let Ok(Some(warning)) = outcome {
+            entry["warning"] = warning.into();
+        }
+        services.push(entry);
     }
     Ok(services)
 }

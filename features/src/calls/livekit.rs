@@ -10,8 +10,10 @@ use schema::rest::MediaAccess;
 use schema::{ErrorCode, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use crate::outbound::{Refusal, describe};
+use crate::platform::fault::Fault;
 use crate::{Error, now_ms};
 
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
@@ -42,13 +44,14 @@ pub struct LiveKit {
     api_url: String,
     key: String,
     secret: EncodingKey,
+    fault: Fault,
 }
 
 impl LiveKit {
     /// Clients connect to `url`, and this node to `api_url`. Both may have a WebSocket or an HTTP scheme.
     pub fn new(client: Client, url: &str, api_url: &str, key: &str, secret: &str) -> Self {
         let secret = EncodingKey::from_secret(secret.as_bytes());
-        Self { client, url: http_url(url), api_url: http_url(api_url), key: key.to_owned(), secret }
+        Self { client, url: http_url(url), api_url: http_url(api_url), key: key.to_owned(), secret, fault: Fault::default() }
     }
 
     pub(super) fn origin(&self) -> Option<String> {
@@ -73,7 +76,24 @@ impl LiveKit {
 
     /// Checks the URL and the credentials.
     pub async fn probe(&self) -> Result<(), String> {
-        self.call("ListRooms", &json!({ "roomList": true }), json!({ "names": ["hubbub"] })).await.map(drop)
+        self.check().await.map(drop)
+    }
+
+    /// Creates, inspects and deletes the room of a call that does not exist. `Ok(Some(_))` is a warning.
+    #[doc(hidden)]
+    pub async fn check(&self) -> Result<Option<String>, String> {
+        let call = CallId(Uuid::new_v4());
+        self.request("CreateRoom", call, json!({ "name": call })).await?;
+        let listed = self.request("ListParticipants", call, json!({ "room": call })).await;
+        let deleted = self.request("DeleteRoom", call, json!({ "room": call })).await;
+        listed?;
+        Ok(deleted.err().map(|reason| format!("cannot delete the room {call}: {reason}")))
+    }
+
+    /// Fails if the last request for a call did.
+    #[doc(hidden)]
+    pub fn health_check(&self) -> impl Fn() -> Result<(), String> + use<> {
+        self.fault.health_check()
     }
 
     /// Succeeds if the room exists already.
@@ -102,14 +122,15 @@ impl LiveKit {
     }
 
     async fn send(&self, method: &str, call: CallId, body: Value) -> Result<Value, Error> {
-        self.call(method, &json!({ "room": call, "roomCreate": true, "roomAdmin": true }), body)
-            .await
-            .map_err(|reason| failure(method, &reason))
+        let result = self.request(method, call, body).await;
+        self.fault.set(result.as_ref().err().map(|reason| format!("LiveKit failed {method}: {reason}")).as_deref());
+        result.map_err(|reason| failure(method, &reason))
     }
 
     /// A room or participant that is already gone is no error.
-    async fn call(&self, method: &str, grant: &Value, body: Value) -> Result<Value, String> {
-        let token = self.sign("hubbub", grant, TOKEN_LIFETIME_S).map_err(|error| error.detail)?;
+    async fn request(&self, method: &str, call: CallId, body: Value) -> Result<Value, String> {
+        let grant = json!({ "room": call, "roomCreate": true, "roomAdmin": true });
+        let token = self.sign("hubbub", &grant, TOKEN_LIFETIME_S).map_err(|error| error.detail)?;
         let request = self.client.post(format!("{}/twirp/livekit.RoomService/{method}", self.api_url));
         let response = request.bearer_auth(&token).timeout(REQUEST_TIMEOUT).json(&body).send().await.map_err(|error| describe(&error))?;
         if response.status().is_success() {

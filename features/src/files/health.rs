@@ -2,6 +2,7 @@
 //!
 //! Otherwise an unmounted volume would take uploads that are hidden later, and deletions would succeed without removing anything.
 
+use std::io;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -25,9 +26,32 @@ const PROBE_FAILING_EVERY: Duration = Duration::from_secs(5);
 const PROBE_TIMEOUT: Duration = Duration::from_secs(30);
 
 impl Files {
-    /// Fails with the problem that the last probe of the storage found.
+    /// Fails with the problem that the last probe of the storage found, or that its last write had.
     pub fn health_check(&self) -> impl Fn() -> Result<(), String> + use<> {
-        self.0.fault.health_check()
+        let probing = self.0.fault.clone();
+        let writing = self.0.write_fault.clone();
+        move || probing.check().and(writing.check())
+    }
+
+    pub(super) fn record_write(&self, error: Option<&io::Error>) {
+        // A smaller file may fit, and free space has its own metric.
+        let error = error.filter(|error| error.kind() != io::ErrorKind::StorageFull);
+        let reason = error.map(|error| format!("cannot write to the file storage: {}", shorten_s3_error(&error.to_string())));
+        self.0.write_fault.set(reason.as_deref());
+    }
+
+    /// Lets the health check recover without waiting for the next upload.
+    async fn retry_failed_write(&self, storage: &Storage) {
+        if self.0.write_fault.check().is_ok() {
+            return;
+        }
+        let written = storage.put_scratch("").await;
+        self.record_write(written.as_ref().err());
+        if let Ok(name) = written
+            && let Err(error) = storage.delete_scratch(&name).await
+        {
+            tracing::warn!(name, error = shorten_s3_error(&error.to_string()), "cannot delete a scratch object from the file storage");
+        }
     }
 
     /// Errors: `Forbidden` without file storage, `Unavailable` if it is not the installation's or failed its last probe.
@@ -50,6 +74,7 @@ impl Files {
                     telemetry::disk_free_bytes().set(free as f64);
                 }
                 verify(self.0.host.records(), &storage).await?;
+                self.retry_failed_write(&storage).await;
                 mark_once_used(self.0.host.records(), &storage).await?;
                 claims::review(self.0.host.records(), &storage).await
             };
@@ -67,7 +92,7 @@ impl Files {
                     self.0.fault.set(Some(&reason));
                 }
             }
-            tick::sleep(if result.is_ok() { PROBE_EVERY } else { PROBE_FAILING_EVERY }).await;
+            tick::sleep(if result.is_ok() && self.0.write_fault.check().is_ok() { PROBE_EVERY } else { PROBE_FAILING_EVERY }).await;
         }
     }
 }

@@ -80,6 +80,8 @@ struct Inner {
     settings: Settings,
     link_key: hmac::Key,
     fault: Fault,
+    /// The outcome of the last write. Unlike `fault`, it stops no work.
+    write_fault: Fault,
     uploads: permits::UploadPermits,
     images: FairSemaphore,
     vips: Option<Vips>,
@@ -100,6 +102,7 @@ impl Files {
             location_locks: Default::default(),
             link_key: hmac::Key::new(hmac::HMAC_SHA256, &settings.link_secret),
             fault: Fault::default(),
+            write_fault: Fault::default(),
             uploads: permits::UploadPermits::default(),
             images: FairSemaphore::new("images", settings.images_parallel),
             expiry_jobs: jobs::Queue::new(host.clone(), "file_expiry"),

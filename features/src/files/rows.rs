@@ -72,7 +72,9 @@ impl Files {
         while !rest.is_empty() {
             let (part, length) = (rand::random::<u64>(), rest.len().min(PART_BYTES));
             let (name, started) = (PartName { file: id.0, part }, Instant::now());
-            self.storage()?.put(name, rest.split_to(length)).await.map_err(|error| storage_error(id, error))?;
+            let written = self.storage()?.put(name, rest.split_to(length)).await;
+            self.record_write(written.as_ref().err());
+            written.map_err(|error| storage_error(id, error))?;
             telemetry::write_seconds().record(started.elapsed());
             telemetry::bytes("in").increment(length as u64);
             parts.push((part, length as u32));

@@ -42,6 +42,8 @@ pub struct Mailer {
     keys: Arc<Keys>,
     discard_warning: Arc<Once>,
     fault: Fault,
+    /// A reply to `RCPT TO` or `DATA`, such as an exhausted quota. Only a sent message shows that it no longer applies.
+    refusal: Fault,
 }
 
 impl Mailer {
@@ -69,6 +71,7 @@ impl Mailer {
             keys: Arc::new(Keys::new(&rand::random::<[u8; 32]>())),
             discard_warning: Arc::new(Once::new()),
             fault: Fault::default(),
+            refusal: Fault::default(),
         })
     }
 
@@ -93,23 +96,31 @@ impl Mailer {
         from_msgpack(&plain).ok()
     }
 
-    /// Fails if the last connection to the server, or its authentication, did.
+    /// Fails if the last connection to the server did, or if the server refused the last message for a reason that applies to all.
     pub fn check(&self) -> Result<(), String> {
-        self.fault.check().map_err(|cause| format!("cannot use the SMTP server: {cause}"))
+        self.fault.check().and(self.refusal.check()).map_err(|cause| format!("cannot use the SMTP server: {cause}"))
     }
 
-    /// Connects, authenticates and names the sender, but sends no message. The error says what to change.
+    /// Connects, authenticates and starts a message to the sender's own address, but does not send it. The error says what to change.
     pub async fn probe(&self) -> Result<(), String> {
-        let permit = self.admit(Priority::Urgent).await;
-        within_timeout(self.transport.probe(permit)).await.map_err(|failure| failure.to_string())
+        self.start_message(Some(self.from.email.clone())).await
     }
 
-    /// Probes once, and again while the server is failing. Runs until the future is dropped.
+    async fn start_message(&self, to: Option<Address>) -> Result<(), String> {
+        let permit = self.admit(Priority::Urgent).await;
+        match within_timeout(self.transport.probe(permit, to)).await {
+            // The sender's address need not have a mailbox.
+            Err(failure) if !failure.is_specific() => Err(failure.to_string()),
+            _ => Ok(()),
+        }
+    }
+
+    /// Connects once, and again while that is failing. Runs until the future is dropped.
     pub async fn watch(self) {
         loop {
-            self.fault.set(self.probe().await.err().as_deref());
+            self.fault.set(self.start_message(None).await.err().as_deref());
             tokio::time::sleep(PROBE_EVERY).await;
-            while self.check().is_ok() {
+            while self.fault.check().is_ok() {
                 tokio::time::sleep(PROBE_EVERY).await;
             }
         }
@@ -140,6 +151,7 @@ impl Mailer {
         let Err(failure) = within_timeout(self.transport.send(permit, to, &message.formatted(), &letter.plain())).await else {
             messages("sent").increment(1);
             self.fault.set(None);
+            self.refusal.set(None);
             self.throttle.accepted(priority);
             return Ok(());
         };
@@ -150,7 +162,9 @@ impl Mailer {
         tracing::warn!(cause, "cannot send e-mail");
         messages("failed").increment(1);
         if !failure.is_specific() {
-            self.fault.set(Some(&cause));
+            let is_late_reply = failure.status.is_some() && matches!(failure.stage, Stage::Recipient | Stage::Data);
+            let fault = if is_late_reply { &self.refusal } else { &self.fault };
+            fault.set(Some(&cause));
         }
         Err(failure.classify())
     }

@@ -71,12 +71,12 @@ impl Transport {
         Ok(Self { connector: Connector::new(&relay)?, relay, login, token: AccessToken::default(), sender })
     }
 
-    /// Goes as far as naming the sender.
-    pub async fn probe(&self, permit: Permit) -> Result<(), Failure> {
+    /// Starts a message as `send` does, and quits before `DATA`. Many servers refuse a sender only once it names a recipient.
+    pub async fn probe(&self, permit: Permit, to: Option<Address>) -> Result<(), Failure> {
         let mut connection = self.connect().await?;
-        let result = connection.command(Mail::new(Some(self.sender.clone()), Vec::new())).await;
+        let result = self.name_parties(&mut connection, to, true).await;
         close(connection, permit);
-        result.map(drop).map_err(at(Stage::Sender, &[]))
+        result
     }
 
     /// A reply may quote `text`, the message's content.
@@ -88,17 +88,22 @@ impl Transport {
     }
 
     async fn transact(&self, connection: &mut AsyncSmtpConnection, to: Address, message: &[u8], text: &str) -> Result<(), Failure> {
-        let needs_utf8 = !format!("{}{to}", self.sender).is_ascii();
+        self.name_parties(connection, Some(to), message.is_ascii()).await?;
+        connection.command(Data).await.map_err(at(Stage::Data, &[]))?;
+        connection.message(message).await.map(drop).map_err(at(Stage::Data, &[text]))
+    }
+
+    async fn name_parties(&self, connection: &mut AsyncSmtpConnection, to: Option<Address>, is_body_ascii: bool) -> Result<(), Failure> {
+        let needs_utf8 = to.iter().chain([&self.sender]).any(|address| !address.to_string().is_ascii());
         if needs_utf8 && !connection.server_info().supports_feature(Extension::SmtpUtfEight) {
             // RFC 6531, 3.5.
             return Err(Failure { status: Some(553), ..Failure::new(Stage::Recipient, "the server accepts only ASCII addresses") });
         }
-        let body = (!message.is_ascii()).then_some(MailParameter::Body(MailBodyParameter::EightBitMime));
+        let body = (!is_body_ascii).then_some(MailParameter::Body(MailBodyParameter::EightBitMime));
         let parameters = needs_utf8.then_some(MailParameter::SmtpUtfEight).into_iter().chain(body).collect();
         connection.command(Mail::new(Some(self.sender.clone()), parameters)).await.map_err(at(Stage::Sender, &[]))?;
-        connection.command(Rcpt::new(to, Vec::new())).await.map_err(at(Stage::Recipient, &[]))?;
-        connection.command(Data).await.map_err(at(Stage::Data, &[]))?;
-        connection.message(message).await.map(drop).map_err(at(Stage::Data, &[text]))
+        let Some(to) = to else { return Ok(()) };
+        connection.command(Rcpt::new(to, Vec::new())).await.map(drop).map_err(at(Stage::Recipient, &[]))
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, Failure> {

@@ -9,6 +9,7 @@ use serde_json::json;
 use super::response::Response;
 use super::{Failure, Payload, PayloadKind};
 use crate::now_ms;
+use crate::platform::fault::Fault;
 
 /// APNs refuses a token older than 60 minutes, and a new token more often than every 20.
 const TOKEN_LIFETIME_S: u64 = 40 * 60;
@@ -27,13 +28,14 @@ pub struct Apns {
     key: EncodingKey,
     /// The provider token and when it was issued.
     token: Mutex<Option<(String, u64)>>,
+    pub(super) fault: Fault,
 }
 
 impl Apns {
     /// `key` is the content of a `.p8` file.
     pub fn new(client: reqwest::Client, config: ApnsConfig, key: &[u8]) -> anyhow::Result<Self> {
         let key = EncodingKey::from_ec_pem(key).context("expected a P-256 key in PKCS#8 PEM format (.p8)")?;
-        let apns = Self { client, config, key, token: Mutex::new(None) };
+        let apns = Self { client, config, key, token: Mutex::new(None), fault: Fault::default() };
         apns.provider_token(now_ms() / 1000).context("cannot sign with this key")?;
         Ok(apns)
     }

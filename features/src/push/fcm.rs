@@ -12,6 +12,7 @@ use super::response::Response;
 use super::{Failure, Payload, PayloadKind};
 use crate::now_ms;
 use crate::outbound::AccessToken;
+use crate::platform::fault::Fault;
 
 const SCOPE: &str = "https://www.googleapis.com/auth/firebase.messaging";
 /// The wait after a quota error that has no `Retry-After`.
@@ -33,6 +34,7 @@ pub struct Fcm {
     account: ServiceAccount,
     key: EncodingKey,
     token: AccessToken,
+    pub(super) fault: Fault,
 }
 
 impl Fcm {
@@ -43,7 +45,7 @@ impl Fcm {
             .map_err(|_| anyhow!("expected a service account's JSON key with project_id, client_email, private_key and token_uri"))?;
         let key = EncodingKey::from_rsa_pem(account.private_key.as_bytes()).context("`private_key` is not an RSA key in PEM format")?;
         let url = format!("{}/v1/projects/{}/messages:send", base_url.trim_end_matches('/'), account.project_id);
-        Ok(Self { client, url, account, key, token: AccessToken::default() })
+        Ok(Self { client, url, account, key, token: AccessToken::default(), fault: Fault::default() })
     }
 
     /// Checks the credentials with a push to a device that does not exist.

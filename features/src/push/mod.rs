@@ -24,6 +24,8 @@ pub use payload::{Payload, PayloadKind};
 pub use response::Failure;
 pub use web::{WebPush, accepts_silent_push};
 
+use crate::platform::fault::Fault;
+
 /// How long a push service keeps a push for a device that is offline.
 const TTL_S: u64 = 24 * 3600;
 const REQUESTS_PER_SERVICE: usize = 128;
@@ -38,6 +40,24 @@ pub const SEND_TIME_MAX: Duration = QUEUE_TIMEOUT.saturating_add(REQUEST_TIMEOUT
 pub struct Mobile {
     pub fcm: Option<Fcm>,
     pub apns: Option<Apns>,
+}
+
+impl Mobile {
+    /// Fails if the last push to one of the services did. Web Push has many services, which users choose.
+    #[doc(hidden)]
+    pub fn check(&self) -> Result<(), String> {
+        let failure_of = |(name, provider)| Some(format!("{name} failed the last push: {}", self.fault_of(provider)?.check().err()?));
+        let failures: Vec<String> = [("FCM", PushProvider::Fcm), ("APNs", PushProvider::Apns)].into_iter().filter_map(failure_of).collect();
+        if failures.is_empty() { Ok(()) } else { Err(failures.join("; ")) }
+    }
+
+    fn fault_of(&self, provider: PushProvider) -> Option<&Fault> {
+        match provider {
+            PushProvider::Web => None,
+            PushProvider::Fcm => self.fcm.as_ref().map(|fcm| &fcm.fault),
+            PushProvider::Apns => self.apns.as_ref().map(|apns| &apns.fault),
+        }
+    }
 }
 
 /// Each push service has limits of its own, so that an outage delays no other service.
@@ -86,8 +106,15 @@ impl Gateway {
             Err(Failure::Gone(_)) => "gone",
         };
         requests(device.provider, label).increment(1);
-        if let Err(Failure::Temporary { detail, .. } | Failure::Rejected(detail)) = &result {
-            tracing::warn!(service = service_of(device), detail = detail.as_str(), "push failed");
+        let detail = match &result {
+            Ok(()) | Err(Failure::Gone(_)) => None,
+            Err(Failure::Temporary { detail, .. } | Failure::Rejected(detail)) => Some(detail.as_str()),
+        };
+        if let Some(detail) = detail {
+            tracing::warn!(service = service_of(device), detail, "push failed");
+        }
+        if let Some(fault) = self.mobile.fault_of(device.provider) {
+            fault.set(detail);
         }
         result
     }

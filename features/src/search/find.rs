@@ -195,7 +195,7 @@ impl<'a> Finder<'a> {
     }
 }
 
-/// Switches `backend` to a scan if the index fails.
+/// Switches `backend` to a scan if the index fails, or refuses writes.
 async fn look_up(
     search: &Search,
     backend: &mut SearchBackend,
@@ -205,10 +205,11 @@ async fn look_up(
 ) -> Result<Vec<Position>, Error> {
     if let Some(index) = &search.0.index
         && *backend != SearchBackend::Scan
+        && !search.is_index_stale()
     {
         match index.find_where(lookup, condition).await {
             Ok(candidates) => return Ok(candidates),
-            Err(error) => tracing::warn!(error = format!("{error:#}"), "search index failed; scanning recent history"),
+            Err(error) => tracing::warn!(error = search.describe(&error), "search index failed; scanning recent history"),
         }
     }
     *backend = SearchBackend::Scan;

@@ -30,6 +30,13 @@ struct Indexer {
     imported: Mutex<Imported>,
 }
 
+impl Indexer {
+    fn record_write(&self, error: Option<&anyhow::Error>) {
+        let failure = error.map(|error| format!("cannot index messages: {}", self.service.describe(error)));
+        self.service.0.writes.record(failure.as_deref());
+    }
+}
+
 impl Consumer for Indexer {
     fn name(&self) -> &'static str {
         NAME
@@ -81,16 +88,24 @@ impl Consumer for Indexer {
         // A full buffer waits for a commit. OpenSearch may be down for long, which must not stop an import.
         let is_embedded = self.service.0.backend == SearchBackend::Embedded;
         let _pause = if is_embedded { Some(self.service.0.host.pause_imports().await) } else { None };
-        self.index.add(changes).await?;
+        self.index.add(changes).await.inspect_err(|error| self.record_write(Some(error)))?;
         self.service.0.progress.advance(events.len() as u64);
         Ok(())
     }
 
     async fn flush(&self) -> anyhow::Result<bool> {
         match self.index.pending_for() {
-            None => Ok(true),
+            // A full buffer or an erasure may have written what failed here.
+            None => {
+                self.record_write(None);
+                Ok(true)
+            }
             Some(waited) if waited < self.service.0.commit_after => Ok(false),
-            Some(_) => self.service.write(self.index.commit()).await.map(|()| true),
+            Some(_) => {
+                let committed = self.service.write(self.index.commit()).await;
+                self.record_write(committed.as_ref().err());
+                committed.map(|()| true)
+            }
         }
     }
 
@@ -103,7 +118,13 @@ impl Search {
     /// Maintains the index until the future is dropped.
     pub async fn run(self) {
         let Some(index) = &self.0.index else { return };
-        tokio::join!(self.follow_feed(index), self.purge_regularly(index), self.maintain_regularly(index), self.0.progress.listen());
+        tokio::join!(
+            self.follow_feed(index),
+            self.purge_regularly(index),
+            self.maintain_regularly(index),
+            self.0.progress.listen(),
+            self.0.writes.share(&self.0.host)
+        );
     }
 
     async fn follow_feed(&self, index: &Arc<Index>) {
@@ -120,6 +141,7 @@ impl Search {
             tracing::info!("search index was removed; rebuilding it from history");
             self.0.progress.restart();
             index.discard_pending().await;
+            self.0.writes.record(None);
         }
     }
 
@@ -136,7 +158,7 @@ impl Search {
     async fn generation_after(&self, index: &Index, known: &str) -> String {
         loop {
             let generation = index.generation().await;
-            self.0.fault.set(generation.as_ref().err().map(|error| format!("{error:#}")).as_deref());
+            self.0.fault.set(generation.as_ref().err().map(|error| self.describe(error)).as_deref());
             match generation {
                 Ok(generation) if generation != known => return generation,
                 Ok(_) if self.0.backend == SearchBackend::Embedded => {
@@ -144,7 +166,7 @@ impl Search {
                     continue;
                 }
                 Ok(_) => {}
-                Err(error) => tracing::warn!(error = format!("{error:#}"), "search index is unavailable; retrying"),
+                Err(error) => tracing::warn!(error = self.describe(&error), "search index is unavailable; retrying"),
             }
             let _ = timeout(CHECK_EVERY, self.0.check_generation.notified()).await;
         }
@@ -161,7 +183,7 @@ impl Search {
             if host.owns(SERVER)
                 && let Err(error) = index.maintain(now_ms()).await
             {
-                tracing::warn!(error = format!("{error:#}"), "cannot roll over or purge the OpenSearch index; retrying");
+                tracing::warn!(error = self.describe(&error), "cannot roll over or purge the OpenSearch index; retrying");
             }
         }
     }

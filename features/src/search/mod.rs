@@ -1,6 +1,7 @@
 //! Message search. An index or a scan proposes candidates, and each is checked against current membership and current text.
 
 mod document;
+mod failure;
 mod find;
 mod imported;
 mod indexer;
@@ -20,6 +21,9 @@ use search::{Backend, Embedded, Index, OpenSearch};
 pub use search::{Condition, Document, Expression, Filter, Has, IndexPolicy, OpenSearchConfig, Position, Query, index_terms, normalize};
 use tokio::sync::Notify;
 
+use self::failure::WriteFailures;
+#[doc(hidden)]
+pub use self::failure::check_opensearch;
 #[doc(hidden)]
 pub use self::find::Selection;
 pub use self::find::{Found, Request};
@@ -44,7 +48,11 @@ struct Inner {
     progress: Progress,
     check_generation: Notify,
     permits: FairSemaphore,
+    /// Whether the index can be opened.
     fault: Fault,
+    writes: WriteFailures,
+    /// Is removed from the descriptions of errors.
+    password: String,
 }
 
 pub fn index_dir(data_dir: &Path) -> PathBuf {
@@ -60,20 +68,21 @@ impl Search {
     /// For a single node. New messages are searched in memory for up to `commit_after`.
     pub fn embedded(host: Host, data_dir: &Path, key: Option<[u8; 32]>, commit_after: Duration) -> Self {
         let backend = Backend::Embedded(Arc::new(Embedded::new(index_dir(data_dir), key)));
-        Self::new(host, SearchBackend::Embedded, Some(backend), commit_after)
+        Self::new(host, SearchBackend::Embedded, Some(backend), commit_after, String::new())
     }
 
     pub fn opensearch_with_policy(host: Host, client: reqwest::Client, config: OpenSearchConfig, policy: IndexPolicy) -> Self {
+        let password = config.password.clone();
         let backend = Backend::OpenSearch(Box::new(OpenSearch::new(client, config).with_policy(policy)));
-        Self::new(host, SearchBackend::Opensearch, Some(backend), Duration::ZERO)
+        Self::new(host, SearchBackend::Opensearch, Some(backend), Duration::ZERO, password)
     }
 
     /// Searches recent history only.
     pub fn without_index(host: Host) -> Self {
-        Self::new(host, SearchBackend::Scan, None, Duration::ZERO)
+        Self::new(host, SearchBackend::Scan, None, Duration::ZERO, String::new())
     }
 
-    fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration) -> Self {
+    fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration, password: String) -> Self {
         let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), FairSemaphore::new("searches", SEARCHES_AT_ONCE));
         let progress = Progress::new(host.clone());
         Self(Arc::new(Inner {
@@ -85,6 +94,8 @@ impl Search {
             check_generation: Notify::new(),
             permits,
             fault: Fault::default(),
+            writes: WriteFailures::default(),
+            password,
         }))
     }
 
@@ -92,9 +103,20 @@ impl Search {
         self.0.backend
     }
 
-    /// Fails while the index cannot be opened, or OpenSearch is unreachable or refuses the credentials.
+    /// Fails while the index cannot be opened or reached, and after it has failed a write, until one succeeds.
     pub fn health_check(&self) -> impl Fn() -> Result<(), String> + use<> {
-        self.0.fault.health_check()
+        let opening = self.0.fault.clone();
+        let writing = self.0.writes.local.clone();
+        move || opening.check().and(writing.check())
+    }
+
+    /// Whether searches must scan because the index lacks recent messages. The embedded index searches its unwritten ones in memory.
+    fn is_index_stale(&self) -> bool {
+        self.0.backend == SearchBackend::Opensearch && self.0.writes.is_any_failing()
+    }
+
+    fn describe(&self, error: &anyhow::Error) -> String {
+        failure::describe(error, &self.0.password)
     }
 
     /// `Some` while history is being indexed.

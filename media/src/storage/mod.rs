@@ -13,6 +13,7 @@ mod content_md5;
 mod identity;
 mod objects;
 mod read;
+mod scratch;
 mod transfer;
 
 #[cfg(test)]

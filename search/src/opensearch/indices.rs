@@ -5,14 +5,17 @@
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use reqwest::Method;
+use reqwest::{Method, StatusCode};
 use serde_json::{Value, json};
 
-use super::{OpenSearch, READ_TIMEOUT, send};
+use super::{OpenSearch, READ_TIMEOUT, Refused, send};
 
 const FORMAT: u32 = 1;
 const NOT_FOUND: &[&str] = &["index_not_found_exception"];
 const EXISTS: &[&str] = &["resource_already_exists_exception"];
+/// Values of `auto_expand_replicas`, in the order in which they are tried. A cluster that balances zones refuses an index whose copies are
+/// no multiple of its zones. `None` leaves the choice to the operator's template or default, and the last value suits three zones.
+const REPLICAS: [Option<&str>; 3] = [Some("0-1"), None, Some("0-2")];
 
 /// How the indices are sized and cleaned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -41,7 +44,6 @@ impl OpenSearch {
         let mut definition = json!({
             "settings": {
                 "refresh_interval": "500ms",
-                "auto_expand_replicas": "0-1",
                 "merge.policy.expunge_deletes_allowed": 0,
                 "sort.field": ["at", "room", "seq"],
                 "sort.order": ["desc", "desc", "desc"],
@@ -68,10 +70,31 @@ impl OpenSearch {
         if let Some(uuid) = self.first_uuid().await? {
             return Ok(uuid);
         }
+        self.create_first().await?;
+        self.first_uuid().await?.context("the OpenSearch index has no alias; delete the index to rebuild it")
+    }
+
+    pub(super) async fn create_first(&self) -> Result<()> {
         let mut definition = self.definition();
         definition["aliases"] = json!({ self.config.index.as_str(): {} });
-        send(self.request_to(Method::PUT, &self.first_index()).json(&definition), EXISTS).await?;
-        self.first_uuid().await?.context("the OpenSearch index has no alias; delete the index to rebuild it")
+        self.create(Method::PUT, &self.first_index(), &definition).await
+    }
+
+    /// Sends a request that creates an index, with each of `REPLICAS` until one is valid. An existing index is no error.
+    async fn create(&self, method: Method, path: &str, definition: &Value) -> Result<()> {
+        let mut result = Ok(());
+        for replicas in REPLICAS {
+            let mut definition = definition.clone();
+            if let Some(replicas) = replicas {
+                definition["settings"]["auto_expand_replicas"] = replicas.into();
+            }
+            result = send(self.request_to(method.clone(), path).json(&definition), EXISTS).await.map(drop);
+            let refused = result.as_ref().err().and_then(|error| error.downcast_ref::<Refused>());
+            if refused.is_none_or(|refused| refused.status != StatusCode::BAD_REQUEST) {
+                break;
+            }
+        }
+        result
     }
 
     async fn uuids(&self) -> Result<Value> {
@@ -118,7 +141,7 @@ impl OpenSearch {
         send(mark.json(&json!({ "is_write_index": true })), &[]).await?;
         // Two nodes choose the same name, so only one of them rolls over.
         let next = next_index(&self.first_index(), newest);
-        send(self.request(Method::POST, &format!("/_rollover/{next}")).json(&self.definition()), EXISTS).await?;
+        self.create(Method::POST, &format!("{}/_rollover/{next}", self.config.index), &self.definition()).await?;
         tracing::info!(index = next, "started a new OpenSearch index");
         Ok(())
     }

@@ -3,17 +3,21 @@
 //! Writes go through an alias and require it, so that they cannot recreate a deleted index with the wrong mapping. They land in the
 //! newest index. A deletion does not say where its message is, so it goes to every index, as does the removal of an edited text.
 
+mod check;
 mod indices;
 mod query;
+mod request;
 
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 use reqwest::{Client, Method, RequestBuilder};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
 pub use self::indices::IndexPolicy;
+pub use self::request::Refused;
+use self::request::{send, send_text};
 use crate::condition::Condition;
 use crate::document::{Change, Lookup, Position, document_id};
 
@@ -89,7 +93,7 @@ impl OpenSearch {
 
     async fn bulk(&self, body: String) -> Result<()> {
         let request = self.request(Method::POST, "/_bulk?require_alias=true&filter_path=items.*.error.type");
-        let response = send(request.header("content-type", "application/x-ndjson").body(body), &[]).await?;
+        let response = send_text(request.header("content-type", "application/x-ndjson").body(body)).await?;
         for item in response["items"].as_array().into_iter().flatten() {
             let error = item["index"]["error"]["type"].as_str().or(item["delete"]["error"]["type"].as_str()).unwrap_or("unknown");
             // A conflict means that a newer version is already there.
@@ -118,7 +122,7 @@ impl OpenSearch {
     async fn search(&self, mut body: Value) -> Result<Vec<Position>> {
         body["sort"] = json!([{ "at": "desc" }, { "room": "desc" }, { "seq": "desc" }]);
         let path = "/_search?track_total_hits=false&allow_partial_search_results=false&filter_path=hits.hits.sort";
-        let response = send(self.request(Method::POST, path).timeout(READ_TIMEOUT).json(&body), &[]).await?;
+        let response = send_text(self.request(Method::POST, path).timeout(READ_TIMEOUT).json(&body)).await?;
         let mut positions = Vec::new();
         for hit in response["hits"]["hits"].as_array().into_iter().flatten() {
             let (at, room, seq) = serde_json::from_value(hit["sort"].clone())?;
@@ -177,19 +181,4 @@ fn bulk_lines(change: &Change) -> String {
             format!("{action}\n{fields}\n")
         }
     }
-}
-
-/// Reports only an error's type, because its reason can quote message text.
-async fn send(request: RequestBuilder, tolerated: &[&str]) -> Result<Value> {
-    let response = request.send().await.context("cannot reach OpenSearch")?;
-    let (status, body) = (response.status(), response.json::<Value>().await);
-    if status.is_success() {
-        return body.context("invalid response from OpenSearch");
-    }
-    let body = body.unwrap_or_default();
-    let error = body["error"]["type"].as_str().unwrap_or("no details");
-    if !tolerated.contains(&error) {
-        bail!("OpenSearch returned {status}: {error}");
-    }
-    Ok(Value::Null)
 }

@@ -3,6 +3,8 @@
 //! A backup has the store's `journal` and `records`, the objects in `files/`, their checksums in `files.json`, and a `manifest`. The
 //! manifest is written last, and nothing is a backup without it.
 
+#[doc(hidden)]
+pub mod check;
 mod create;
 mod destination;
 mod index;

@@ -15,7 +15,7 @@ pub mod notify;
 mod offboarding;
 mod previews;
 mod privacy;
-mod search;
+pub mod search;
 pub mod transfer;
 mod viewers;
 

@@ -29,10 +29,15 @@ pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc
         cx.tasks.spawn(mailer.clone().watch().boxed());
         cx.health.note_while("mail", move || mailer.check());
     }
+    let mobile = Arc::new(mobile(push, &cx.outbound)?);
+    if mobile.fcm.is_some() || mobile.apns.is_some() {
+        let checked = mobile.clone();
+        cx.health.note_while("push", move || checked.check());
+    }
     let config = Config {
         outbound: cx.outbound.clone(),
         contact: contact.to_owned(),
-        mobile: Arc::new(mobile(push, &cx.outbound)?),
+        mobile,
         mailer,
         public_url: public_url.to_owned(),
         digest_interval_ms: u64::from(mail.digest_interval_s) * 1000,

@@ -41,12 +41,14 @@ fn configured(cx: &Wiring<'_>) -> Search {
     if config.opensearch_url.is_empty() {
         return Search::embedded(host, &cx.config.node.data_dir, cx.data_key("search"), Duration::from_millis(config.commit_ms.into()));
     }
-    let policy = config.index_policy();
-    let opensearch = OpenSearchConfig {
-        url: config.opensearch_url,
-        index: config.opensearch_index,
-        username: config.opensearch_username,
-        password: config.opensearch_password,
-    };
-    Search::opensearch_with_policy(host, cx.outbound.trusted().clone(), opensearch, policy)
+    Search::opensearch_with_policy(host, cx.outbound.trusted().clone(), opensearch_config(&config), config.index_policy())
+}
+
+pub fn opensearch_config(config: &crate::config::Search) -> OpenSearchConfig {
+    OpenSearchConfig {
+        url: config.opensearch_url.clone(),
+        index: config.opensearch_index.clone(),
+        username: config.opensearch_username.clone(),
+        password: config.opensearch_password.clone(),
+    }
 }

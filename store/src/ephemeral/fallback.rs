@@ -21,6 +21,8 @@ const CALL_TIMEOUT: Duration = Duration::from_millis(100);
 /// Consecutive failures after which only `watch` calls the shared store, so that few users wait for a timeout.
 const FAILURES_MAX: u32 = 3;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
+const SCRATCH_TTL: Duration = Duration::from_secs(10);
+const SCRATCH_BUDGET: Budget = Budget { name: "probe", burst: 1_000, interval_ms: 1_000 };
 
 pub struct FallbackEphemeral {
     shared: Arc<dyn Ephemeral>,
@@ -57,12 +59,10 @@ impl FallbackEphemeral {
         }
     }
 
-    /// Probes the shared store once. The probe is a write, because a full store still serves reads. It waits longer than a normal call in
-    /// order to learn the real error, but a response that would be too late for users counts as a failure.
+    /// Makes each kind of call once on scratch keys, which expire. A store may refuse only some: a full one still serves reads, and a
+    /// user may lack one command.
     pub async fn probe(&self) {
-        let (sent_at, write) = (Instant::now(), self.shared.leave(Digest::default(), Bytes::new(), 10 * PROBE_INTERVAL));
-        let in_time = async { write.await.and_then(|()| if sent_at.elapsed() > CALL_TIMEOUT { Err(timeout_error()) } else { Ok(()) }) };
-        let outcome = self.call_with_timeout(PROBE_INTERVAL, in_time).await;
+        let outcome = self.make_each_call().await;
         let current = outcome.err().map(|error| match error {
             Error::Unknown(why) | Error::ReadOnly(why) => why,
             other => other.to_string(),
@@ -73,6 +73,26 @@ impl FallbackEphemeral {
             (Some(_), None) => tracing::info!("Redis is available again"),
             _ => {}
         }
+    }
+
+    /// The calls wait longer than normal ones in order to learn the real error.
+    async fn make_each_call(&self) -> Result<(), Error> {
+        let key = Digest::default();
+        let sent_at = Instant::now();
+        let in_time = async {
+            self.shared.leave(key, Bytes::new(), SCRATCH_TTL).await?;
+            // A response that would be too late for users counts as a failure.
+            if sent_at.elapsed() > CALL_TIMEOUT { Err(timeout_error()) } else { Ok(()) }
+        };
+        self.call_with_timeout(PROBE_INTERVAL, in_time).await?;
+        // A ticket that is gone takes another path.
+        for _ in 0..2 {
+            self.call_with_timeout(PROBE_INTERVAL, self.shared.take(key)).await?;
+        }
+        let _verdict = self.call_with_timeout(PROBE_INTERVAL, self.shared.count(SCRATCH_BUDGET, key)).await?;
+        self.call_with_timeout(PROBE_INTERVAL, self.shared.give_back(SCRATCH_BUDGET, key)).await?;
+        self.call_with_timeout(PROBE_INTERVAL, self.shared.remember(key, Bytes::new(), SCRATCH_TTL)).await?;
+        self.call_with_timeout(PROBE_INTERVAL, self.shared.recall(key)).await.map(drop)
     }
 
     /// Returns the error message of the last probe, if it failed.

@@ -2,6 +2,7 @@
 //! database node; `cargo xtask test --only cassandra` starts one.
 
 mod altered;
+mod check;
 mod cluster;
 mod data_center;
 mod keyspace;

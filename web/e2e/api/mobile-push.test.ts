@@ -3,7 +3,7 @@
 import { randomBytes } from 'node:crypto';
 import { afterAll, expect, onTestFinished, test } from 'vitest';
 import { Api } from '../src/api';
-import { checkServices } from '../src/diagnostics';
+import { checkServices, readinessOf } from '../src/diagnostics';
 import { apnsError, fcmError, MobilePush, type Phone } from '../src/mobile-push';
 import { HubbubNode } from '../src/node';
 import { notificationsOf, until } from '../src/notified';
@@ -67,8 +67,11 @@ test.concurrent.each(['fcm', 'apns'] as const)('%s: payloads, token refresh, Ret
   // The operator's mistake must not cost the subscription.
   phone.refusals.push(provider === 'fcm' ? fcmError(403, 'SENDER_ID_MISMATCH') : apnsError(400, 'DeviceTokenNotForTopic'));
   await send('misconfigured', { status: 'failed' });
+  const note = `${provider === 'fcm' ? 'FCM' : 'APNs'} failed the last push`;
+  expect(await readinessOf(node)).toContain(note);
   service.phones.delete(token);
   await send('uninstalled', { status: 'removed' });
+  expect(await readinessOf(node)).not.toContain(note);
   await until(async () => expect(await notify.subscriptions()).toEqual({ subscriptions: [] }));
 });
 

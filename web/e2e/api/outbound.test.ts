@@ -21,7 +21,9 @@ afterAll(() => proxy?.stop());
 async function service(...replies: [status: number, body: string, type?: string][]) {
   const site = await serve((_, response) => {
     const [status, body, type = 'application/json'] = replies.length > 1 ? replies.shift()! : replies[0]!;
-    response.writeHead(status, { 'content-type': type, 'retry-after': '0' }).end(body);
+    response
+      .writeHead(status, { 'content-type': type, 'retry-after': '0', etag: '"1"', 'content-length': Buffer.byteLength(body) })
+      .end(body);
   });
   onTestFinished(site.close);
   return site.url;

@@ -65,7 +65,11 @@ test.each(['smtps', 'smtp'])('HTTPS, S3 and %s trust only a listed certificate w
       socket.write('220 relay\r\n');
     };
     const relay = await listen(scheme === 'smtps' ? createTlsServer(pair, greet) : createServer(greet));
-    const site = await listen(createHttpsServer(pair, (_, response) => response.end('<ListBucketResult/>')));
+    const site = await listen(
+      createHttpsServer(pair, (request, response) =>
+        response.setHeader('etag', '"1"').end(request.url?.startsWith('/files') ? '<ListBucketResult/>' : '{}'),
+      ),
+    );
     const results = await checkServices({
       HUBBUB_OUTBOUND_CA_FILE: caFile(misnamed, right),
       HUBBUB_NODE_PUBLIC_URL: 'https://chat.test',

@@ -48,6 +48,18 @@ test('STARTTLS trusts the private CA, and the node greets with its name', async 
   expect(await check('?tls=required')).toContain('AUTH: SMTP 535 5.7.8 refused AUTH PLAIN [hidden]; check mail.username');
 });
 
+test('the check names a recipient, but sends no message', async () => {
+  const { mailbox, check, verbs } = await relay(false);
+  const checkWith = (reply: string) => {
+    mailbox.refuse = (command) => (command.startsWith('RCPT') ? reply : undefined);
+    return check('?tls=none');
+  };
+  expect(await checkWith('554 5.7.1 Relay access denied')).toContain('RCPT TO: SMTP 554 5.7.1 Relay access denied');
+  expect(await checkWith('550 5.1.1 No such user')).toBe('ok');
+  expect(await checkWith('250 ok')).toBe('ok');
+  expect(verbs()).not.toContain('DATA');
+});
+
 test('XOAUTH2 uses a token from the configured grant', async () => {
   const { mailbox, check } = await relay(true);
   const tokens = await serve((request, response) => {

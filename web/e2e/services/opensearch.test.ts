@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Api, type Person } from '../src/api';
+import { checkServices } from '../src/diagnostics';
 import { Group } from '../src/group';
 import { HubbubNode } from '../src/node';
 import { OpenSearch } from '../src/opensearch';
@@ -37,6 +38,23 @@ test('every node refills a deleted index', async () => {
   expect((await fetch(`${opensearch.url}/hubbub-v1`, { method: 'DELETE' })).ok).toBe(true);
   await api.post(admin, await api.room(admin, 'group', {}, []), 'phoenix');
   await soon(() => search('phoenix')).toMatchObject({ backend: 'opensearch', messages: { length: 13 } });
+});
+
+test('the configuration check leaves no index, also in three balanced zones', async () => {
+  const configure = (transient: object) =>
+    fetch(`${opensearch.url}/_cluster/settings`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ transient }),
+    });
+  const check = () => checkServices({ HUBBUB_SEARCH_OPENSEARCH_URL: opensearch.url });
+  expect(await check()).toEqual({ search: 'ok' });
+  const awareness = 'cluster.routing.allocation.awareness';
+  onTestFinished(async () => void (await configure({ [`${awareness}.*`]: null })));
+  const zones = { [`${awareness}.attributes`]: 'zone', [`${awareness}.force.zone.values`]: 'a,b,c', [`${awareness}.balance`]: true };
+  expect((await configure(zones)).ok).toBe(true);
+  expect(await check()).toEqual({ search: 'ok' });
+  expect(await (await fetch(`${opensearch.url}/hubbub-check-*`)).json()).toEqual({});
 });
 
 test('erasing an account removes its documents', async () => {

@@ -43,6 +43,7 @@ export class OpenSearch {
     ];
     const settings = [
       'discovery.type=single-node',
+      'node.attr.zone=a',
       'network.host=127.0.0.1',
       `http.port=${port}`,
       'transport.port=0',

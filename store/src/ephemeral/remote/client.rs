@@ -128,7 +128,13 @@ fn settings_error(config: &RedisConfig, error: &RedisError) -> Error {
 /// The error codes with which Redis rejects writes: out of memory, or unable to save to disk.
 const WRITE_REJECTED_CODES: &[&str] = &["OOM", "MISCONF"];
 
+/// Inside a script, a refusal by the ACL has the code `ERR`, and a text that depends on the version.
+const ACL_REFUSALS: &[&str] = &["ACL failure in script", "The user executing the script"];
+
 fn to_store_error(error: &RedisError) -> Error {
+    if error.code() == Some("NOPERM") || ACL_REFUSALS.iter().any(|refusal| error.to_string().contains(refusal)) {
+        return Error::ReadOnly(format!("Redis refuses a command; give its user the permissions in docs/operate/redis.md ({error})"));
+    }
     if error.code() == Some("READONLY") {
         return Error::ReadOnly("Redis is a read-only replica; reconnecting. If this persists, point redis.url at the primary".into());
     }

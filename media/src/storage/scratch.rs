@@ -1,0 +1,25 @@
+//! Checks a storage with an object that is no part of any file.
+
+use std::io;
+
+use bytes::Bytes;
+use object_store::ObjectStoreExt;
+use object_store::path::Path;
+use uuid::Uuid;
+
+use super::Storage;
+
+impl Storage {
+    /// Writes a scratch object, whose name starts with `prefix`, and returns that name.
+    #[doc(hidden)]
+    pub async fn put_scratch(&self, prefix: &str) -> io::Result<String> {
+        let name = format!("{prefix}hubbub-check-{}", Uuid::new_v4());
+        self.put_object(&name, Bytes::from_static(b"check")).await?;
+        Ok(name)
+    }
+
+    #[doc(hidden)]
+    pub async fn delete_scratch(&self, name: &str) -> io::Result<()> {
+        Ok(self.objects.delete(&Path::parse(name).map_err(io::Error::other)?).await?)
+    }
+}
