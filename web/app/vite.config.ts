@@ -4,7 +4,6 @@ import tailwindcss from '@tailwindcss/vite';
 import react from '@vitejs/plugin-react';
 import { defineConfig } from 'vite';
 import { apiViewer } from './build/api-viewer.ts';
-import { withoutDeferredLink } from './build/deferred-link.ts';
 import { element } from './build/element.ts';
 import { emoji } from './build/emoji.ts';
 import { hosting } from './build/hosting.ts';
@@ -16,7 +15,7 @@ const node = process.env.HUBBUB_NODE ?? 'http://127.0.0.1:8080';
 
 export default defineConfig({
   base: './',
-  plugins: [react(), tailwindcss(), emoji(), withoutCommonMark(), withoutDeferredLink(), serviceWorker(), apiViewer(), hosting(), element()],
+  plugins: [react(), tailwindcss(), emoji(), withoutCommonMark(), serviceWorker(), apiViewer(), hosting(), element()],
   // wouter imports a shim for React 17, which would only enlarge the first load.
   resolve: { alias: { 'use-sync-external-store/shim/index.js': 'react' } },
   build: {

@@ -6,8 +6,6 @@ import { chatMessageOf, readHistory, type ChatMessage, type HistoryOptions, type
 import { RequestError } from './codes';
 import { confirmations } from './confirmations';
 import { Connection } from './connection';
-import { SHOWN_ROOMS_MAX } from './core-limits';
-import { DeferredLink } from './deferred-link';
 import type { Positions } from './delivery';
 import { storedDevice } from './device';
 import { Emitter } from './emitter';
@@ -25,7 +23,7 @@ import { fitHello, gapsOf } from './resume';
 import { helloTokens } from './resume-token';
 import { retry, sharePending } from './retry';
 import { Rooms } from './rooms';
-import type { Channel, SharedLink } from './shared';
+import { SharedLink, SHOWN_MAX, type Channel } from './shared';
 import type { SocketOptions } from './socket/core';
 import type { Act, Done, Event, Hello, HistoryQuery, Order, OutgoingMessage, Page, Ready, Resume, RoomId, RoomKind, RoomSettings, ServerEvent, Status, UserId } from './types';
 
@@ -38,8 +36,8 @@ export interface ClientOptions extends Omit<AuthOptions, 'addresses'>, SocketOpt
   outbox?: OutboxStore;
   /** A saved `client.positions`. Listeners then also get what was posted while no client was running. */
   positions?: Positions;
-  /** Several pages with one socket: `client.shared` is told which of them leads. Without `link: SharedLink`, `start` first imports that class. */
-  share?: { channel: Channel; onSilent?: () => void; link?: typeof SharedLink };
+  /** Several pages with one socket: `client.shared` is told which of them leads. */
+  share?: { channel: Channel; onSilent?: () => void };
   /** Lets `rooms.loadMessages` skip long runs of edits and reactions. Spans may then leave those events out: see `Span`. */
   compactHistory?: boolean;
   /** How many events the logs of all rooms that are neither shown, retained nor recently loaded may hold together. Defaults to 5,000. */
@@ -106,8 +104,7 @@ export class Client extends Emitter<ClientEvents> {
     direct.on('ready', (ready) => tokens.renew(ready.level));
     direct.on('said', () => tokens.renew(direct.state === 'open' && this.ready ? this.ready.level : 0));
     const { share } = options;
-    const Shared = share?.link ?? DeferredLink;
-    this.shared = share ? (new Shared({ ...options, direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share }) as SharedLink) : null;
+    this.shared = share ? new SharedLink({ ...options, direct, page: uuidv7(), snapshot: () => this.snapshot(), ...share }) : null;
     this.connection = this.shared ?? direct;
     // After `behind`, the room's log and ordered delivery need the same pages.
     const history = sharePending((query: { room: RoomId } & HistoryQuery) => this.connection.history(query));
@@ -341,7 +338,7 @@ export class Client extends Emitter<ClientEvents> {
    */
   show(rooms: readonly RoomId[]): void {
     for (const room of this.shown ?? []) if (!rooms.includes(room)) this.rooms.hear({ viewers: { room, count: 0 } });
-    this.shown = rooms.slice(0, SHOWN_ROOMS_MAX);
+    this.shown = rooms.slice(0, SHOWN_MAX);
     for (const room of this.shown) this.recentRooms?.load(room).catch((error: Error) => this.emit('error', error));
     this.releaseShown?.();
     this.releaseShown = this.rooms.retain(...this.shown);

@@ -5,4 +5,3 @@ import type { LIMITS } from './generated/types';
 export const MESSAGE_BYTES_MAX: typeof LIMITS.MESSAGE_BYTES_MAX = 65_536;
 export const PAGE_DEFAULT: typeof LIMITS.PAGE_DEFAULT = 50;
 export const PAGE_MAX: typeof LIMITS.PAGE_MAX = 200;
-export const SHOWN_ROOMS_MAX: typeof LIMITS.SHOWN_ROOMS_MAX = 32;

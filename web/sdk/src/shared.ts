@@ -4,7 +4,6 @@
 
 import { errorData, errorFrom, RequestError, type ErrorData } from './codes';
 import type { ConnectionEvents, ConnectionState } from './connection';
-import { SHOWN_ROOMS_MAX } from './core-limits';
 import { Emitter } from './emitter';
 import type { Link } from './link';
 import { PROBE_MS } from './socket/heartbeat';
@@ -41,6 +40,7 @@ type Content = { lead: true } | { news: News } | { question: Question };
 /** `to: null`: to everybody. */
 type Word = { from: string; to: string | null } & Content;
 
+export const SHOWN_MAX = 32;
 const ASKED_MAX = 256;
 const PAGES_MAX = 64;
 
@@ -172,7 +172,7 @@ export class SharedLink extends Emitter<ConnectionEvents> implements Link {
     const { direct } = this.options;
     if (name !== 'show') return direct.tell(name, body as never);
     const { rooms } = body as Remarks['show'];
-    const send = (all: RoomId[]) => direct.tell(name, { rooms: [...new Set(all)].slice(0, SHOWN_ROOMS_MAX) });
+    const send = (all: RoomId[]) => direct.tell(name, { rooms: [...new Set(all)].slice(0, SHOWN_MAX) });
     const others = this.shown.filter(([each]) => each !== page).slice(0, PAGES_MAX);
     const theirs = others.flatMap(([, each]) => each);
     const rest = theirs.filter((room) => !rooms.includes(room));

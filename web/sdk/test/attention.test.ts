@@ -1,7 +1,7 @@
 // `Client.show` on one page and on several, the counts that it brings, and opening a room behind many joins.
 
 import { afterEach, expect, test, vi } from 'vitest';
-import { Client, liveSpan, messageOf, Rooms, SharedLink, type Channel, type Ready, type RoomState } from '../src';
+import { Client, liveSpan, messageOf, Rooms, type Channel, type Ready, type RoomState } from '../src';
 import { journal, page, ROOM, user } from './world';
 
 const state = { room: ROOM, head: 1, ordinal: 0, at: 1, read_seq: 0, read_ordinal: 0 } as RoomState;
@@ -15,7 +15,7 @@ function createClient(channel?: Channel) {
     if (show) shows.push(show.rooms);
   };
   const socket = { send } as unknown as WebSocket;
-  const client = new Client({ base: '', open: () => socket, share: channel && { channel, link: SharedLink } });
+  const client = new Client({ base: '', open: () => socket, share: channel && { channel } });
   vi.spyOn(client.auth, 'access').mockResolvedValue('token');
   clients.push(client);
   const receive = (frame: unknown) => socket.onmessage!({ data: JSON.stringify(frame) } as never);

@@ -201,7 +201,6 @@ test('a page that shares a socket gets everything, through `behind` and a change
     await listen(server, { share: { channel: channel(0) } }),
     await listen(server, { share: { channel: channel(1) } }),
   ];
-  await vi.dynamicImportSettled();
   first.client.shared!.lead();
   await advance(1_000);
   server.fallBehind('a');

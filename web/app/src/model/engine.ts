@@ -1,7 +1,7 @@
 // Where the SDK meets the store: one client a page, its events become state, the screens' wishes become requests.
 // The only file that knows both sides.
 
-import { Client, ReadBatcher, RequestError, SharedLink, trackUnread, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { Client, ReadBatcher, RequestError, trackUnread, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
 import { BrowserOutbox, Drafts } from '@hubbub/sdk/browser';
 import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
@@ -60,7 +60,7 @@ export class Engine {
       lock: this.tabs.alone,
       keep: refreshTokenStore(),
       outbox: this.outboxStore,
-      ...(channel ? { share: { channel, link: SharedLink, onSilent: () => this.tabs.seize(this.lead) } } : {}),
+      ...(channel ? { share: { channel, onSilent: () => this.tabs.seize(this.lead) } } : {}),
     });
     for (const [room, since] of JSON.parse(localStorage.getItem(ENCRYPTED_ROOMS_ITEM) ?? '[]') as [RoomId, number][]) this.client.rooms.encrypted.set(room, since);
     // Until `show` is called, the server sends the typing and online counts of every room.
