@@ -94,6 +94,10 @@ const CAPABILITIES: [Row; 5] = [
             "record shared_cursor",
             "type FeedHandover",
             "record feed_handover",
+            "type PushClaim",
+            "record push_claim",
+            "type PushBackfill",
+            "record push_backfill",
         ],
     },
 ];

@@ -14,6 +14,8 @@ impl Prefix {
             Self::ViewerSettings => ids([Unrelated, Removed, Unrelated], None, "One per change of a room's access"),
             Self::SharedCursor => ids([Unrelated, IdsRemain, Unrelated], None, "One per room and set of feed consumers"),
             Self::FeedHandover => ids([Unrelated, IdsRemain, Unrelated], None, "One per slot"),
+            Self::PushClaim => ids([Removed, Unrelated, Unrelated], None, "One per push subscription"),
+            Self::PushBackfill => ids([Unrelated, Unrelated, Unrelated], None, "One per installation"),
         }
     }
 }

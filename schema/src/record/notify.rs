@@ -4,7 +4,7 @@ use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::{Key, Record, Table};
+use super::{Key, Prefix, Record, Table};
 use crate::id::{LoginId, RoomId, UserId};
 use crate::rest::{ActivityKind, NotifyPreferences, NotifyReason, PushDelivery, PushProvider};
 
@@ -88,6 +88,53 @@ impl Record for EmailOwner {
     codec!();
     fn key(&self) -> Key {
         Self::key_of(&self.address)
+    }
+}
+
+/// A user's claim to a push address. The latest claim wins, and the others are removed with their subscriptions.
+///
+/// Each user has a row of their own, because a deletion is unconditional and must not remove a concurrent claim.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PushClaim {
+    /// The SHA-256 of the address.
+    pub digest: [u8; 32],
+    pub user: UserId,
+    pub at: u64,
+}
+
+impl PushClaim {
+    pub fn key_of(digest: &[u8; 32], user: UserId) -> Key {
+        Prefix::PushClaim.key(digest, user.as_bytes())
+    }
+}
+
+impl Record for PushClaim {
+    const TABLE: Table = Prefix::PushClaim.table();
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of(&self.digest, self.user)
+    }
+}
+
+/// Every subscription that an earlier release stored has its [`PushClaim`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PushBackfill {
+    pub finished_at: u64,
+}
+
+impl PushBackfill {
+    pub fn key_of() -> Key {
+        Prefix::PushBackfill.key(&[], &[])
+    }
+}
+
+impl Record for PushBackfill {
+    const TABLE: Table = Prefix::PushBackfill.table();
+    codec!();
+    fn key(&self) -> Key {
+        Self::key_of()
     }
 }
 

@@ -10,10 +10,20 @@ pub enum Prefix {
     ViewerSettings,
     SharedCursor,
     FeedHandover,
+    PushClaim,
+    PushBackfill,
 }
 
 impl Prefix {
-    pub const ALL: &[Self] = &[Self::TenantState, Self::AccountRecovery, Self::ViewerSettings, Self::SharedCursor, Self::FeedHandover];
+    pub const ALL: &[Self] = &[
+        Self::TenantState,
+        Self::AccountRecovery,
+        Self::ViewerSettings,
+        Self::SharedCursor,
+        Self::FeedHandover,
+        Self::PushClaim,
+        Self::PushBackfill,
+    ];
 
     /// No other partition key of the table may start with these bytes.
     const fn location(self) -> (Table, &'static [u8]) {
@@ -24,6 +34,8 @@ impl Prefix {
             // The other keys of these two tables start with a slot number, whose first byte is below any letter.
             Self::SharedCursor => (Table::FeedCursors, b"shared"),
             Self::FeedHandover => (Table::Watermarks, b"feed"),
+            Self::PushClaim => (Table::NotifyState, b"push claim"),
+            Self::PushBackfill => (Table::NotifyState, b"push backfill"),
         }
     }
 

@@ -3,6 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::ApiScope;
+use crate::DeviceId;
 use crate::content::Custom;
 
 // It extends the released `CreateApiKey` without breaking its literals, and takes its name in the API documents.
@@ -51,4 +52,23 @@ pub struct UserUpsert {
     /// For a tenant's user. `false` keeps them out of its workspace, or removes them from it and its channels. A new user joins by default.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub workspace_member: Option<bool>,
+}
+
+// It repeats the released `IssueToken` for the same reason.
+
+/// A request for a user's or bot's tokens.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "IssueToken"))]
+#[serde(deny_unknown_fields)]
+pub struct TokenOptions {
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub device: Option<DeviceId>,
+    /// Also return a refresh token. Each such call adds a signed-in device.
+    #[serde(default)]
+    pub refresh: bool,
+    /// Keep the device's pushes on for this many days without a new token, if that is longer than `auth.refresh_days`. Not with `refresh`.
+    #[cfg_attr(feature = "generate", schemars(range(min = 1, max = 730)))]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub push_days: Option<u16>,
 }

@@ -61,7 +61,7 @@ macro_rules! with_integration_routes {
             .description("Requires an API key with the `users` scope.");
         post "/v1/server/users/{user}/tokens" => integration::users::issue_token,
             operation("issueToken", "server", Rate::ApiKey, Access::Key(ApiScope::Tokens), "Issue a user's tokens")
-            .request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly])
+            .request::<TokenOptions>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `tokens` scope. Refused for administrators.");
         post "/v1/server/users/{user}/disconnect" => integration::users::disconnect,
             operation("disconnectUser", "server", Rate::ApiKey, Access::Key(ApiScope::Users), "Sign a user out on all devices")
@@ -219,7 +219,7 @@ macro_rules! with_integration_routes {
             .description("Disables the account and deletes its incoming webhooks and commands. Its messages stay.");
         post "/v1/bots/{user}/tokens" => integration::bots::issue_token,
             operation("issueBotToken", "bots", Rate::Admin, Access::Operator(ApiScope::Bots), "Issue a bot's tokens")
-            .sensitive().audited().request::<IssueToken>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
+            .sensitive().audited().request::<TokenOptions>().response::<Tokens>().errors(&[Forbidden, NotFound, ReadOnly]);
         get "/v1/incoming-webhooks" => integration::incoming::list,
             operation("incomingWebhooks", "bots", Rate::Read, Access::Operator(ApiScope::Bots), "List incoming webhooks")
             .response::<IncomingWebhooks>().errors(&[Forbidden]);

@@ -24,6 +24,8 @@ pub fn records() {
     };
     check("notify_account", &account());
     check("email_owner", &EmailOwner { address: "Ann@example.org".into(), user });
+    check("push_claim", &PushClaim { digest: [7; 32], user, at: AT });
+    check("push_backfill", &PushBackfill { finished_at: AT });
     check("vapid_key", &VapidKey { pkcs8: Bytes::from_static(b"key"), created_at: AT });
     check("room_watcher", &RoomWatcher { room, user });
     check("attention", &Attention { user, login: login(), until: AT });
