@@ -1,5 +1,7 @@
 //! What a message can carry besides text.
 
+mod bounded;
+
 use serde::{Deserialize, Deserializer, Serialize, de};
 use serde_json::{Map, Value};
 
@@ -63,7 +65,7 @@ impl Custom {
             return Err(format!("`custom` is nested deeper than {CUSTOM_DEPTH_MAX} levels"));
         }
         if crate::wire::to_json(&fields).len() > CUSTOM_BYTES_MAX {
-            return Err(format!("`custom` exceeds {CUSTOM_BYTES_MAX} bytes"));
+            return Err(bounded::too_large());
         }
         Ok(Self(fields))
     }
@@ -75,7 +77,7 @@ impl Custom {
 
 impl<'de> Deserialize<'de> for Custom {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Self::new(Map::deserialize(deserializer)?).map_err(de::Error::custom)
+        Self::new(bounded::decode(deserializer)?).map_err(de::Error::custom)
     }
 }
 
@@ -100,6 +102,16 @@ mod tests {
     fn custom_data_within_the_limits_survives_storage() {
         let custom: Custom = from_json(nested(CUSTOM_DEPTH_MAX).as_bytes()).unwrap();
         assert_eq!(from_msgpack::<Custom>(&to_msgpack(&custom)).unwrap(), custom);
+    }
+
+    #[test]
+    fn decoding_stops_at_the_size_limit_and_not_before() {
+        let zeros = |count: usize| format!(r#"{{"ab":[{}0"#, "0,".repeat(count - 1));
+        let largest = zeros(2_044) + "]}";
+        assert_eq!(largest.len(), CUSTOM_BYTES_MAX);
+        assert!(from_json::<Custom>(largest.as_bytes()).is_ok());
+        // A decoder that read on would report the missing brackets.
+        assert!(from_json::<Custom>(zeros(3_000).as_bytes()).unwrap_err().to_string().contains("4096 bytes"));
     }
 
     #[test]
