@@ -2,11 +2,16 @@
 
 mod bounded;
 
-use serde::{Deserialize, Deserializer, Serialize, de};
+use std::fmt;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use serde_json::{Map, Value};
 
 use crate::FileId;
 use crate::limits::{CUSTOM_BYTES_MAX, CUSTOM_DEPTH_MAX};
+use crate::wire::{from_msgpack, to_json, to_msgpack};
 
 /// A file as the sender describes it. It grants no access: downloads are authorised from the file's own record.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -54,9 +59,16 @@ pub struct Thread {
 }
 
 /// Application data: a JSON object of at most 4 KiB and 8 levels.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
+#[derive(Clone)]
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema))]
-pub struct Custom(Map<String, Value>);
+pub struct Custom(#[cfg_attr(feature = "generate", schemars(with = "Map<String, Value>"))] Arc<Packed>);
+
+/// Custom data stays encoded, because the tree of 4 KiB can take 400 KiB, and a batch has a thousand of them.
+struct Packed {
+    msgpack: Bytes,
+    /// Built by the first call of `fields`.
+    tree: OnceLock<Map<String, Value>>,
+}
 
 impl Custom {
     /// Errors: a message that names the exceeded limit.
@@ -64,20 +76,63 @@ impl Custom {
         if fields.values().any(|value| depth(value) >= CUSTOM_DEPTH_MAX) {
             return Err(format!("`custom` is nested deeper than {CUSTOM_DEPTH_MAX} levels"));
         }
-        if crate::wire::to_json(&fields).len() > CUSTOM_BYTES_MAX {
+        if to_json(&fields).len() > CUSTOM_BYTES_MAX {
             return Err(bounded::too_large());
         }
-        Ok(Self(fields))
+        Ok(Self::pack(&fields))
     }
 
     pub fn fields(&self) -> &Map<String, Value> {
-        &self.0
+        self.0.tree.get_or_init(|| self.unpack())
+    }
+
+    /// Unlike `fields`, this leaves no tree in memory.
+    #[doc(hidden)]
+    pub fn field(&self, name: &str) -> Option<Value> {
+        memchr::memmem::find(&self.0.msgpack, name.as_bytes())?;
+        self.unpack().remove(name)
+    }
+
+    fn pack(fields: &Map<String, Value>) -> Self {
+        // Copied, to drop the encoder's spare capacity.
+        Self(Arc::new(Packed { msgpack: Bytes::copy_from_slice(&to_msgpack(fields)), tree: OnceLock::new() }))
+    }
+
+    fn unpack(&self) -> Map<String, Value> {
+        from_msgpack::<bounded::Fields>(&self.0.msgpack).expect("`new` has checked the limits").0
+    }
+}
+
+impl Default for Custom {
+    fn default() -> Self {
+        Self::pack(&Map::new())
+    }
+}
+
+impl PartialEq for Custom {
+    /// The keys are sorted, so equal data has one encoding.
+    fn eq(&self, other: &Self) -> bool {
+        self.0.msgpack == other.0.msgpack
+    }
+}
+
+impl Eq for Custom {}
+
+impl fmt::Debug for Custom {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_tuple("Custom").field(&self.unpack()).finish()
+    }
+}
+
+impl Serialize for Custom {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.unpack().serialize(serializer)
     }
 }
 
 impl<'de> Deserialize<'de> for Custom {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
-        Self::new(bounded::decode(deserializer)?).map_err(de::Error::custom)
+        Self::new(bounded::Fields::deserialize(deserializer)?.0).map_err(de::Error::custom)
     }
 }
 
@@ -92,7 +147,7 @@ fn depth(value: &Value) -> usize {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::{from_json, from_msgpack, to_msgpack};
+    use crate::wire::from_json;
 
     fn nested(levels: usize) -> String {
         format!("{}[1.5,null,-2]{}", r#"{"a":"#.repeat(levels - 1), "}".repeat(levels - 1))
@@ -102,6 +157,15 @@ mod tests {
     fn custom_data_within_the_limits_survives_storage() {
         let custom: Custom = from_json(nested(CUSTOM_DEPTH_MAX).as_bytes()).unwrap();
         assert_eq!(from_msgpack::<Custom>(&to_msgpack(&custom)).unwrap(), custom);
+    }
+
+    #[test]
+    fn custom_data_is_returned_as_it_was_given() {
+        let json = r#"{"a":[0.1,-2,18446744073709551615,null,true,{},[]],"b":{"c":"é"}}"#;
+        let custom: Custom = from_json(json.as_bytes()).unwrap();
+        assert_eq!(to_json(&custom), json);
+        assert_eq!(custom.field("b").as_ref(), custom.fields().get("b"));
+        assert_eq!(custom.field("c"), None);
     }
 
     #[test]

@@ -39,7 +39,7 @@ impl Reference {
 
     fn of(event: &Event) -> Option<Self> {
         let EventBody::Message(message) = &event.body else { return None };
-        let reference = Self::deserialize(message.custom.as_ref()?.fields().get(CUSTOM_KEY)?).ok()?;
+        let reference = Self::deserialize(message.custom.as_ref()?.field(CUSTOM_KEY)?).ok()?;
         (event.user != UserId::SYSTEM && event.cmid == reference.cmid(event.user, event.room)).then_some(reference)
     }
 }
