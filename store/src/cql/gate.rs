@@ -5,8 +5,8 @@
 //! statements, which still get a share of the permits.
 //!
 //! Slow partitions delay only their own statements. A slow statement returns its permit early unless most statements are slow; a slot has
-//! one append in flight, which bounds those. A partition that has stalled uses a second pool of permits until it responds again, because
-//! its retries would otherwise outnumber the other statements of a quiet node.
+//! one append in flight, which bounds those. A partition that was slow uses a second pool of permits until it is fast again, and cannot
+//! start congestion, because a few busy or retrying slots would otherwise outnumber the other statements of a quiet node.
 
 use std::collections::HashSet;
 use std::future::Future;
@@ -28,10 +28,8 @@ const LIMIT_MIN: usize = 4;
 const LIMIT_MAX: usize = 64;
 /// If most responses are slower, the statements queue in the database behind our other statements.
 const SLOW_THRESHOLD: Duration = Duration::from_millis(100);
-/// Far more than the queueing that the limit allows, so the cause is the partition's replicas.
-const STALL_THRESHOLD: Duration = Duration::from_secs(1);
-/// A stalled partition may never be written again, so all are forgotten at this number.
-const STALLED_MAX: usize = 16_384;
+/// A slow partition may never be written again, so all are forgotten at this number.
+const SLOW_PARTITIONS_MAX: usize = 16_384;
 /// While both lanes have a queue, this many journal statements start for each other statement.
 const JOURNAL_SHARE: usize = 4;
 /// Far more than `LIMIT_MAX`, so that two busy partitions rarely share a lock.
@@ -74,21 +72,31 @@ struct Limit {
 
 #[derive(Debug, Default)]
 struct Round {
-    samples: usize,
-    fast: usize,
-    slow: usize,
+    first: Votes,
+    /// From partitions whose previous statement was slow.
+    repeated: Votes,
     has_waiters: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Sample {
-    Fast {
-        has_waiters: bool,
-    },
+#[derive(Debug, Default)]
+struct Votes {
+    fast: usize,
+    slow: usize,
+}
+
+impl Votes {
+    fn count(&self) -> usize {
+        self.fast + self.slow
+    }
+}
+
+#[derive(Clone, Copy, Debug)]
+struct Sample {
     /// The statement passed `SLOW_THRESHOLD`, or its outcome is unknown.
-    Slow,
-    /// The same on a partition that had stalled before. It can prolong congestion while nothing is fast, but never starts it.
-    StillStalled,
+    is_slow: bool,
+    /// The same for the partition's previous statement.
+    was_slow: bool,
+    has_waiters: bool,
 }
 
 impl Limit {
@@ -97,21 +105,19 @@ impl Limit {
     }
 
     fn record(&mut self, sample: Sample) {
-        match sample {
-            Sample::Fast { has_waiters } => {
-                self.round.fast += 1;
-                self.round.has_waiters |= has_waiters;
-            }
-            Sample::Slow => self.round.slow += 1,
-            Sample::StillStalled if self.is_congested => {}
-            Sample::StillStalled => return,
-        }
-        self.round.samples += 1;
-        if self.round.samples < self.max {
+        // Slow partitions can only prolong or end congestion, in a round without any others.
+        if sample.was_slow && !self.is_congested {
             return;
         }
-        let Round { fast, slow, has_waiters, .. } = std::mem::take(&mut self.round);
-        self.is_congested = slow > fast || fast == 0;
+        let votes = if sample.was_slow { &mut self.round.repeated } else { &mut self.round.first };
+        *if sample.is_slow { &mut votes.slow } else { &mut votes.fast } += 1;
+        self.round.has_waiters |= sample.has_waiters;
+        if self.round.first.count() + self.round.repeated.count() < self.max {
+            return;
+        }
+        let Round { first, repeated, has_waiters } = std::mem::take(&mut self.round);
+        let votes = if first.count() > 0 { first } else { repeated };
+        self.is_congested = votes.slow > votes.fast;
         let max = if self.is_congested { self.max * 4 / 5 } else { self.max + usize::from(has_waiters) };
         self.max = max.clamp(LIMIT_MIN, LIMIT_MAX);
     }
@@ -119,7 +125,7 @@ impl Limit {
 
 pub struct Gate {
     responsive: Pool,
-    stalled: Pool,
+    slow: Pool,
     partitions: Box<[tokio::sync::Mutex<()>]>,
     state: NodeMutex<State>,
     metrics: Metrics,
@@ -127,16 +133,17 @@ pub struct Gate {
 
 struct State {
     limit: Limit,
-    stalled: HashSet<Partition>,
+    /// The partitions whose last statement was slow.
+    slow: HashSet<Partition>,
     waiting: usize,
 }
 
 impl Gate {
     pub fn new(metrics: Metrics) -> Self {
         metrics.conditional_max.set(LIMIT_INITIAL as f64);
-        let state = State { limit: Limit::new(), stalled: HashSet::new(), waiting: 0 };
+        let state = State { limit: Limit::new(), slow: HashSet::new(), waiting: 0 };
         let partitions = (0..PARTITION_LOCKS).map(|_| tokio::sync::Mutex::new(())).collect();
-        Self { responsive: Pool::new(), stalled: Pool::new(), partitions, state: state.into(), metrics }
+        Self { responsive: Pool::new(), slow: Pool::new(), partitions, state: state.into(), metrics }
     }
 
     /// Waits for this node's earlier statements on the partition. Concurrent Paxos rounds on one partition abort each other, and their
@@ -147,9 +154,8 @@ impl Gate {
 
     /// Runs a statement once a permit is free. Cancelling the call releases the permit.
     pub async fn run<T>(&self, lane: Lane, partition: Partition, statement: impl Future<Output = Result<T, Error>>) -> Result<T, Error> {
-        let had_stalled = self.state.lock().stalled.contains(&partition);
-        let pool = if had_stalled { &self.stalled } else { &self.responsive };
-        let slow_sample = if had_stalled { Sample::StillStalled } else { Sample::Slow };
+        let was_slow = self.state.lock().slow.contains(&partition);
+        let pool = if was_slow { &self.slow } else { &self.responsive };
         let waiting = WaitGuard::new(self);
         let mut permit = pool.acquire(lane).await;
         drop(waiting);
@@ -163,24 +169,18 @@ impl Gate {
             }
             let mut state = self.state.lock();
             if !std::mem::replace(&mut is_slow, true) {
-                state.limit.record(slow_sample);
+                state.record(partition, true, was_slow);
             }
-            // The caller may give up before the statement ends.
-            state.set_stalled(partition, had_stalled || started.elapsed() >= STALL_THRESHOLD);
             if !state.limit.is_congested {
                 self.release(pool, permit.take(), state.limit.max);
             }
         };
-        let elapsed = started.elapsed();
-        self.metrics.conditional_seconds.record(elapsed);
+        self.metrics.conditional_seconds.record(started.elapsed());
 
-        let is_unknown = matches!(result, Err(Error::Unknown(_)));
         let mut state = self.state.lock();
         if !is_slow {
-            let has_waiters = state.waiting > 0;
-            state.limit.record(if is_unknown { slow_sample } else { Sample::Fast { has_waiters } });
+            state.record(partition, matches!(result, Err(Error::Unknown(_))), was_slow);
         }
-        state.set_stalled(partition, is_unknown || (is_slow && elapsed >= STALL_THRESHOLD));
         self.release(pool, permit, state.limit.max);
         result
     }
@@ -188,17 +188,18 @@ impl Gate {
     fn release(&self, pool: &Pool, permit: Option<SemaphorePermit<'_>>, max: usize) {
         pool.release(permit, max);
         self.responsive.resize(max);
-        self.stalled.resize(max);
+        self.slow.resize(max);
         self.metrics.conditional_max.set(max as f64);
     }
 }
 
 impl State {
-    fn set_stalled(&mut self, partition: Partition, is_stalled: bool) {
-        if !is_stalled {
-            self.stalled.remove(&partition);
-        } else if self.stalled.insert(partition) && self.stalled.len() > STALLED_MAX {
-            self.stalled.clear();
+    fn record(&mut self, partition: Partition, is_slow: bool, was_slow: bool) {
+        self.limit.record(Sample { is_slow, was_slow, has_waiters: self.waiting > 0 });
+        if !is_slow {
+            self.slow.remove(&partition);
+        } else if self.slow.insert(partition) && self.slow.len() > SLOW_PARTITIONS_MAX {
+            self.slow.clear();
         }
     }
 }
@@ -272,7 +273,8 @@ mod tests {
 
     use super::*;
 
-    const FAST: Sample = Sample::Fast { has_waiters: false };
+    const FAST: Sample = Sample { is_slow: false, was_slow: false, has_waiters: false };
+    const SLOW: Sample = Sample { is_slow: true, ..FAST };
 
     /// Repeats the samples for whole rounds.
     fn limit_after(rounds: usize, samples: &[Sample]) -> usize {
@@ -285,17 +287,17 @@ mod tests {
 
     #[test]
     fn limit_grows_by_one_per_round_while_callers_wait() {
-        assert_eq!(limit_after(3, &[Sample::Fast { has_waiters: true }]), LIMIT_INITIAL + 3);
+        assert_eq!(limit_after(3, &[Sample { has_waiters: true, ..FAST }]), LIMIT_INITIAL + 3);
         assert_eq!(limit_after(3, &[FAST]), LIMIT_INITIAL);
-        assert_eq!(limit_after(LIMIT_MAX, &[Sample::Fast { has_waiters: true }]), LIMIT_MAX);
+        assert_eq!(limit_after(LIMIT_MAX, &[Sample { has_waiters: true, ..FAST }]), LIMIT_MAX);
     }
 
     #[test]
     fn limit_shrinks_only_when_most_of_a_round_is_slow() {
-        assert_eq!(limit_after(1, &[Sample::Slow, Sample::Slow, FAST]), LIMIT_INITIAL * 4 / 5);
-        assert_eq!(limit_after(20, &[Sample::Slow]), LIMIT_MIN);
-        assert_eq!(limit_after(20, &[Sample::Slow, FAST, FAST]), LIMIT_INITIAL);
-        assert_eq!(limit_after(20, &[Sample::StillStalled]), LIMIT_INITIAL);
+        assert_eq!(limit_after(1, &[SLOW, SLOW, FAST]), LIMIT_INITIAL * 4 / 5);
+        assert_eq!(limit_after(20, &[SLOW]), LIMIT_MIN);
+        assert_eq!(limit_after(20, &[SLOW, FAST, FAST]), LIMIT_INITIAL);
+        assert_eq!(limit_after(20, &[Sample { was_slow: true, ..SLOW }]), LIMIT_INITIAL);
     }
 
     async fn append(gate: &Gate, slot: u16, statement: impl Future<Output = Result<(), Error>>) -> Duration {
@@ -309,15 +311,14 @@ mod tests {
         result
     }
 
-    /// Keeps one statement in flight on each of 300 slots, while another slot appends twice a second. Returns its longest wait.
-    async fn longest_wait_beside(gate: Arc<Gate>, after_ms: u64, result: Result<(), Error>) -> Duration {
+    /// Keeps one statement in flight on each of `count` slots, which start `apart_ms` apart. Returns the longest wait of another slot.
+    async fn longest_wait_beside(gate: Arc<Gate>, count: u16, apart_ms: u64, after_ms: u64, result: Result<(), Error>) -> Duration {
         let mut slots = JoinSet::new();
-        for slot in 1..=300 {
+        for slot in 1..=count {
             let gate = gate.clone();
             let result = result.clone();
             slots.spawn(async move {
-                // They fail one by one, as posts reach them.
-                sleep(Duration::from_millis(u64::from(slot) * 1_500)).await;
+                sleep(Duration::from_millis(u64::from(slot) * apart_ms)).await;
                 loop {
                     append(&gate, slot, respond(after_ms, result.clone())).await;
                 }
@@ -333,11 +334,18 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn slow_or_failing_partitions_do_not_delay_another() {
-        for result in [Ok(()), Err(Error::Unknown(String::new()))] {
+        for (after_ms, result) in [(500, Ok(())), (3_000, Ok(())), (3_000, Err(Error::Unknown(String::new())))] {
             let gate = Arc::new(Gate::new(Metrics::new()));
-            assert!(longest_wait_beside(gate.clone(), 3_000, result).await < SLOW_THRESHOLD);
+            assert!(longest_wait_beside(gate.clone(), 300, 1_500, after_ms, result).await < SLOW_THRESHOLD, "{after_ms} ms");
             assert!(gate.state.lock().limit.max >= LIMIT_INITIAL);
         }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn busy_slots_that_slow_down_together_do_not_outvote_a_quiet_one() {
+        let gate = Arc::new(Gate::new(Metrics::new()));
+        assert!(longest_wait_beside(gate.clone(), 20, 0, 800, Ok(())).await < SLOW_THRESHOLD);
+        assert!(gate.state.lock().limit.max > LIMIT_INITIAL / 2);
     }
 
     #[tokio::test(start_paused = true)]
@@ -346,7 +354,7 @@ mod tests {
         let is_slow = |slot: u16| slot.is_multiple_of(3);
         let appends = (0..300).map(|slot| append(&gate, slot, respond(if is_slow(slot) { 3_000 } else { 5 }, Ok(()))));
         let waits = futures_util::future::join_all(appends).await;
-        assert!((0..300).all(|slot| is_slow(slot) || waits[usize::from(slot)] < STALL_THRESHOLD), "{waits:?}");
+        assert!((0..300).all(|slot| is_slow(slot) || waits[usize::from(slot)] < Duration::from_secs(1)), "{waits:?}");
     }
 
     #[tokio::test(start_paused = true)]
@@ -417,7 +425,7 @@ mod tests {
     #[tokio::test]
     async fn permits_follow_the_limit_and_do_not_leak() {
         let gate = Gate::new(Metrics::new());
-        let sizes = || [&gate.responsive, &gate.stalled].map(|pool| (*pool.size.lock(), pool.permits.available_permits()));
+        let sizes = || [&gate.responsive, &gate.slow].map(|pool| (*pool.size.lock(), pool.permits.available_permits()));
         for slot in 0..200 {
             append(&gate, slot, async { Err(Error::Unknown(String::new())) }).await;
         }

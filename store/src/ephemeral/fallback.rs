@@ -22,7 +22,8 @@ const CALL_TIMEOUT: Duration = Duration::from_millis(100);
 const FAILURES_MAX: u32 = 3;
 const PROBE_INTERVAL: Duration = Duration::from_secs(1);
 const SCRATCH_TTL: Duration = Duration::from_secs(10);
-const SCRATCH_BUDGET: Budget = Budget { name: "probe", burst: 1_000, interval_ms: 1_000 };
+/// An attempt expires at once, so that each refund deletes the key even if an earlier refund failed.
+const SCRATCH_BUDGET: Budget = Budget { name: "probe", burst: 1_000, interval_ms: 1 };
 
 pub struct FallbackEphemeral {
     shared: Arc<dyn Ephemeral>,
