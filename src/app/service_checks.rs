@@ -97,6 +97,11 @@ impl<'a> ServiceChecks<'a> {
         if has_bucket || !config.files.dir.as_os_str().is_empty() {
             let check = async { storage_outcome(backup::check::files(config).await, &config.files.s3_secret) };
             self.add_with_warning("files", if has_bucket { "the files.s3_* settings" } else { "files.dir" }, check.boxed());
+        } else if config.store.backend == Backend::Embedded
+            && let Err(error) = backup::check::directory_is_writable(config)
+        {
+            // The data directory is no service, so it is listed only if it fails.
+            self.add("files", "node.data_dir", std::future::ready(Err(format!("{error:#}"))));
         }
         if backups.is_some() || config.backup != config::Backup::default() {
             let check = async move {

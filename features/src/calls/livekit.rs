@@ -74,11 +74,6 @@ impl LiveKit {
         Ok(MediaAccess { url, token: self.sign(&json!(identity).to_string(), &grant, lifetime_s)? })
     }
 
-    /// Checks the URL and the credentials.
-    pub async fn probe(&self) -> Result<(), String> {
-        self.check().await.map(drop)
-    }
-
     /// Creates, inspects and deletes the room of a call that does not exist. `Ok(Some(_))` is a warning.
     #[doc(hidden)]
     pub async fn check(&self) -> Result<Option<String>, String> {
@@ -127,10 +122,13 @@ impl LiveKit {
         result.map_err(|reason| failure(method, &reason))
     }
 
-    /// A room or participant that is already gone is no error.
     async fn request(&self, method: &str, call: CallId, body: Value) -> Result<Value, String> {
-        let grant = json!({ "room": call, "roomCreate": true, "roomAdmin": true });
-        let token = self.sign("hubbub", &grant, TOKEN_LIFETIME_S).map_err(|error| error.detail)?;
+        self.call(method, &json!({ "room": call, "roomCreate": true, "roomAdmin": true }), body).await
+    }
+
+    /// A room or participant that is already gone is no error.
+    pub(crate) async fn call(&self, method: &str, grant: &Value, body: Value) -> Result<Value, String> {
+        let token = self.sign("hubbub", grant, TOKEN_LIFETIME_S).map_err(|error| error.detail)?;
         let request = self.client.post(format!("{}/twirp/livekit.RoomService/{method}", self.api_url));
         let response = request.bearer_auth(&token).timeout(REQUEST_TIMEOUT).json(&body).send().await.map_err(|error| describe(&error))?;
         if response.status().is_success() {

@@ -5,5 +5,6 @@ mod email;
 pub mod imported_messages;
 pub mod job_migration;
 mod level;
+mod livekit;
 mod reads;
 pub mod short_forms;

@@ -3,6 +3,7 @@
 //! Otherwise an unmounted volume would take uploads that are hidden later, and deletions would succeed without removing anything.
 
 use std::io;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
@@ -33,20 +34,20 @@ impl Files {
         move || probing.check().and(writing.check())
     }
 
-    pub(super) fn record_write(&self, error: Option<&io::Error>) {
-        // A smaller file may fit, and free space has its own metric.
-        let error = error.filter(|error| error.kind() != io::ErrorKind::StorageFull);
+    pub(super) fn record_write(&self, bytes: usize, error: Option<&io::Error>) {
+        self.0.last_write_bytes.store(bytes, Ordering::Relaxed);
         let reason = error.map(|error| format!("cannot write to the file storage: {}", shorten_s3_error(&error.to_string())));
         self.0.write_fault.set(reason.as_deref());
     }
 
-    /// Lets the health check recover without waiting for the next upload.
+    /// Lets the health check recover without waiting for the next upload. A storage may refuse only large objects, so the size is the same.
     async fn retry_failed_write(&self, storage: &Storage) {
         if self.0.write_fault.check().is_ok() {
             return;
         }
-        let written = storage.put_scratch("").await;
-        self.record_write(written.as_ref().err());
+        let bytes = self.0.last_write_bytes.load(Ordering::Relaxed);
+        let written = storage.put_scratch("", bytes).await;
+        self.record_write(bytes, written.as_ref().err());
         if let Ok(name) = written
             && let Err(error) = storage.delete_scratch(&name).await
         {

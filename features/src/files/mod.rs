@@ -31,6 +31,7 @@ mod video;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
 
 use aws_lc_rs::hmac;
 use futures_util::FutureExt;
@@ -82,6 +83,7 @@ struct Inner {
     fault: Fault,
     /// The outcome of the last write. Unlike `fault`, it stops no work.
     write_fault: Fault,
+    last_write_bytes: AtomicUsize,
     uploads: permits::UploadPermits,
     images: FairSemaphore,
     vips: Option<Vips>,
@@ -103,6 +105,7 @@ impl Files {
             link_key: hmac::Key::new(hmac::HMAC_SHA256, &settings.link_secret),
             fault: Fault::default(),
             write_fault: Fault::default(),
+            last_write_bytes: AtomicUsize::new(0),
             uploads: permits::UploadPermits::default(),
             images: FairSemaphore::new("images", settings.images_parallel),
             expiry_jobs: jobs::Queue::new(host.clone(), "file_expiry"),

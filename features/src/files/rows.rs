@@ -73,7 +73,7 @@ impl Files {
             let (part, length) = (rand::random::<u64>(), rest.len().min(PART_BYTES));
             let (name, started) = (PartName { file: id.0, part }, Instant::now());
             let written = self.storage()?.put(name, rest.split_to(length)).await;
-            self.record_write(written.as_ref().err());
+            self.record_write(length, written.as_ref().err());
             written.map_err(|error| storage_error(id, error))?;
             telemetry::write_seconds().record(started.elapsed());
             telemetry::bytes("in").increment(length as u64);

@@ -10,11 +10,11 @@ use uuid::Uuid;
 use super::Storage;
 
 impl Storage {
-    /// Writes a scratch object, whose name starts with `prefix`, and returns that name.
+    /// Writes a scratch object of `bytes`, whose name starts with `prefix`, and returns that name.
     #[doc(hidden)]
-    pub async fn put_scratch(&self, prefix: &str) -> io::Result<String> {
+    pub async fn put_scratch(&self, prefix: &str, bytes: usize) -> io::Result<String> {
         let name = format!("{prefix}hubbub-check-{}", Uuid::new_v4());
-        self.put_object(&name, Bytes::from_static(b"check")).await?;
+        self.put_object(&name, Bytes::from(vec![0; bytes])).await?;
         Ok(name)
     }
 

@@ -12,7 +12,7 @@ pub const DIRECTORY: &str = "files";
 
 /// `None` if nodes can share the store but no shared file storage is configured.
 pub fn open_storage(config: &Config) -> anyhow::Result<Option<Storage>> {
-    open_with(config, |name, settings| Storage::s3_with_client(&bucket(name, settings), settings.s3_virtual_hosted, http1_builder))
+    open_with(config, open_interactive_bucket)
 }
 
 /// Like `open_storage`, for commands that transfer all files. It waits for minutes on a slow or failing bucket.
@@ -51,7 +51,7 @@ pub async fn used_storage(config: &Config) -> anyhow::Result<Option<Storage>> {
     Ok(is_used.then_some(storage))
 }
 
-fn directory(config: &Config) -> PathBuf {
+pub(super) fn directory(config: &Config) -> PathBuf {
     if config.files.dir.as_os_str().is_empty() { config.node.data_dir.join(DIRECTORY) } else { config.files.dir.clone() }
 }
 
@@ -61,6 +61,11 @@ pub fn open_directory(path: &Path, reserve_bytes: u64) -> anyhow::Result<Storage
 
 pub(super) fn open_bucket(name: &str, settings: &config::Backup) -> std::io::Result<Storage> {
     Storage::s3_for_bulk(&bucket(name, settings), settings.s3_virtual_hosted, http1_builder)
+}
+
+/// Gives up within seconds, for a caller who is waiting.
+pub(super) fn open_interactive_bucket(name: &str, settings: &config::Backup) -> std::io::Result<Storage> {
+    Storage::s3_with_client(&bucket(name, settings), settings.s3_virtual_hosted, http1_builder)
 }
 
 fn bucket<'a>(name: &'a str, settings: &'a config::Backup) -> Bucket<'a> {

@@ -54,6 +54,24 @@ test('without a bucket name, the backup service is tried and the check says what
   expect((await checkServices(s3Settings('BACKUP', await openSearch()))).backup).toContain('check the [backup] settings');
 });
 
+test('a server error of the backup bucket is reported, and only warns during the clean-up', async () => {
+  const bucket = await s3();
+  const check = async () => (await checkServices(s3Settings('BACKUP', bucket), ['--backup', 's3://chat/daily'])).backup;
+  bucket.refusedWith = 507;
+  bucket.refused = /^PUT/;
+  expect(await check()).toMatch(/^cannot write: .*507/);
+  bucket.refused = /^DELETE/;
+  expect(await check()).toMatch(/^warning: cannot delete/);
+});
+
+test('a file directory that cannot be created fails the check', async () => {
+  // Not even root can create a directory below a file.
+  const impossible = `${import.meta.filename}/files`;
+  for (const key of ['HUBBUB_FILES_DIR', 'HUBBUB_NODE_DATA_DIR']) {
+    expect((await checkServices({ [key]: impossible })).files, key).toMatch(/^cannot write to /);
+  }
+});
+
 test('an index is created with as many copies as the zones need', async () => {
   for (const [zones, defaultReplicas, replicas] of [
     [2, 3, 1],
@@ -98,7 +116,7 @@ test('every node scans while the messages of one are refused', { tags: 'cluster'
   for (const url of group.urls) await soon(() => searchAs(url, ann).search('zebra')).toMatchObject({ messages: { length: 1 } });
 });
 
-test('the health report shows a refused upload until the bucket takes writes again', async () => {
+test('the health report shows a refused upload until the bucket takes writes again', { timeout: 120_000 }, async () => {
   const bucket = await s3();
   const node = await HubbubNode.start([], filesSettings(bucket));
   onTestFinished(() => node.stop());
@@ -109,14 +127,17 @@ test('the health report shows a refused upload until the bucket takes writes aga
     fetch(`${node.url}/v1/rooms/${room}/files?name=note.txt`, {
       method: 'POST',
       headers: { authorization: `Bearer ${ann.access}` },
-      body: 'note',
+      body: 'note'.repeat(1_000),
     });
-  bucket.refused = /^PUT/;
+  bucket.bytesMax = 1_024;
   expect((await upload()).status).toBe(503);
   expect(await readinessOf(node)).toMatch(/files: cannot write .*AccessDenied/);
-  bucket.refused = undefined;
-  expect((await upload()).ok).toBe(true);
-  expect(await readinessOf(node)).not.toContain('files: ');
+  const retries = () => bucket.requests.filter((request) => request.startsWith('PUT /chat/hubbub-check-')).length;
+  await soon(retries, 60_000).toBeGreaterThan(1);
+  expect(await readinessOf(node)).toContain('files: cannot write');
+  bucket.bytesMax = undefined;
+  await soon(() => readinessOf(node)).not.toContain('files: ');
+  expect(await (await upload()).json()).toHaveProperty('attachment');
 });
 
 test('the check writes to a store process that nodes are using', { tags: 'cluster' }, async () => {

@@ -50,7 +50,9 @@ test('the configuration check leaves no index, also in three balanced zones', as
   const check = () => checkServices({ HUBBUB_SEARCH_OPENSEARCH_URL: opensearch.url });
   expect(await check()).toEqual({ search: 'ok' });
   const awareness = 'cluster.routing.allocation.awareness';
-  onTestFinished(async () => void (await configure({ [`${awareness}.*`]: null })));
+  onTestFinished(async () => {
+    await configure({ [`${awareness}.*`]: null });
+  });
   const zones = { [`${awareness}.attributes`]: 'zone', [`${awareness}.force.zone.values`]: 'a,b,c', [`${awareness}.balance`]: true };
   expect((await configure(zones)).ok).toBe(true);
   expect(await check()).toEqual({ search: 'ok' });

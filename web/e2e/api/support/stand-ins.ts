@@ -1,6 +1,6 @@
 // Just enough of OpenSearch, S3 and LiveKit to see what is written, and to refuse chosen requests.
 
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { onTestFinished } from 'vitest';
 import { serve } from '../../src/identity/http';
 
@@ -12,19 +12,31 @@ export interface StandIn {
   items: Map<string, string>;
   /** Matches the method and path of the requests that get status 403. */
   refused?: RegExp;
+  /** Replaces that status. */
+  refusedWith?: number;
+  /** Larger bodies are refused too. */
+  bytesMax?: number;
+  requests: string[];
 }
 
 async function start(
   refusal: string,
   reply: (items: StandIn['items'], method: string, path: string, body: string) => Reply,
 ): Promise<StandIn> {
-  const standIn: StandIn = { url: '', items: new Map() };
+  const standIn: StandIn = { url: '', items: new Map(), requests: [] };
   const site = await serve((request, response) => {
-    void text(request).then((body) => {
+    void buffer(request).then((bytes) => {
       const path = new URL(request.url!, standIn.url).pathname;
-      const isRefused = standIn.refused?.test(`${request.method} ${path}`);
-      const [status, content] = isRefused ? [403, refusal] : reply(standIn.items, request.method!, path, body);
-      response.writeHead(status, { etag: '"1"', 'content-length': Buffer.byteLength(content) }).end(content);
+      standIn.requests.push(`${request.method} ${path}`);
+      const isRefused = bytes.length > (standIn.bytesMax ?? Infinity) || standIn.refused?.test(`${request.method} ${path}`);
+      const [status, content] = isRefused
+        ? [standIn.refusedWith ?? 403, refusal]
+        : reply(standIn.items, request.method!, path, bytes.toString('latin1'));
+      const [, from = '0', to] = /^bytes=(\d+)-(\d*)$/.exec(request.headers.range ?? '') ?? [];
+      const isPartial = status === 200 && to !== undefined;
+      const part = isPartial ? content.slice(Number(from), to ? Number(to) + 1 : undefined) : content;
+      if (isPartial) response.setHeader('content-range', `bytes ${from}-${Number(from) + part.length - 1}/${content.length}`);
+      response.writeHead(isPartial ? 206 : status, { etag: '"1"', 'content-length': part.length }).end(part, 'latin1');
     });
   });
   onTestFinished(site.close);
