@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use futures_util::future::join_all;
 use hubbub::auth::{Auth, Config, ExternalUser, SignedIn};
-use schema::ErrorCode;
 use schema::record::{Key, Record, Revocation, Table};
+use schema::{ErrorCode, LoginId, UserId};
 use store::{Expect, Records, SimStore};
+use uuid::Uuid;
 
 use super::observed::Observed;
 use crate::support::auth::{now_ms, origin};
@@ -57,6 +58,54 @@ async fn sign_outs_spread_over_partitions_reach_every_node_and_are_deleted_once(
     for key in written {
         assert_eq!(store.get(key).await.unwrap(), None);
     }
+}
+
+#[tokio::test]
+async fn signing_out_a_tenant_of_over_100_000_logins_affects_no_other_user() {
+    let records = SimStore::default();
+    let store = Observed::new(&records);
+    let clock = Arc::new(AtomicU64::new(now_ms()));
+    let suspending = open(&store, &clock).await;
+    let node = open(&store, &clock).await;
+    let bystander = node.start_login(node.ensure_imported_user("bob").await.unwrap(), origin()).await.unwrap();
+
+    // The suspension ends 50 logins of each of 2,020 users. All but one are copies of a real sign-out, which is much faster.
+    let first = sign_out(&suspending).await;
+    let key = keys_of(Table::Revocations, &store.puts.lock()).pop().unwrap();
+    let revocation: Revocation = store::records::decode(&records.get(key).await.unwrap().unwrap()).unwrap();
+    let bucket = Key::new(Table::Revocations, &[b"until", &(revocation.until / BUCKET_MS % 8_192).to_be_bytes()], &[]);
+    for number in 1..101_000_u128 {
+        let copy = Revocation { login: LoginId(Uuid::from_u128(number)), user: UserId(Uuid::from_u128(number / 50)), ..revocation };
+        let shard = Key::new(Table::Revocations, &[&bucket.partition, &[(number % 32) as u8]], &[]);
+        records.put(Key { sort: copy.key().sort, ..shard }, copy.encode_row(), Expect::Any).await.unwrap();
+    }
+    let reported = Arc::new(AtomicU64::new(0));
+    let counter = reported.clone();
+    node.on_revoked(move |_, _| _ = counter.fetch_add(1, Ordering::SeqCst));
+
+    for _ in 0..2 {
+        node.maintain().await.unwrap();
+        assert_eq!(node.check(&bystander.access), Ok(bystander.identity));
+        let fresh = node.start_login(bystander.identity.user, origin()).await.unwrap();
+        assert_eq!(node.check(&fresh.access), Ok(fresh.identity));
+        assert_eq!(node.check(&first.access), Err(ErrorCode::LoginRevoked));
+        assert_eq!(reported.load(Ordering::SeqCst), 101_000, "each sign-out is reported once");
+    }
+}
+
+#[tokio::test]
+async fn a_user_who_ends_logins_in_a_loop_must_wait_and_nobody_else_does() {
+    let store = Observed::new(&SimStore::default());
+    let clock = Arc::new(AtomicU64::new(now_ms()));
+    let node = open(&store, &clock).await;
+    for _ in 0..2_000 {
+        sign_out(&node).await;
+    }
+    let ada = node.ensure_imported_user("ada").await.unwrap();
+    let Err(hubbub::auth::Error::Limited { retry_after_ms }) = node.start_login(ada, origin()).await else { panic!("not limited") };
+    assert!(node.start_login(node.ensure_imported_user("bob").await.unwrap(), origin()).await.is_ok());
+    clock.fetch_add(retry_after_ms.into(), Ordering::SeqCst);
+    assert!(node.start_login(ada, origin()).await.is_ok());
 }
 
 #[tokio::test]

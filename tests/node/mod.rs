@@ -2,4 +2,5 @@
 
 mod batch_import;
 mod memory;
+mod missed_notices;
 mod sign_in;

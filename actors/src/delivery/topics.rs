@@ -3,22 +3,32 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-use tokio::sync::broadcast;
+use tokio::sync::{broadcast, watch};
 
 /// A subscriber that falls further behind receives `Lagged`.
 const BACKLOG_MAX: usize = 256;
 
 #[derive(Default)]
-pub struct Topics(Mutex<HashMap<&'static str, broadcast::Sender<String>>>);
+pub struct Topics {
+    senders: Mutex<HashMap<&'static str, broadcast::Sender<String>>>,
+    /// Counts the starts and ends of inbound links. A notice may have been lost at each.
+    pub link_changes: watch::Sender<u64>,
+    /// Changes when subscribers must revalidate what notices keep current.
+    pub revalidations: watch::Sender<()>,
+}
 
 impl Topics {
     pub fn subscribe(&self, kind: &'static str) -> broadcast::Receiver<String> {
-        self.0.lock().entry(kind).or_insert_with(|| broadcast::Sender::new(BACKLOG_MAX)).subscribe()
+        self.senders.lock().entry(kind).or_insert_with(|| broadcast::Sender::new(BACKLOG_MAX)).subscribe()
     }
 
     pub fn publish(&self, kind: &str, data: String) {
-        if let Some(sender) = self.0.lock().get(kind) {
+        if let Some(sender) = self.senders.lock().get(kind) {
             let _ = sender.send(data);
         }
+    }
+
+    pub fn record_link_change(&self) {
+        self.link_changes.send_modify(|count| *count += 1);
     }
 }

@@ -8,6 +8,7 @@ mod load;
 mod observe;
 mod queries;
 mod repair;
+mod revalidation;
 mod services;
 mod submit;
 mod supervisor;

@@ -33,6 +33,7 @@ fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool
 
 /// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost.
 pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, position: Option<Position>) {
+    ctx.delivery.topics.record_link_change();
     ctx.peers.tail_users.lock().forget_node(node);
     let links = ctx.link_changes.lock();
     if let Some(since_ms) = ctx.peers.ledger(node, |ledger, now_ms| ledger.on_begin(position, now_ms)) {
@@ -73,6 +74,8 @@ fn on_new_route(ctx: &Inbound, is_affected: impl Fn(SlotId) -> bool) {
 
 /// The inbound link from `node` has ended. Its subscriptions stay for now.
 pub(super) fn on_link_session_ended(ctx: &Arc<Inbound>, node: NodeId) {
+    // The peer may have crashed between a write and its notice.
+    ctx.delivery.topics.record_link_change();
     ctx.peers.ledger(node, Ledger::on_inbound_ended);
     // Must follow the previous line, so that a response still in flight is no longer trusted.
     ctx.peers.tail_users.lock().forget_node(node);

@@ -33,16 +33,18 @@ pub enum Work {
     Reattachment,
     /// An initial sync.
     Sync,
+    /// The check of one login or cache entry, after the node may have missed a notice.
+    Revalidation,
 }
 
 impl Work {
-    const ALL: [Self; 5] = [Self::Handshake, Self::Takeover, Self::Renewal, Self::Reattachment, Self::Sync];
+    const ALL: [Self; 6] = [Self::Handshake, Self::Takeover, Self::Renewal, Self::Reattachment, Self::Sync, Self::Revalidation];
 
     fn share(self, limit: usize) -> usize {
         let minimum = match self {
             Self::Takeover => 32,
             Self::Handshake | Self::Renewal => 4,
-            Self::Reattachment | Self::Sync => 1,
+            Self::Reattachment | Self::Sync | Self::Revalidation => 1,
         };
         (limit / Self::ALL.len()).max(minimum)
     }
@@ -173,7 +175,7 @@ mod tests {
         (0..10).for_each(|_| window.on_sample(Late::ThisNode));
         Work::ALL.into_iter().for_each(|work| drop(enter(&mut window, work, 100)));
         let started = start(&mut window, 0);
-        assert_eq!(Work::ALL.map(|work| started.iter().filter(|other| **other == work).count()), [4, 32, 4, 1, 1]);
+        assert_eq!(Work::ALL.map(|work| started.iter().filter(|other| **other == work).count()), [4, 32, 4, 1, 1, 1]);
     }
 
     #[test]

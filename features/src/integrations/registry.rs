@@ -13,7 +13,7 @@ use crate::platform::rows;
 use crate::{Error, Host};
 
 const TOPIC: &str = "integrations";
-/// Bounds how long a node that missed a broadcast uses an old configuration.
+/// For the changes of offline commands, which send no notice.
 const RELOAD_EVERY: Duration = Duration::from_secs(30);
 const RETRY: Duration = Duration::from_secs(1);
 
@@ -90,12 +90,17 @@ impl Registry {
     /// Follows the changes that other nodes and the CLI make.
     pub async fn run(self) {
         let mut changes = self.host.subscribe(TOPIC);
+        let mut revalidations = self.host.revalidations();
         loop {
             while let Err(error) = self.reload().await {
                 tracing::warn!(%error, "cannot load API keys and webhooks; retrying");
                 tokio::time::sleep(RETRY).await;
             }
-            let _ = tokio::time::timeout(RELOAD_EVERY, changes.recv()).await;
+            tokio::select! {
+                _ = changes.recv() => {}
+                Ok(()) = revalidations.changed() => {}
+                () = tokio::time::sleep(RELOAD_EVERY) => {}
+            }
             while changes.try_recv().is_ok() {}
         }
     }

@@ -30,6 +30,7 @@ mod scope;
 mod scope_items;
 mod settings;
 mod telemetry;
+mod viewer_bans;
 
 use std::sync::Arc;
 

@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 use schema::RoomId;
 use schema::authz::Denials;
@@ -14,7 +15,8 @@ use uuid::Uuid;
 use super::SERVER;
 use super::rules::RuleSet;
 use super::scope_items::{ScopeItems, ends_at, is_limiting};
-use crate::platform::cache::Source;
+use super::viewer_bans::end_banned_viewers;
+use crate::platform::cache::{Cache, Source};
 use crate::platform::rows;
 use crate::{Error, Host, now_ms, tenants};
 
@@ -74,6 +76,10 @@ impl Source for Scopes {
         let copies = self.copies.lock();
         copies.get(&row.scope.0).into_iter().flatten().filter_map(Weak::upgrade).for_each(|items| items.set(row.item.clone(), version));
         true
+    }
+
+    fn revalidated(cache: Arc<Cache<Self>>, host: Host) -> BoxFuture<'static, Result<(), Error>> {
+        Box::pin(async move { end_banned_viewers(&cache, &host).await })
     }
 
     async fn load(&self, host: &Host, id: Uuid) -> Result<Scope, Error> {

@@ -6,13 +6,22 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
+use futures_util::StreamExt;
+use futures_util::future::BoxFuture;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::load_once::load_once;
 use crate::{Error, Host, now_ms};
+
+/// A failed reload is repeated this many times as often as a successful one, while the entry is in use.
+const RETRIES_PER_PERIOD: u64 = 6;
+/// Per cache, within what the recovery window admits.
+const REVALIDATIONS_AT_ONCE: usize = 8;
+const REVALIDATION_RETRY: Duration = Duration::from_secs(5);
 
 pub trait Source: Send + Sync + 'static {
     type Value: Send + Sync + 'static;
@@ -31,15 +40,26 @@ pub trait Source: Send + Sync + 'static {
     fn apply(&self, _change: &str) -> bool {
         false
     }
+
+    /// Runs after each revalidation, to repeat what else the missed notices would have done. It is retried until it succeeds.
+    fn revalidated(_cache: Arc<Cache<Self>>, _host: Host) -> BoxFuture<'static, Result<(), Error>>
+    where
+        Self: Sized,
+    {
+        Box::pin(async { Ok(()) })
+    }
 }
 
 struct Entry<V> {
     value: ArcSwap<V>,
+    /// When the read of `value` began.
     loaded_at: AtomicU64,
+    /// When the latest reload began, whether or not it has succeeded.
+    tried_at: AtomicU64,
 }
 
-/// A room can read it without waiting. A change evicts its key on every node. In case that notice is lost, an old entry is reloaded in the
-/// background when it is used.
+/// A room can read it without waiting. A change evicts its key on every node, and a node that may have missed that notice revalidates all
+/// entries. Offline commands send no notice, so an old entry is also reloaded in the background when it is used.
 pub struct Cache<S: Source> {
     host: Host,
     source: S,
@@ -51,24 +71,25 @@ impl<S: Source> Cache<S> {
         let changes = host.subscribe(S::TOPIC);
         let cache = Arc::new(Self { host, source, entries: quick_cache::sync::Cache::new(S::CAPACITY) });
         crate::task::spawn(Self::evict_changed(Arc::downgrade(&cache), changes));
+        crate::task::spawn(Self::keep_revalidating(Arc::downgrade(&cache), cache.host.revalidations()));
         cache
     }
 
     /// `None` until [`Cache::get`] has loaded the key.
     pub fn peek(self: &Arc<Self>, key: Uuid, now: u64) -> Option<Arc<S::Value>> {
         let entry = self.entries.get(&key)?;
-        let (value, loaded_at) = (entry.value.load_full(), entry.loaded_at.load(Ordering::Relaxed));
-        let is_old = now.abs_diff(loaded_at) > S::RELOAD_AFTER_MS;
+        let value = entry.value.load_full();
+        let is_old = Self::is_old(&entry, now);
         if is_old && !S::SERVES_OLD {
             self.entries.remove(&key);
             return None;
         }
-        if is_old && entry.loaded_at.swap(now, Ordering::Relaxed) == loaded_at {
+        let take_turn = |tried_at: u64| (now.abs_diff(tried_at) > S::RELOAD_AFTER_MS / RETRIES_PER_PERIOD).then_some(now);
+        if is_old && entry.tried_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_turn).is_ok() {
             let cache = self.clone();
             crate::task::spawn(async move {
-                match cache.source.load(&cache.host, key).await {
-                    Ok(value) => entry.value.store(Arc::new(value)),
-                    Err(error) => tracing::warn!(%error, cache = S::TOPIC, "cannot reload a cache entry; using the old one"),
+                if let Err(error) = cache.reload(key, &entry, now).await {
+                    tracing::warn!(%error, cache = S::TOPIC, "cannot reload a cache entry; using the old one");
                 }
             });
         }
@@ -94,8 +115,9 @@ impl<S: Source> Cache<S> {
             return Ok(value);
         }
         let load = async {
+            let started = now_ms();
             let value = ArcSwap::from_pointee(self.read(key).await?);
-            Ok::<_, Error>(Arc::new(Entry { value, loaded_at: AtomicU64::new(now_ms()) }))
+            Ok::<_, Error>(Arc::new(Entry { value, loaded_at: AtomicU64::new(started), tried_at: AtomicU64::new(started) }))
         };
         Ok(load_once(&self.entries, key, load).await?.value.load_full())
     }
@@ -114,6 +136,55 @@ impl<S: Source> Cache<S> {
     pub fn update(&self, change: String) {
         self.source.apply(&change);
         self.host.broadcast(S::TOPIC, change);
+    }
+
+    fn is_old(entry: &Entry<S::Value>, now: u64) -> bool {
+        now.abs_diff(entry.loaded_at.load(Ordering::Relaxed)) > S::RELOAD_AFTER_MS
+    }
+
+    async fn reload(&self, key: Uuid, entry: &Entry<S::Value>, now: u64) -> Result<(), Error> {
+        entry.value.store(Arc::new(self.read(key).await?));
+        entry.loaded_at.store(now, Ordering::Relaxed);
+        Ok(())
+    }
+
+    async fn keep_revalidating(cache: Weak<Self>, mut revalidations: watch::Receiver<()>) {
+        while revalidations.changed().await.is_ok() {
+            let Some(cache) = cache.upgrade() else { return };
+            cache.revalidate().await;
+            while let Err(error) = S::revalidated(cache.clone(), cache.host.clone()).await {
+                tracing::warn!(%error, cache = S::TOPIC, "cannot apply missed changes; retrying");
+                tokio::time::sleep(REVALIDATION_RETRY).await;
+                if revalidations.has_changed().unwrap_or(true) {
+                    break;
+                }
+            }
+        }
+    }
+
+    /// Drops the old entries at once. The others are in use, so they are reloaded in turn, and no request waits for that.
+    async fn revalidate(&self) {
+        let now = now_ms();
+        let mut recent = Vec::new();
+        for (key, entry) in self.entries.iter().collect::<Vec<_>>() {
+            if Self::is_old(&entry, now) {
+                self.entries.remove(&key);
+            } else {
+                recent.push(key);
+            }
+        }
+        futures_util::stream::iter(recent).for_each_concurrent(REVALIDATIONS_AT_ONCE, |key| self.revalidate_entry(key)).await;
+    }
+
+    async fn revalidate_entry(&self, key: Uuid) {
+        let step = async {
+            if let Some(entry) = self.entries.peek(&key)
+                && self.reload(key, &entry, now_ms()).await.is_err()
+            {
+                self.entries.remove(&key);
+            }
+        };
+        self.host.revalidate(step).await;
     }
 
     async fn evict_changed(cache: Weak<Self>, mut changes: Receiver<String>) {

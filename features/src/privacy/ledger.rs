@@ -18,7 +18,7 @@ use super::Erasures;
 use crate::Host;
 
 const TOPIC: &str = "privacy.erased";
-/// Makes up for lost notices.
+/// For the erasures of offline commands, and to retry a failure.
 const RECONCILE_EVERY: Duration = Duration::from_secs(600);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -72,9 +72,11 @@ impl Ledger {
     /// Keeps the file complete until the future is dropped.
     pub async fn follow(self, erasures: Erasures) {
         let (mut notices, mut ticks) = (erasures.host.subscribe(TOPIC), tokio::time::interval(RECONCILE_EVERY));
+        let mut revalidations = erasures.host.revalidations();
         loop {
             let entry = tokio::select! {
                 _ = ticks.tick() => None,
+                Ok(()) = revalidations.changed() => None,
                 notice = notices.recv() => notice.ok().and_then(|line| serde_json::from_str::<LedgerEntry>(&line).ok()),
             };
             let updated = match entry {

@@ -11,18 +11,19 @@ use schema::{Event, EventBody, RoomId};
 use store::Expect;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::TryRecvError;
+use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::floor_jobs::FloorTask;
 use super::sweep::YIELD_MS;
 use super::{Retention, Task, plan};
 use crate::platform::cache::Expiring;
-use crate::platform::host::CLOCK_TOLERANCE_MS;
+use crate::platform::host::{CLOCK_TOLERANCE_MS, take_revalidation};
 use crate::platform::rows;
 
 /// The topic on which a room's owner hears that the room's policy has changed.
 pub(super) const POLICY_CHANGES: &str = "retention.policy";
-/// How long a room's policy is cached, which bounds the effect of a lost notice.
+/// How long a room's policy is cached. A notice or a revalidation evicts it sooner.
 const CHECK_EVERY: Duration = Duration::from_secs(120);
 /// A change of policy is followed by a second sweep, which finds the messages that were judged by the cached policy. The delay must exceed
 /// `CHECK_EVERY` plus clock skew.
@@ -61,6 +62,7 @@ pub struct Waker {
 
 struct Changes {
     notices: Receiver<String>,
+    revalidations: watch::Receiver<()>,
     count: u64,
 }
 
@@ -68,7 +70,11 @@ impl Waker {
     pub fn new(retention: Retention) -> Self {
         Self {
             policies: Expiring::new(ROOMS_CACHED, CHECK_EVERY),
-            changes: Mutex::new(Changes { notices: retention.host.subscribe(POLICY_CHANGES), count: 0 }),
+            changes: Mutex::new(Changes {
+                notices: retention.host.subscribe(POLICY_CHANGES),
+                revalidations: retention.host.revalidations(),
+                count: 0,
+            }),
             backstops: Expiring::new(ROOMS_CACHED, Duration::from_millis(CLOCK_TOLERANCE_MS)),
             retention,
         }
@@ -183,6 +189,10 @@ impl Waker {
     }
 
     fn evict_changed(&self, changes: &mut Changes) {
+        if take_revalidation(&mut changes.revalidations) {
+            self.policies.clear();
+            changes.count += 1;
+        }
         loop {
             match changes.notices.try_recv().map(|room| uuid::Uuid::try_parse(&room)) {
                 Ok(Ok(room)) => _ = self.policies.remove(&RoomId(room)),

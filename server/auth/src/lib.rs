@@ -15,6 +15,7 @@ mod disable;
 mod erase;
 mod error;
 mod external;
+mod gaps;
 mod grants;
 mod imported_hash;
 mod invite_links;
@@ -37,6 +38,7 @@ mod recovery;
 mod refresh;
 mod resume;
 mod resume_token;
+mod revalidation;
 mod revocations;
 mod revoked;
 mod rows;
@@ -54,7 +56,7 @@ mod viewer_token;
 use std::net::IpAddr;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use arc_swap::ArcSwap;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
@@ -62,6 +64,7 @@ use serde::{Deserialize, Serialize};
 use store::Records;
 use store::ephemeral::{Budget, Clock, Ephemeral};
 use store::locks::NodeMutex;
+use tokio::sync::Notify;
 
 pub use account_data::{DeviceData, ProfileData};
 #[doc(hidden)]
@@ -85,8 +88,9 @@ pub use token::LIFE_S as ACCESS_S;
 pub use users::profile as profile_of;
 
 use compat::construction::LateDependencies;
+use gaps::Checkpoint;
 use password::Passwords;
-use revoked::{Revoked, TokenStatus};
+use revoked::Revoked;
 use token::{Claims, Keyring};
 use verified::VerifiedTokens;
 
@@ -198,6 +202,10 @@ struct Inner {
     revoked: NodeMutex<Revoked>,
     /// When the latest successful reload began. The load at start-up does not count, because the node receives no notifications yet.
     revocations_loaded_at: AtomicU64,
+    /// The start of the latest successful load, including the one at start-up.
+    checkpoint: NodeMutex<Checkpoint>,
+    /// Notified when the login of every socket must be read.
+    logins_due: Notify,
     /// `None` only after a released constructor, whose caller fills `late` instead.
     dependencies: Option<Dependencies>,
     late: LateDependencies,
@@ -238,6 +246,8 @@ impl Auth {
             verified: VerifiedTokens::new()?,
             revoked: NodeMutex::default(),
             revocations_loaded_at: AtomicU64::new(0),
+            checkpoint: NodeMutex::new(Checkpoint { at: clock(), link_changes: 0 }),
+            logins_due: Notify::new(),
             dependencies,
             late: LateDependencies::default(),
             author_addresses: external::AuthorAddresses::default(),
@@ -249,7 +259,7 @@ impl Auth {
             config,
             clock,
         }));
-        auth.load_revocations().await?;
+        auth.load_revocations(&|_| {}).await?;
         Ok(auth)
     }
 
@@ -281,16 +291,12 @@ impl Auth {
 
     fn check_claims(&self, access: &str) -> Result<Claims, ErrorCode> {
         let claims = self.0.keys.load().verify(access, &self.0.verified, self.now())?;
-        self.check_not_revoked(claims.login, claims.iat)?;
+        self.check_not_revoked(claims.login)?;
         Ok(claims)
     }
 
-    fn check_not_revoked(&self, login: LoginId, issued_s: u64) -> Result<(), ErrorCode> {
-        match self.0.revoked.lock().status(login, issued_s) {
-            TokenStatus::Valid => Ok(()),
-            TokenStatus::Revoked => Err(ErrorCode::LoginRevoked),
-            TokenStatus::Stale => Err(ErrorCode::TokenExpired),
-        }
+    fn check_not_revoked(&self, login: LoginId) -> Result<(), ErrorCode> {
+        if self.0.revoked.lock().contains(login) { Err(ErrorCode::LoginRevoked) } else { Ok(()) }
     }
 
     /// Rejects the tokens of a login that another node reports as revoked. The revocation is also stored, and `run_maintenance` reloads it.
@@ -303,15 +309,10 @@ impl Auth {
         self.0.revoked.lock().add(login, until, self.now())
     }
 
-    /// Reloads keys and revocations periodically until the future is dropped.
+    /// Reloads keys and revocations periodically, and makes up for missed notices, until the future is dropped.
     pub async fn run_maintenance(self) {
         self.start_backfill();
-        loop {
-            actors::tick::sleep(Duration::from_secs(30)).await;
-            if let Err(error) = self.maintain().await {
-                tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
-            }
-        }
+        tokio::join!(self.keep_reloading(), self.keep_revalidating_logins());
     }
 
     /// Runs one iteration of `run_maintenance`.

@@ -194,7 +194,9 @@ impl Auth {
             if !features::platform::rows::transact(self.records(), Login::key_of(user, id), revoke).await? {
                 return Ok(false);
             }
-            self.revoke_until(id, until);
+            if self.revoke_until(id, until) {
+                self.0.revoked.lock().count_ended(user, self.now());
+            }
             self.notify_revoked(user, id);
             if let Some(hook) = self.signed_out_hook() {
                 hook(user).await;
@@ -204,8 +206,13 @@ impl Auth {
         .await
     }
 
-    /// Deletes ended logins, and signs out the least recently used device if the user is at the limit.
+    /// Deletes ended logins, and signs out the least recently used device if the user is at the limit. It must precede every new login.
+    /// Errors: `Limited` if too many of the user's logins have just ended.
     pub(super) async fn evict_logins(&self, user: UserId) -> Result<(), Error> {
+        let delay_ms = self.0.revoked.lock().login_delay_ms(user, self.now());
+        if let Some(retry_after_ms) = delay_ms {
+            return Err(Error::Limited { retry_after_ms });
+        }
         let now = self.expiry_time();
         let (active, ended): (Vec<_>, Vec<_>) =
             self.logins(user).await?.into_iter().partition(|(login, _)| !login.revoked && now <= login.expires_at);

@@ -10,6 +10,7 @@ use schema::record::{Issuer, Login};
 use schema::resume::Renewed;
 use schema::{ErrorCode, UserId};
 
+use super::gaps::RELOAD_INTERVAL_MAX_MS;
 use super::grants::grant_of;
 use super::issued::NO_REFRESH_TOKEN;
 use super::resume_token::{PREFIX, ResumeToken};
@@ -20,8 +21,6 @@ use super::{Auth, Error, Identity};
 const CHAIN_MS: u64 = 24 * 3_600_000;
 /// How often a chain repeats the checks of a refresh, which find what ends a login without revoking it.
 const READ_INTERVAL_MS: u64 = 3_600_000;
-/// Revocations are reloaded every 30 s.
-const REVOCATIONS_AGE_MAX_MS: u64 = 45_000;
 const CANNOT_EXTEND: Error = Error::Forbidden("this token cannot be extended; use a new access token once it has expired");
 
 impl Auth {
@@ -94,7 +93,7 @@ impl Auth {
         if now >= token.expires_at() || token.confirmed_at > now + LEEWAY_S * 1000 {
             return Err(ErrorCode::TokenExpired);
         }
-        self.check_not_revoked(token.identity.login, token.confirmed_at / 1000)?;
+        self.check_not_revoked(token.identity.login)?;
         Ok((token, has_newest_key))
     }
 
@@ -114,6 +113,6 @@ impl Auth {
     /// When the latest reload of the revocations began. `None` if it is overdue, or if the node has only just started.
     fn revocations_loaded_at(&self, now: u64) -> Option<u64> {
         let loaded_at = self.0.revocations_loaded_at.load(Ordering::Acquire);
-        (loaded_at <= now && now - loaded_at <= REVOCATIONS_AGE_MAX_MS).then_some(loaded_at)
+        (loaded_at <= now && now - loaded_at <= RELOAD_INTERVAL_MAX_MS).then_some(loaded_at)
     }
 }

@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use schema::record::{Key, Record, Revocation, Table};
-use schema::{LoginId, UserId};
 use serde::{Deserialize, Serialize};
 use store::records::decode;
 use store::{Expect, Put, Range, Row};
@@ -27,6 +26,8 @@ const PAGE: usize = 1_000;
 /// Deleting must not hold up the next reload.
 const SWEEP_TIME_MAX: Duration = Duration::from_secs(10);
 const SWEEP_LEASE_MS: u64 = 20_000;
+
+type OnNew<'a> = &'a (dyn Fn(Revocation) + Sync);
 
 /// Says that the bucket's shards have rows. It is written before them and deleted after them.
 #[derive(Serialize, Deserialize)]
@@ -55,6 +56,11 @@ fn is_marker(row: &Row) -> bool {
     row.key.sort == MARKER
 }
 
+/// Where the page after this one starts, unless this is the last.
+fn next_page(rows: &[Row]) -> Option<Vec<u8>> {
+    rows.get(PAGE - 1).map(|last| [&last.key.sort[..], &[0]].concat())
+}
+
 impl Auth {
     /// A conditional write, which survives a power cut on every backend.
     pub(super) async fn store_revocation(&self, revocation: Revocation) -> Result<(), Error> {
@@ -69,33 +75,45 @@ impl Auth {
         Ok(())
     }
 
-    /// Returns the logins whose revocation is new to this node.
-    pub(super) async fn load_revocations(&self) -> Result<Vec<(UserId, LoginId)>, Error> {
+    /// Calls `on_new` for each revocation that is new to this node. It holds one page per shard at a time.
+    pub(super) async fn load_revocations(&self, on_new: OnNew<'_>) -> Result<(), Error> {
         let now = self.now();
-        let mut rows = self.revocation_rows(Revocation::partition()).await?;
+        self.load_partition(Revocation::partition(), now, on_new).await?;
         // One bucket more, for nodes whose clocks are ahead.
         for bucket in now / BUCKET_MS..=(now + token::ACCEPTED_FOR_MS) / BUCKET_MS + 1 {
-            let (markers, unsharded): (Vec<Row>, Vec<Row>) = self.revocation_rows(root(bucket)).await?.into_iter().partition(is_marker);
-            rows.extend(unsharded);
-            if !markers.is_empty() {
-                let reads: Vec<_> = (0..SHARDS).map(|number| self.revocation_rows(shard(bucket, number))).collect();
-                rows.extend(try_join_all(reads).await?.into_iter().flatten());
+            if self.load_partition(root(bucket), now, on_new).await? {
+                let reads: Vec<_> = (0..SHARDS).map(|number| self.load_partition(shard(bucket, number), now, on_new)).collect();
+                try_join_all(reads).await?;
             }
         }
-        let revocations = rows.iter().map(decode::<Revocation>).collect::<Result<Vec<_>, _>>()?;
-        let new =
-            revocations.into_iter().filter(|revocation| revocation.until >= now && self.revoke_until(revocation.login, revocation.until));
-        Ok(new.map(|revocation| (revocation.user, revocation.login)).collect())
+        Ok(())
+    }
+
+    /// Returns whether the partition has a marker.
+    async fn load_partition(&self, partition: Key, now: u64, on_new: OnNew<'_>) -> Result<bool, Error> {
+        let mut has_marker = false;
+        let mut next = Some(Vec::new());
+        while let Some(from) = next {
+            let rows = self.records().scan(Range::all(partition.clone(), PAGE).from(from)).await?;
+            next = next_page(&rows);
+            has_marker |= rows.iter().any(is_marker);
+            for row in rows.iter().filter(|row| !is_marker(row)) {
+                let revocation = decode::<Revocation>(row)?;
+                if revocation.until >= now && self.revoke_until(revocation.login, revocation.until) {
+                    on_new(revocation);
+                }
+            }
+        }
+        Ok(has_marker)
     }
 
     pub(super) async fn refresh_revocations(&self) -> Result<(), Error> {
         let now = self.expiry_time();
-        self.0.revoked.lock().remove_expired(now);
-        let started = self.now();
-        for (user, login) in self.load_revocations().await? {
-            self.notify_revoked(user, login);
-        }
-        self.0.revocations_loaded_at.store(started, Ordering::Release);
+        self.0.revoked.lock().compact(now);
+        let started = self.checkpoint();
+        self.load_revocations(&|revocation| self.notify_revoked(revocation.user, revocation.login)).await?;
+        self.0.revocations_loaded_at.store(started.at, Ordering::Release);
+        self.revalidate_after_gap(started);
         tokio::time::timeout(SWEEP_TIME_MAX, self.sweep_revocations(now)).await.unwrap_or(Ok(()))
     }
 
@@ -135,7 +153,7 @@ impl Auth {
         let (mut found, mut from) = (Vec::new(), Vec::new());
         loop {
             let rows = self.records().scan(Range::all(partition.clone(), PAGE).from(from)).await?;
-            let next = rows.get(PAGE - 1).map(|last| [&last.key.sort[..], &[0]].concat());
+            let next = next_page(&rows);
             found.extend(rows);
             let Some(next) = next else { return Ok(found) };
             from = next;

@@ -1,67 +1,73 @@
 //! Pure. The logins whose unexpired access tokens must be rejected.
 //!
-//! The set is bounded. Evicting the oldest revocation raises a floor, and every token issued before the floor is rejected as expired. Its
-//! client then refreshes, which a revoked login cannot do.
+//! Nothing is evicted, so no number of revocations affects another login. The set is bounded by time instead: an entry lasts about ten
+//! minutes, and a user who has ended too many logins in that time cannot open another.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{HashMap, HashSet, VecDeque};
 
-use schema::LoginId;
+use schema::{LoginId, UserId};
 
-const LOGINS_MAX: usize = 100_000;
+use super::token::ACCEPTED_FOR_MS;
 
-#[derive(Debug)]
+/// Per user, node and period of `ACCEPTED_FOR_MS`.
+const ENDED_LOGINS_MAX: u32 = 2_000;
+
+#[derive(Debug, Default)]
 pub struct Revoked {
-    until: HashMap<LoginId, u64>,
-    /// In insertion order, which approximates expiry order.
+    logins: HashSet<LoginId>,
+    /// Each of `logins` with its expiry, in insertion order, which approximates expiry order.
     order: VecDeque<(u64, LoginId)>,
-    floor_s: u64,
-    logins_max: usize,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum TokenStatus {
-    Valid,
-    Revoked,
-    /// The token was issued before the floor, so the client must refresh.
-    Stale,
-}
-
-impl Default for Revoked {
-    fn default() -> Self {
-        Self { until: HashMap::new(), order: VecDeque::new(), floor_s: 0, logins_max: LOGINS_MAX }
-    }
+    /// How many of each user's logins this node has ended in `period`.
+    ended: HashMap<UserId, u32>,
+    period: u64,
 }
 
 impl Revoked {
     /// Returns whether the revocation is new. `until` is when the login's last access token expires; both times are in milliseconds.
     pub fn add(&mut self, login: LoginId, until: u64, now: u64) -> bool {
         self.remove_expired(now);
-        let is_new = self.until.insert(login, until).is_none();
+        let is_new = self.logins.insert(login);
         if is_new {
             self.order.push_back((until, login));
-        }
-        while self.until.len() > self.logins_max {
-            let Some((_, oldest)) = self.order.pop_front() else { break };
-            self.until.remove(&oldest);
-            // The evicted login's tokens were issued no later than now. The extra second covers rounding.
-            self.floor_s = now / 1000 + 1;
         }
         is_new
     }
 
-    pub fn remove_expired(&mut self, now: u64) {
-        while self.order.front().is_some_and(|(until, _)| *until < now) {
-            if let Some((_, login)) = self.order.pop_front() {
-                self.until.remove(&login);
-            }
+    pub fn contains(&self, login: LoginId) -> bool {
+        self.logins.contains(&login)
+    }
+
+    /// Removes what has expired, and returns the memory of a past burst.
+    pub fn compact(&mut self, now: u64) {
+        self.remove_expired(now);
+        self.start_period(now);
+        self.logins.shrink_to(2 * self.logins.len());
+        self.order.shrink_to(2 * self.order.len());
+    }
+
+    /// Counts a login that this node has ended.
+    pub fn count_ended(&mut self, user: UserId, now: u64) {
+        self.start_period(now);
+        *self.ended.entry(user).or_default() += 1;
+    }
+
+    /// How long the user must wait before opening another login, if at all.
+    pub fn login_delay_ms(&self, user: UserId, now: u64) -> Option<u32> {
+        let is_limited = now / ACCEPTED_FOR_MS == self.period && self.ended.get(&user).is_some_and(|count| *count >= ENDED_LOGINS_MAX);
+        is_limited.then_some((ACCEPTED_FOR_MS - now % ACCEPTED_FOR_MS) as u32)
+    }
+
+    fn remove_expired(&mut self, now: u64) {
+        while let Some((_, login)) = self.order.pop_front_if(|(until, _)| *until < now) {
+            self.logins.remove(&login);
         }
     }
 
-    pub fn status(&self, login: LoginId, issued_s: u64) -> TokenStatus {
-        match () {
-            () if self.until.contains_key(&login) => TokenStatus::Revoked,
-            () if issued_s < self.floor_s => TokenStatus::Stale,
-            () => TokenStatus::Valid,
+    fn start_period(&mut self, now: u64) {
+        let period = now / ACCEPTED_FOR_MS;
+        if period != self.period {
+            self.period = period;
+            self.ended = HashMap::new();
         }
     }
 }
@@ -70,28 +76,14 @@ impl Revoked {
 mod tests {
     use super::*;
 
-    fn login(n: u8) -> LoginId {
-        LoginId::from_bytes([n; 16])
-    }
-
-    #[test]
-    fn a_revocation_evicted_at_the_limit_still_rejects_its_tokens() {
-        let mut revoked = Revoked { logins_max: 2, ..Revoked::default() };
-        for n in 1..=3 {
-            revoked.add(login(n), 700_000, 100_000);
-        }
-        assert_eq!(revoked.status(login(3), 50), TokenStatus::Revoked);
-        assert_eq!(revoked.status(login(1), 100), TokenStatus::Stale);
-        assert_eq!(revoked.status(login(9), 101), TokenStatus::Valid);
-    }
-
     #[test]
     fn a_revocation_is_removed_once_its_tokens_have_expired() {
+        let login = LoginId::from_bytes([1; 16]);
         let mut revoked = Revoked::default();
-        revoked.add(login(1), 700_000, 100_000);
-        revoked.remove_expired(700_000);
-        assert_eq!(revoked.status(login(1), 50), TokenStatus::Revoked);
-        revoked.remove_expired(700_001);
-        assert!(revoked.until.is_empty() && revoked.order.is_empty());
+        revoked.add(login, 700_000, 100_000);
+        revoked.compact(700_000);
+        assert!(revoked.contains(login));
+        revoked.compact(700_001);
+        assert!(revoked.logins.is_empty() && revoked.order.is_empty());
     }
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use schema::ErrorCode;
 use store::ephemeral::Taken;
 
-use super::revoked::TokenStatus;
 use super::{Auth, Error, Identity, secret};
 
 pub const LIFE_S: u32 = 30;
@@ -32,9 +31,7 @@ impl Auth {
         let Ok(Taken::Yours(sealed)) = self.0.ephemeral.take(hash).await else { return Err(ErrorCode::Unauthenticated) };
         let now = self.now();
         let identity = self.0.keys.load().seals().open(&hash, &sealed, now).ok_or(ErrorCode::Unauthenticated)?;
-        match self.0.revoked.lock().status(identity.login, now / 1000 + 1) {
-            TokenStatus::Revoked => Err(ErrorCode::LoginRevoked),
-            TokenStatus::Valid | TokenStatus::Stale => Ok(identity),
-        }
+        self.check_not_revoked(identity.login)?;
+        Ok(identity)
     }
 }

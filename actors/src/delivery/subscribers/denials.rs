@@ -1,7 +1,7 @@
 //! Keeps the `denied` of an open room's options current.
 //!
 //! It depends on the room's type, its posting limits and its tenant, none of which appends an event. Each node therefore compares it with
-//! the caches that enforce those rules, which also repairs it after a lost notice.
+//! the caches that enforce those rules.
 
 use std::time::Duration;
 

@@ -24,6 +24,7 @@ pub mod remote_state;
 mod renewal;
 mod replay;
 mod resubscribe;
+mod revalidation;
 mod snapshot;
 mod subscribe;
 mod summary;

@@ -1,6 +1,6 @@
 //! Caches the small rows that label users and rooms in lists: accounts, external identities and an application's data about rooms.
 //!
-//! A change evicts its rows on every node. Nothing that grants access may be read through this cache, because that notice can be lost.
+//! A change evicts its rows on every node. Nothing that grants access may be read through this cache, because notices take time.
 
 use std::hash::Hash;
 use std::sync::{Arc, OnceLock};
@@ -14,10 +14,11 @@ use store::records::decode;
 use store::{Error, Range, Row};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::TryRecvError;
+use tokio::sync::watch;
 use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::Host;
+use super::{Host, take_revalidation};
 use crate::platform::cache::Expiring;
 use crate::platform::rows;
 
@@ -25,7 +26,7 @@ pub(super) const TOPIC: &str = "labels";
 const ROWS_MAX: usize = 50_000;
 /// A larger row is read every time.
 const ROW_BYTES_MAX: usize = 1_024;
-/// Bounds the effect of a lost notice.
+/// For the changes of offline commands, which send no notice.
 const LIFETIME: Duration = Duration::from_secs(300);
 
 /// It is cached while still empty, so an eviction during the read also discards the result.
@@ -38,15 +39,29 @@ pub(super) struct Labels {
     room_labels: Expiring<RoomId, Cell<Vec<String>>>,
     /// Applied before each use, so that a node sees its own changes at once.
     changes: Mutex<Receiver<String>>,
+    revalidations: Mutex<watch::Receiver<()>>,
 }
 
 impl Labels {
-    pub fn new(changes: Receiver<String>) -> Self {
-        Self { rows: Expiring::new(ROWS_MAX, LIFETIME), room_labels: Expiring::new(ROWS_MAX, LIFETIME), changes: Mutex::new(changes) }
+    pub fn new(changes: Receiver<String>, revalidations: watch::Receiver<()>) -> Self {
+        Self {
+            rows: Expiring::new(ROWS_MAX, LIFETIME),
+            room_labels: Expiring::new(ROWS_MAX, LIFETIME),
+            changes: Mutex::new(changes),
+            revalidations: Mutex::new(revalidations),
+        }
+    }
+
+    fn clear(&self) {
+        self.rows.clear();
+        self.room_labels.clear();
     }
 
     fn evict_changed(&self) {
         let mut changes = self.changes.lock();
+        if take_revalidation(&mut self.revalidations.lock()) {
+            self.clear();
+        }
         loop {
             match changes.try_recv().map(|id| Uuid::try_parse(&id)) {
                 Ok(Ok(id)) => {
@@ -55,10 +70,7 @@ impl Labels {
                     }
                     self.room_labels.remove(&RoomId(id));
                 }
-                Ok(Err(_)) | Err(TryRecvError::Lagged(_)) => {
-                    self.rows.clear();
-                    self.room_labels.clear();
-                }
+                Ok(Err(_)) | Err(TryRecvError::Lagged(_)) => self.clear(),
                 Err(TryRecvError::Empty | TryRecvError::Closed) => return,
             }
         }

@@ -29,7 +29,7 @@ pub(crate) use actors::room::{reference_to, resolve_references};
 pub(crate) use actors::{BatchListener, CommitListener, Submission, View, canonical_emoji};
 pub use actors::{now_ms, tick};
 pub(crate) use commands::validate_content;
-pub(crate) use notices::next_notice;
+pub(crate) use notices::{next_notice, take_revalidation};
 pub use rpc::{Caller, RoomService};
 use schema::server::Refusal;
 use store::Records;
@@ -63,7 +63,7 @@ impl std::error::Error for Rejected {}
 
 impl Host {
     pub fn new(node: Node) -> Self {
-        let labels = Arc::new(labels::Labels::new(node.subscribe(labels::TOPIC)));
+        let labels = Arc::new(labels::Labels::new(node.subscribe(labels::TOPIC), node.revalidations()));
         Self {
             node,
             labels,

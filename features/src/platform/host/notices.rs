@@ -1,8 +1,9 @@
-//! Best-effort notices. Receivers must also refetch after a reconnect or a timeout, because a notice can be lost.
+//! Best-effort notices. A client refetches after a reconnect. Whatever a node keeps current with notices must also follow
+//! [`Host::revalidations`].
 
 use schema::peer::Audience;
-use schema::{RoomId, SlotId, UserId};
-use tokio::sync::broadcast;
+use schema::{LoginId, RoomId, SlotId, UserId};
+use tokio::sync::{broadcast, watch};
 
 use super::Host;
 
@@ -38,6 +39,53 @@ impl Host {
     }
 }
 
+/// Makes up for missed notices. See the methods of the same names on `Node`.
+#[doc(hidden)]
+impl Host {
+    /// Changes when this node may have missed a notice, and the store responds. The receiver must then drop or reload what it holds.
+    pub fn revalidations(&self) -> watch::Receiver<()> {
+        self.node.revalidations()
+    }
+
+    /// Every read of a revalidation that no request waits for must go through this.
+    pub async fn revalidate<T>(&self, step: impl Future<Output = T>) -> T {
+        self.node.revalidate(step).await
+    }
+
+    pub fn start_revalidation(&self) {
+        self.node.start_revalidation();
+    }
+
+    pub fn link_changes(&self) -> watch::Receiver<u64> {
+        self.node.link_changes()
+    }
+
+    pub fn local_logins(&self) -> Vec<(UserId, LoginId)> {
+        self.node.local_logins()
+    }
+
+    pub fn close_local_login(&self, user: UserId, login: LoginId) {
+        self.node.close_local_login(user, login);
+    }
+
+    pub(crate) fn viewed_rooms(&self) -> Vec<(RoomId, Option<RoomId>)> {
+        self.node.viewed_rooms()
+    }
+
+    pub(crate) fn end_local_viewing(&self, user: UserId, scope: RoomId) {
+        self.node.end_local_viewing(user, scope);
+    }
+}
+
+/// Whether a revalidation has begun since the last call, for a cache that applies its notices before each use.
+pub(crate) fn take_revalidation(revalidations: &mut watch::Receiver<()>) -> bool {
+    let is_due = revalidations.has_changed().unwrap_or(false);
+    if is_due {
+        revalidations.mark_unchanged();
+    }
+    is_due
+}
+
 /// The next notice, skipping any that were lost. `None` once the node has stopped.
 pub(crate) async fn next_notice(notices: &mut broadcast::Receiver<String>) -> Option<String> {
     loop {
@@ -45,5 +93,67 @@ pub(crate) async fn next_notice(notices: &mut broadcast::Receiver<String>) -> Op
             Err(broadcast::error::RecvError::Lagged(_)) => {}
             received => return received.ok(),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::Arc;
+    use std::sync::atomic::{AtomicU32, Ordering};
+    use std::time::Duration;
+
+    use schema::ErrorCode;
+    use store::SimStore;
+    use uuid::Uuid;
+
+    use super::*;
+    use crate::platform::cache::{Cache, Source};
+    use crate::{Error, now_ms};
+
+    /// Its value is the number of the load. The second load fails.
+    struct Counting(AtomicU32);
+
+    impl Source for Counting {
+        type Value = u32;
+        const TOPIC: &'static str = "test";
+        const CAPACITY: usize = 64;
+        const RELOAD_AFTER_MS: u64 = 60_000;
+
+        async fn load(&self, _host: &Host, _key: Uuid) -> Result<u32, Error> {
+            match self.0.fetch_add(1, Ordering::Relaxed) {
+                2 => Err(ErrorCode::Unavailable.into()),
+                number => Ok(number),
+            }
+        }
+    }
+
+    async fn loaded_cache() -> (Host, Arc<Cache<Counting>>) {
+        let store = Arc::new(SimStore::default());
+        let host = Host::new(actors::Node::start(actors::Config::default(), store.clone(), store, Vec::new()).await.unwrap());
+        let cache = Cache::new(host.clone(), Counting(AtomicU32::new(1)));
+        assert_eq!(*cache.get(Uuid::nil()).await.unwrap(), 1);
+        (host, cache)
+    }
+
+    async fn value_after_use(cache: &Arc<Cache<Counting>>, now: u64) -> Option<u32> {
+        cache.peek(Uuid::nil(), now);
+        tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
+        cache.peek(Uuid::nil(), now).map(|value| *value)
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_failed_reload_does_not_count_as_a_fresh_one() {
+        let (_host, cache) = loaded_cache().await;
+        let now = now_ms();
+        assert_eq!(value_after_use(&cache, now + 61_000).await, Some(1));
+        assert_eq!(value_after_use(&cache, now + 65_000).await, Some(1), "the retry waits");
+        assert_eq!(value_after_use(&cache, now + 72_000).await, Some(3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_entry_that_cannot_be_revalidated_is_dropped() {
+        let (host, cache) = loaded_cache().await;
+        host.start_revalidation();
+        assert_eq!(value_after_use(&cache, now_ms()).await, None);
     }
 }
