@@ -14,8 +14,11 @@ use crate::embedded::Embedded;
 use crate::opensearch::OpenSearch;
 use crate::priority::at_low_priority;
 
-/// Writers wait for a commit at this size.
+/// The range of the buffer size at which writers wait for a commit.
+const BUFFER_BYTES_MIN: usize = 1 << 20;
 const BUFFER_BYTES_MAX: usize = 8 << 20;
+/// What the embedded index's writer may use per byte that it commits.
+pub(crate) const WRITER_BYTES_PER_BYTE: usize = 4;
 const CHANGE_OVERHEAD_BYTES: usize = 128;
 
 pub enum Backend {
@@ -28,6 +31,8 @@ struct Buffer {
     /// Each batch with its arrival time. A batch leaves only after a successful commit.
     batches: Vec<(Instant, Arc<Vec<Change>>)>,
     bytes: usize,
+    /// For the buffer and the writer together.
+    memory_limit: Option<usize>,
     /// Keeps a message that was read just before its author's erasure out of the index.
     erased_authors: HashSet<Uuid>,
 }
@@ -43,7 +48,7 @@ async fn blocking<T: Send + 'static>(index: &Arc<Embedded>, work: impl FnOnce(&E
     tokio::task::spawn_blocking(move || work(&index)).await?
 }
 
-fn weight(change: &Change) -> usize {
+pub(crate) fn weight(change: &Change) -> usize {
     match change {
         Change::Put(document) => CHANGE_OVERHEAD_BYTES + document.tokens.len(),
         Change::Delete { .. } => CHANGE_OVERHEAD_BYTES,
@@ -99,7 +104,21 @@ impl Index {
     }
 
     fn is_full(&self) -> bool {
-        self.buffer.lock().bytes >= BUFFER_BYTES_MAX
+        let buffer = self.buffer.lock();
+        let bytes_max = buffer.memory_limit.map_or(BUFFER_BYTES_MAX, |limit| limit / (1 + WRITER_BYTES_PER_BYTE));
+        buffer.bytes >= bytes_max.clamp(BUFFER_BYTES_MIN, BUFFER_BYTES_MAX)
+    }
+
+    /// The buffer, and what the writer needs to commit it.
+    #[doc(hidden)]
+    pub fn memory_bytes(&self) -> usize {
+        self.buffer.lock().bytes * (1 + WRITER_BYTES_PER_BYTE)
+    }
+
+    /// Makes commits smaller and more frequent, so that [`Self::memory_bytes`] stays within the limit.
+    #[doc(hidden)]
+    pub fn set_memory_limit(&self, bytes: usize) {
+        self.buffer.lock().memory_limit = Some(bytes);
     }
 
     fn batches(&self) -> Vec<Arc<Vec<Change>>> {

@@ -22,6 +22,8 @@ pub mod level;
 pub mod limited;
 #[doc(hidden)]
 pub mod locks;
+#[doc(hidden)]
+pub mod memory;
 mod metrics;
 pub mod op;
 pub mod records;

@@ -7,6 +7,7 @@ mod damage;
 mod embedded;
 mod ephemeral;
 mod journal_log;
+mod memory;
 mod metrics;
 mod model;
 mod remote;

@@ -25,13 +25,16 @@ use uuid::Uuid;
 use crate::analysis::REVISION;
 use crate::condition::Condition;
 use crate::document::{Change, Lookup, Position};
+use crate::index::{WRITER_BYTES_PER_BYTE, weight};
 use crate::tokenizer::normalize;
 use encrypted::EncryptedDirectory;
 
 /// Starts every generation. An index of another format is rebuilt.
 const FORMAT: &str = "v1-";
 const META_FILE: &str = "meta.json";
-const WRITER_BYTES: usize = 32 << 20;
+/// The smallest budget that tantivy accepts. A writer allocates only what it uses.
+const WRITER_BYTES_MIN: usize = 15_000_000;
+const WRITER_BYTES_MAX: usize = 32 << 20;
 /// Changes per hand-over to the indexing thread, each of which may wake it.
 const CHANGES_PER_GROUP: usize = 512;
 /// Larger segments are not merged further, which bounds the time of a merge and of an erasure.
@@ -63,8 +66,9 @@ fn open_reader(index: &Index) -> Result<IndexReader> {
     Ok(index.reader_builder().reload_policy(ReloadPolicy::Manual).try_into()?)
 }
 
-fn open_writer(reader: &IndexReader) -> Result<IndexWriter> {
-    let options = IndexWriterOptions::builder().memory_budget_per_thread(WRITER_BYTES).num_merge_threads(1).build();
+fn open_writer(reader: &IndexReader, change_bytes: usize) -> Result<IndexWriter> {
+    let bytes = (change_bytes * WRITER_BYTES_PER_BYTE).clamp(WRITER_BYTES_MIN, WRITER_BYTES_MAX);
+    let options = IndexWriterOptions::builder().memory_budget_per_thread(bytes).num_merge_threads(1).build();
     let writer: IndexWriter = reader.searcher().index().writer_with_options(options)?;
     // An interrupted commit can leave a file whose name its repetition needs.
     writer.garbage_collect_files().wait()?;
@@ -146,7 +150,7 @@ impl Embedded {
         let _writing = self.writing.lock();
         let State { generation, reader } = self.ensure_open()?;
         let reader = reader.map_or_else(|| self.create(&generation), Ok)?;
-        let mut writer = open_writer(&reader)?;
+        let mut writer = open_writer(&reader, changes.iter().copied().map(weight).sum())?;
         let mut policy = LogMergePolicy::default();
         policy.set_max_docs_before_merge(MERGE_DOCUMENTS_MAX);
         writer.set_merge_policy(Box::new(policy));
@@ -171,7 +175,7 @@ impl Embedded {
     fn rewrite(&self, author: Option<Uuid>) -> Result<()> {
         let _writing = self.writing.lock();
         let State { generation, reader: Some(reader) } = self.ensure_open()? else { return Ok(()) };
-        let mut writer = open_writer(&reader)?;
+        let mut writer = open_writer(&reader, 0)?;
         writer.set_merge_policy(Box::new(NoMergePolicy));
         let term = author.map(fields::author_term);
         if let Some(term) = &term {

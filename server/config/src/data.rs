@@ -21,7 +21,7 @@ pub struct Store {
     pub secret_file: PathBuf,
     /// The store process's CA or self-signed certificate (PEM). Required unless on loopback.
     pub tls_ca: PathBuf,
-    /// Embedded store cache. 0: a quarter of `limits.memory_bytes`, at most 4 GiB.
+    /// Embedded store cache. 0: up to half of the memory budget, between 32 MiB and 4 GiB.
     pub cache_bytes: u64,
     /// Size of the writer's queue. Beyond it, callers wait.
     pub queue_bytes: usize,
@@ -108,9 +108,8 @@ impl Store {
     /// `memory_bytes` is the memory limit of the process.
     pub fn settings(&self, memory_bytes: u64) -> EmbeddedConfig {
         let default = EmbeddedConfig::default();
-        let quarter = (memory_bytes / 4).clamp(32 << 20, 4 << 30);
         EmbeddedConfig {
-            cache_bytes: if self.cache_bytes == 0 { quarter } else { self.cache_bytes },
+            cache_bytes: if self.cache_bytes == 0 { store::memory::store_cache_bytes(memory_bytes) } else { self.cache_bytes },
             queue_bytes: self.queue_bytes,
             reserve_bytes: self.reserve_bytes,
             ballast_bytes: self.ballast_bytes,

@@ -83,7 +83,7 @@ pub struct Limits {
     /// Longest time between two writes to the connections of a busy room. Smaller rooms use shorter ticks. 0 turns ticks off.
     pub tick_ms: u32,
 
-    /// Memory limit of the process. 0: that of the container or machine.
+    /// Memory limit of the process, from which the budget for caches and buffers is derived. 0: that of the container or machine.
     pub memory_bytes: u64,
     /// Memory use at which new sockets get 503 with a jittered `Retry-After`, and `/readyz` fails.
     pub memory_soft_percent: u8,

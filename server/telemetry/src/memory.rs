@@ -3,6 +3,8 @@
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
+use tikv_jemalloc_ctl::{Access, AsName};
+
 /// Returns the minimum of the machine's memory and the limits of the process's cgroups, or `None` if they cannot be read.
 pub fn limit_bytes() -> Option<u64> {
     if cfg!(target_os = "macos") {
@@ -15,18 +17,32 @@ pub fn limit_bytes() -> Option<u64> {
     cgroup_limits.chain(machine_limit).min()
 }
 
-/// Returns the process's resident memory.
+/// Returns the process's resident memory. On Linux it leaves out mapped files, such as the program and the search index, because the
+/// kernel reclaims those before the limit is reached.
 pub fn used_bytes() -> Option<u64> {
     if !cfg!(target_os = "linux") {
         return metrics_process::collector::collect().resident_memory_bytes;
     }
-    resident_pages(&read_to_string("/proc/self/statm").ok()?).map(|pages| pages * rustix::param::page_size() as u64)
+    anonymous_pages(&read_to_string("/proc/self/statm").ok()?).map(|pages| pages * rustix::param::page_size() as u64)
 }
 
-/// Returns the live heap bytes, or `None` if jemalloc is not the allocator. `used_bytes` also includes code and the allocator's reserve.
+/// Returns the live heap bytes, or `None` if jemalloc is not the allocator. `used_bytes` also includes the allocator's reserve.
 pub fn allocated_bytes() -> Option<u64> {
     tikv_jemalloc_ctl::epoch::advance().ok()?;
     Some(tikv_jemalloc_ctl::stats::allocated::read().ok()? as u64).filter(|bytes| *bytes > 0)
+}
+
+/// Returns jemalloc's unused pages to the system now. Otherwise an arena keeps them until one of its threads allocates again.
+#[doc(hidden)]
+pub fn release_unused_pages() {
+    for arena in 0..tikv_jemalloc_ctl::arenas::narenas::read().unwrap_or(0) {
+        let key = format!("arena.{arena}.dirty_decay_ms\0");
+        let name = key.as_str().name();
+        // A decay time of 0 purges at once. An arena that no thread has used yet cannot be read.
+        if let Ok(decay_ms) = Access::<isize>::read(name) {
+            let _ = name.write(0_isize).and_then(|()| name.write(decay_ms));
+        }
+    }
 }
 
 /// Returns the files that may hold a limit, for every cgroup from the process's own up to the root.
@@ -60,8 +76,11 @@ fn parse_total(meminfo: &str) -> Option<u64> {
     Some(kib << 10)
 }
 
-fn resident_pages(statm: &str) -> Option<u64> {
-    statm.split_whitespace().nth(1)?.parse().ok()
+fn anonymous_pages(statm: &str) -> Option<u64> {
+    let mut fields = statm.split_whitespace().skip(1);
+    let resident: u64 = fields.next()?.parse().ok()?;
+    let shared: u64 = fields.next()?.parse().ok()?;
+    Some(resident.saturating_sub(shared))
 }
 
 #[cfg(test)]
@@ -91,7 +110,7 @@ mod tests {
     #[test]
     fn parses_meminfo_and_statm() {
         assert_eq!(parse_total("MemFree: 1 kB\nMemTotal:       24576 kB\n"), Some(24 << 20));
-        assert_eq!(resident_pages("1000 250 30 1 0 90 0\n"), Some(250));
+        assert_eq!(anonymous_pages("1000 250 30 1 0 90 0\n"), Some(220));
         assert!(used_bytes().is_some_and(|used| used > 0 && used < limit_bytes().unwrap()));
     }
 }

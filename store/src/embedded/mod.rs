@@ -15,6 +15,7 @@ mod layout;
 mod lock;
 mod log;
 mod mark;
+mod memory;
 mod open;
 mod queue;
 mod read;

@@ -5,6 +5,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use fjall::config::{CompressionPolicy, PartitioningPolicy};
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, OwnedWriteBatch, PersistMode};
 use schema::level::FeatureLevel;
 use schema::record::{Key, LastGrant, Record, StoredLevel};
@@ -125,9 +126,17 @@ impl Tables {
             .with_compaction_filter_factories(Arc::new(scrub::cancel::filter_factory))
             .open()?;
         let options = || KeyspaceCreateOptions::default().max_memtable_size(memtable_bytes);
-        // By default fjall leaves its first two levels uncompressed. An existing keyspace keeps the options that it was created with.
-        let compressed = || options().data_block_compression_policy(fjall::config::CompressionPolicy::all(fjall::CompressionType::Lz4));
-        let (journal, records) = (db.keyspace("journal", options)?, db.keyspace("records", compressed)?);
+        // An existing keyspace keeps the options that it was created with.
+        let record_options = || {
+            options()
+                // By default fjall leaves its first two levels uncompressed.
+                .data_block_compression_policy(CompressionPolicy::all(fjall::CompressionType::Lz4))
+                // A large table's whole index or filter takes megabytes. If a small cache cannot keep it, every read loads it again.
+                .index_block_partitioning_policy(PartitioningPolicy::new([false, true]))
+                .filter_block_partitioning_policy(PartitioningPolicy::new([false, true]))
+        };
+        let journal = db.keyspace("journal", options)?;
+        let records = db.keyspace("records", record_options)?;
         Ok(Self { db, journal, records })
     }
 

@@ -15,6 +15,7 @@ use schema::record::{Record, StoredLevel, Table};
 use super::commit::{Batch, Committed};
 use super::disk::{Disk, SpaceStatus};
 use super::journals::{Journals, State};
+use super::memory::TableMemory;
 use super::open::{FORMAT_COUNTER, Tables, format_of, storage_error};
 use super::queue::{Job, Queue};
 use super::replies::{self, Completion};
@@ -31,6 +32,7 @@ pub struct Writer {
     journals: Arc<Journals>,
     rows: RowWriter,
     disk: Disk,
+    memory: TableMemory,
     metrics: Metrics,
     group_bytes_max: usize,
     /// Jobs taken from the queue. Users wait for the urgent ones.
@@ -73,7 +75,22 @@ impl Writer {
     ) -> Self {
         let (rows, group_bytes_max) = (RowWriter::new(tables.records.clone(), used_tables), group_bytes_max.min(log::GROUP_BYTES_MAX));
         let (urgent, plain, logged, others) = (VecDeque::new(), VecDeque::new(), Vec::new(), Vec::new());
-        Self { tables, journals, rows, disk, metrics, group_bytes_max, urgent, plain, syncs: Vec::new(), sync_delays: 0, logged, others }
+        let memory = TableMemory::new(tables.clone());
+        Self {
+            tables,
+            journals,
+            rows,
+            disk,
+            memory,
+            metrics,
+            group_bytes_max,
+            urgent,
+            plain,
+            syncs: Vec::new(),
+            sync_delays: 0,
+            logged,
+            others,
+        }
     }
 
     /// Runs until the queue is closed and empty, or a write fails.
@@ -101,9 +118,11 @@ impl Writer {
             }
             self.metrics.queue_ops.set(self.waiting_jobs() as f64);
             self.metrics.queue_bytes.set(queue.bytes() as f64);
-            let space_status = self.disk.status(Instant::now());
+            let now = Instant::now();
+            let space_status = self.disk.status(now);
             self.write_group(&mut *journals.lock()?, space_status)?;
             replies::send(std::mem::take(&mut self.others));
+            self.memory.check(now, space_status == SpaceStatus::Open)?;
         }
         self.tables.db.persist(PersistMode::SyncAll).map_err(|error| storage_error("the last fsync", error))
     }
