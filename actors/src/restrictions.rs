@@ -89,6 +89,12 @@ pub trait RestrictionSource: Send + Sync {
         false
     }
 
+    /// Whether the user is a customer, from memory.
+    #[doc(hidden)]
+    fn is_customer(&self, _user: UserId) -> Result<bool, Load> {
+        Ok(false)
+    }
+
     /// The workspaces among `rooms` if the user is a customer, and otherwise none.
     #[doc(hidden)]
     fn customer_workspaces(&self, _user: UserId, _rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {

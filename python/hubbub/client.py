@@ -67,8 +67,9 @@ class Client(Transport):
         """Reach the user's open connections, at most once. `kind` must start with "app."."""
         self.request("POST", f"/v1/server/users/{user}/signals", {"kind": kind, "data": data})
 
-    def issue_token(self, user: str, *, refresh: bool = False) -> Tokens:
-        return cast(Tokens, self.request("POST", f"/v1/server/users/{user}/tokens", {"refresh": refresh}, retry=True))
+    def issue_token(self, user: str, *, refresh: bool = False, device: str | None = None, push_days: int | None = None) -> Tokens:
+        body = {"refresh": refresh, "device": device, "push_days": push_days}
+        return cast(Tokens, self.request("POST", f"/v1/server/users/{user}/tokens", body, retry=True))
 
     def disconnect(self, user: str) -> None:
         """Close the user's connections and revoke their tokens."""

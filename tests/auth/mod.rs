@@ -9,6 +9,7 @@ mod invites;
 mod logins;
 mod names;
 mod observed;
+mod push_days;
 mod recovery;
 mod resume;
 mod search;

@@ -2,6 +2,9 @@
 //!
 //! The membership stays stored, so the workspace's channels, bans and API keys treat a customer like any member. The workspace's own room
 //! holds the roster, and is absent from everything that a customer reads. No event is filtered, so no client sees a gap.
+//!
+//! A customer keeps their role in each channel that they are in. Everywhere else they count as a guest, so they cannot find, join or
+//! create a channel.
 
 use std::collections::BTreeMap;
 
@@ -38,6 +41,12 @@ impl Reader {
     pub(crate) async fn is_hidden(&self, user: UserId, room: RoomId, role: Role) -> Result<bool, Error> {
         let Some(lookup) = self.find_hidden(user, [(room, role)]) else { return Ok(false) };
         Ok(!lookup.await?.is_empty())
+    }
+
+    /// What the user's role in the workspace counts as, outside the channels that they are in.
+    pub(super) async fn browsing_role(&self, user: UserId, workspace: RoomId, role: Option<Role>) -> Result<Option<Role>, Error> {
+        let is_customer = role == Some(Role::Member) && self.is_hidden(user, workspace, Role::Member).await?;
+        Ok(if is_customer { Some(Role::Guest) } else { role })
     }
 
     /// Like `role`, but `None` if the room is hidden from the user.

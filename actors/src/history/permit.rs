@@ -1,7 +1,7 @@
 //! Collects the facts for actions that append no event, and decides them.
 
 use schema::access::RoomAccess;
-use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, Principal, Restrictions, decide};
+use schema::authz::{self, Action, Cause, Context, Denial, Denials, Facts, Principal, Restrictions, Right, decide};
 use schema::future::boxed;
 use schema::refusal::RequestError;
 use schema::server::Refusal;
@@ -89,6 +89,24 @@ impl Reader {
         denials.apply(Principal::User, action, &facts.room, decision).map_err(|cause| explain(source.as_deref(), &subject, cause))
     }
 
+    /// Applies the room's type alone, to an action that the system performs for the user.
+    ///
+    /// Only a moderator of the room's scope can cause that from outside the room, so a non-member counts as a moderator.
+    #[doc(hidden)]
+    pub async fn decide_by_type(&self, user: UserId, room: RoomId, action: Action) -> Result<(), RequestError> {
+        let Some(right) = Right::of(action) else { return Ok(()) };
+        let view = self.cached_view(room).await.map_err(failure)?.ok_or(ErrorCode::NotFound)?;
+        let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
+        let subject = Subject { user, room, workspace, action, peer: None, added: &[], cmid: None };
+        let (_, denials) = load(self.restrictions.get().as_deref(), &subject).await?;
+        let role = self.role(room, user).await.map_err(failure)?;
+        let mut context = Context::room(view.kind, &view.settings, role.or(Some(Role::Moderator)));
+        if let Some(workspace) = view.settings.workspace.filter(|_| role.is_some() && denials.needs_workspace(action, &context)) {
+            context.workspace = Some(self.workspace(workspace, user).await.map_err(failure)?.0);
+        }
+        denials.apply(Principal::User, action, &context, Ok(())).map_err(|_| RequestError::denied_by_type(right))
+    }
+
     /// Whether the user has not accepted the room, so that it must neither notify them nor see their receipts. True after a failure.
     pub async fn is_concealed_in(&self, user: UserId, room: RoomId) -> bool {
         let Some(source) = self.restrictions.get().filter(|source| source.conceals_rooms()) else { return false };
@@ -115,7 +133,14 @@ impl Reader {
         if let Some(workspace) =
             view.settings.workspace.filter(|_| facts.needs_workspace(action) || denials.needs_workspace(action, &context))
         {
-            facts.room.workspace = Some(self.workspace(workspace, user).await.map_err(failure)?.0);
+            let mut access = self.workspace(workspace, user).await.map_err(failure)?.0;
+            if context.role.is_none() {
+                access.role = self.browsing_role(user, workspace, access.role).await.map_err(failure)?;
+            }
+            facts.room.workspace = Some(access);
+        }
+        if view.kind == RoomKind::Workspace {
+            facts.room.role = self.browsing_role(user, room, context.role).await.map_err(failure)?;
         }
         denials
             .apply(principal, action, &facts.room, decide(principal, action, &facts))

@@ -266,7 +266,7 @@ impl Evaluation<'_> {
         }
         let needs_workspace = || facts.needs_workspace(action) || denials.needs_workspace(action, &room);
         if let Some(id) = self.state.settings.workspace.filter(|_| principal.is_user() && needs_workspace()) {
-            facts.room.workspace = Some(workspace(self.facts, id, self.user)?.0);
+            facts.room.workspace = Some(self.workspace(id)?.0);
         }
         let decision = match authz::decide(principal, action, &facts) {
             // A viewer knows that the room exists.
@@ -274,6 +274,21 @@ impl Evaluation<'_> {
             decision => decision,
         };
         Ok(denials.apply(principal, action, &facts.room, decision))
+    }
+
+    /// The sender's role in the channel's workspace, and whether that really is a workspace. Outside the channel, a customer is a guest.
+    ///
+    /// The membership comes from the room's state, because a read would miss a removal that is not committed yet.
+    fn workspace(&self, id: RoomId) -> Check<(Workspace, bool)> {
+        let (mut access, is_workspace) = workspace(self.facts, id, self.user)?;
+        if let Some(source) = self.rules.source
+            && access.role == Some(Role::Member)
+            && self.state.members.role(self.user).is_none()
+            && source.is_customer(self.user).map_err(|load| Verdict::Review(Ruling::Wait(load)))?
+        {
+            access.role = Some(Role::Guest);
+        }
+        Ok((access, is_workspace))
     }
 
     fn kind(&self) -> Check<RoomKind> {
@@ -415,7 +430,7 @@ impl Evaluation<'_> {
             require(settings.name.is_empty(), "field `settings.name`: a direct room has no name")?;
         }
         if let Some(id) = settings.workspace {
-            let (Workspace { role, archived }, is_workspace) = workspace(facts, id, request.user)?;
+            let (Workspace { role, archived }, is_workspace) = self.workspace(id)?;
             self.require(Action::CreateChannel, Context { archived, ..Context::member(role) }, others)?;
             require(is_workspace, "field `settings.workspace`: this room is not a workspace")?;
             require_workspace_members(facts, id, members.iter().map(|member| member.user).collect())?;

@@ -6,12 +6,13 @@ use schema::record::{AssistantRoom, Authorship, Extended};
 use schema::rest::{AssistantState, RoomAssistant, UpdateRoomAssistant};
 use schema::{ErrorCode, Role, RoomId, RoomKind, UserId};
 use serde_json::{Value, json};
+use uuid::Uuid;
 
 use super::Assistant;
 use crate::integrations::validate;
 use crate::personal::{BoxFuture, PersonalData, RoomData};
 use crate::platform::rows;
-use crate::{Error, Host};
+use crate::{Error, Host, derive_cmid};
 
 const INSTRUCTIONS_CHARS_MAX: usize = 4_000;
 const CHANGED_SIGNAL: &str = "assistant.settings";
@@ -110,7 +111,9 @@ impl Assistant {
         if let Some(workspace) = workspace
             && !self.is_member(workspace).await?
         {
-            self.submit(UserId::SYSTEM, workspace, RoomCommand::Role { user: UserId::ASSISTANT, role: Role::Guest }).await?;
+            let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
+            let addition = RoomCommand::Role { user: UserId::ASSISTANT, role: Role::Guest };
+            self.host.submit_for(user, Action::Invite { role: Role::Guest }, workspace, cmid, addition).await?;
         }
         self.submit(user, room, RoomCommand::Invite { user: UserId::ASSISTANT }).await
     }

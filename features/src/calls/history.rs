@@ -1,5 +1,6 @@
 //! The system messages that record a call. Clients render `custom.call`; the text is a fallback and names no user.
 
+use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::content::Custom;
 use schema::event::Message;
@@ -7,9 +8,9 @@ use schema::rest::{Call, CallKind, CallOutcome};
 use schema::{ErrorCode, RoomId, UserId};
 use serde_json::{Map, json};
 
-use crate::{Error, Host, Rejected, derive_cmid};
+use crate::{Error, Host, derive_cmid};
 
-/// Posts the call's start, or its end, at most once. Returns the seq, or 0 if the room no longer accepts messages.
+/// Posts the call's start, or its end, at most once. Returns the seq, or 0 if the room or the caller's limits refuse the message.
 pub async fn post(host: &Host, room: RoomId, call: &Call, ended: Option<(CallOutcome, u64)>) -> Result<u64, Error> {
     let mut details = json!({ "id": call.id, "kind": call.kind, "started_by": call.started_by });
     if let Some((outcome, duration_ms)) = ended {
@@ -20,10 +21,12 @@ pub async fn post(host: &Host, room: RoomId, call: &Call, ended: Option<(CallOut
     let message = Message { text: text(call.kind, ended), custom: Some(custom), ..Message::default() };
     let step = if ended.is_some() { "call.end" } else { "call.start" };
     let cmid = derive_cmid(&[step.as_bytes(), call.id.as_bytes().as_slice()]);
-    match host.submit(UserId::SYSTEM, room, cmid, RoomCommand::post(message)).await {
+    // The end completes the start's message, so no limit applies to it.
+    let user = if ended.is_some() { UserId::SYSTEM } else { call.started_by };
+    match host.submit_for(user, Action::Post, room, cmid, RoomCommand::post(message)).await {
         Ok(landed) => Ok(landed.seq),
-        Err(Rejected(refusal)) if !refusal.code.is_temporary() => Ok(0),
-        Err(rejected) => Err(rejected.into()),
+        Err(error) if !error.code.is_temporary() => Ok(0),
+        Err(error) => Err(error),
     }
 }
 

@@ -24,7 +24,7 @@ pub struct RoomCall {
     row: CallRow,
     /// `None` if the row must be read again, and 0 if it does not exist.
     version: Option<u64>,
-    /// The seq of the call's first history message, once this node has posted or found it.
+    /// The seq of the call's first history message, once this node has posted or found it. 0 if the call is not recorded.
     start_seq: Option<u64>,
     /// The latest pushes. The next ones wait for them, so that "stop ringing" cannot overtake "ring".
     pushes: Option<JoinHandle<()>>,
@@ -132,7 +132,9 @@ impl Calls {
     pub(super) async fn record(&self, current: &mut RoomCall) -> Result<(), Error> {
         self.record_start(current).await?;
         let CallRow { room, call: Some(call), ended: Some(ended), .. } = current.row.clone() else { return Ok(()) };
-        history::post(&self.host, room, &call, Some(ended)).await?;
+        if current.start_seq != Some(0) {
+            history::post(&self.host, room, &call, Some(ended)).await?;
+        }
         if let (CallTransport::Livekit, Some(livekit)) = (call.transport, &self.config.livekit) {
             // An outage of LiveKit must not block the room's next call. LiveKit closes empty rooms itself.
             let _ = livekit.delete_room(call.id).await;

@@ -10,17 +10,26 @@ use std::sync::Arc;
 use schema::client::{RequestHeader, RoomCommand};
 use schema::event::Message;
 use schema::record::StoredScheduled;
+use schema::refusal::Reason;
 use schema::rest::{ScheduledFailure, ScheduledMessage, ScheduledState};
 use schema::{Cmid, ErrorCode, RoomId, UserId};
 
 use super::scheduled::{SIGNAL, empty};
-use super::{Scheduled, timer};
+use super::{Scheduled, hold, timer};
 use crate::jobs::{Handler, Job};
 use crate::platform::{credentials, rows};
 use crate::webhooks::Verdict;
-use crate::{Error, derive_cmid};
+use crate::{Error, derive_cmid, now_ms};
 
 const POSTPONE_MS: u64 = 1_000;
+
+enum Attempt {
+    Posted,
+    /// It was refused, or its author changed or cancelled it meanwhile.
+    Dropped,
+    /// It waits for the end of a suspension.
+    Held,
+}
 
 pub fn command(message: &ScheduledMessage) -> RoomCommand {
     let ScheduledMessage { text, reply, attachments, thread, custom, .. } = message.clone();
@@ -51,15 +60,21 @@ impl Handler for Scheduled {
 impl Scheduled {
     /// Sends the user's messages that are due by `until`, in order within each room. After an error it must be called again.
     pub async fn send_due(&self, user: UserId, until: u64) -> Result<(), Error> {
-        let (mut stalled, mut outcome) = (Vec::<RoomId>::new(), Ok(()));
+        let mut stalled = Vec::<RoomId>::new();
+        let mut outcome = Ok(());
+        let mut held_since = None;
         // The list is read again for each message, because the author can edit or cancel meanwhile.
         while let Some(message) = self.next_due(user, until, &stalled).await? {
-            if let Err(error) = Box::pin(self.deliver(user, &message)).await {
-                stalled.push(message.room);
-                outcome = Err(error);
+            match Box::pin(self.deliver(user, &message)).await {
+                Ok(Attempt::Posted | Attempt::Dropped) => continue,
+                Ok(Attempt::Held) => held_since = Some(message.at),
+                Err(error) => outcome = Err(error),
             }
+            stalled.push(message.room);
         }
-        outcome
+        outcome?;
+        let Some(since) = held_since else { return Ok(()) };
+        timer::postpone(&self.queue, user, until, hold::recheck_after_ms(now_ms().saturating_sub(since))).await
     }
 
     async fn next_due(&self, user: UserId, until: u64, stalled: &[RoomId]) -> Result<Option<ScheduledMessage>, Error> {
@@ -67,15 +82,16 @@ impl Scheduled {
         Ok(messages.find(|message| message.at <= until && message.state != ScheduledState::Failed && !stalled.contains(&message.room)))
     }
 
-    async fn deliver(&self, user: UserId, message: &ScheduledMessage) -> Result<(), Error> {
+    async fn deliver(&self, user: UserId, message: &ScheduledMessage) -> Result<Attempt, Error> {
         let refusal = match self.post(user, message).await {
-            Ok(true) => None,
-            Ok(false) => return Ok(()),
+            Ok(Attempt::Posted) => None,
+            Ok(attempt) => return Ok(attempt),
             // An earlier attempt may have succeeded before the author, the files or the hook's answer changed.
             Err(_) if self.is_posted(user, message).await? => None,
             Err(error) if error.code.is_temporary() => return Err(error),
             Err(Error { code, detail }) => Some(ScheduledFailure { code, detail }),
         };
+        let attempt = if refusal.is_some() { Attempt::Dropped } else { Attempt::Posted };
         if refusal.is_some() {
             self.replace(user, message, ScheduledMessage { state: ScheduledState::Failed, failure: refusal, ..message.clone() }).await?;
         } else {
@@ -86,17 +102,20 @@ impl Scheduled {
             rows::edit(&self.host, empty(user), remove).await?;
         }
         self.host.signal_user(user, SIGNAL, "");
-        Ok(())
+        Ok(attempt)
     }
 
-    /// Returns `false` if the message was changed or cancelled meanwhile. The room applies roles, sanctions and content rules.
-    async fn post(&self, user: UserId, message: &ScheduledMessage) -> Result<bool, Error> {
+    /// The room applies roles, sanctions and content rules.
+    async fn post(&self, user: UserId, message: &ScheduledMessage) -> Result<Attempt, Error> {
         if self.host.is_disabled(user).await? || self.host.is_erased(user).await? {
             return Err(Error::new(ErrorCode::Forbidden, "your account was disabled at the scheduled time"));
         }
         let recovery = credentials::recovery(self.host.records(), user).await?;
         if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.extra.grant(message.id)) {
             return Err(Error::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
+        }
+        if hold::is_held(&self.host, user, message.room).await? {
+            return Ok(Attempt::Held);
         }
         self.hold_files(user, message).await?;
         let (room, cmid, original) = (message.room, cmid(user, message), command(message));
@@ -107,10 +126,15 @@ impl Scheduled {
             Verdict::Reject(error) => return Err(error.without_reason()),
         };
         if !self.replace(user, message, sending(message)).await? {
-            return Ok(false);
+            return Ok(Attempt::Dropped);
         }
-        self.host.submit(user, room, cmid, act).await?;
-        Ok(true)
+        let Err(rejected) = self.host.submit(user, room, cmid, act).await else { return Ok(Attempt::Posted) };
+        // The suspension has just begun, or the room's node has not heard of its end yet.
+        if Reason::of(rejected.0.code, &rejected.0.message) == Some(Reason::Suspended) && hold::can_reopen(&self.host, room).await? {
+            self.replace(user, message, ScheduledMessage { state: ScheduledState::Waiting, ..message.clone() }).await?;
+            return Ok(Attempt::Held);
+        }
+        Err(rejected.into())
     }
 
     /// Stores `next` if the list still has `message`, claimed or not.

@@ -4,6 +4,7 @@
 //! never cancelled and may repeat.
 
 mod deliver;
+mod hold;
 mod reminders;
 mod scheduled;
 mod timer;

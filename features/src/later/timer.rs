@@ -33,6 +33,12 @@ pub async fn after_write<T>(queue: &Queue, user: UserId, at: u64, written: Resul
     written
 }
 
+/// Adds a job for the entries that are due by `until`, which runs after the delay.
+pub async fn postpone(queue: &Queue, user: UserId, until: u64, delay_ms: u64) -> Result<(), Error> {
+    queue.schedule_in(delay_ms, to_msgpack(&(user, until))).await?;
+    Ok(())
+}
+
 pub fn is_near(at: u64) -> bool {
     at < now_ms() + WRITE_MARGIN_MS
 }

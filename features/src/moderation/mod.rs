@@ -29,6 +29,7 @@ pub mod rules;
 mod scope;
 mod scope_items;
 mod settings;
+mod slow_mode;
 mod telemetry;
 mod viewer_bans;
 
@@ -45,6 +46,7 @@ pub use self::reports::Reports;
 pub use self::requests::waive_request;
 use self::room_types::RoomTypes;
 pub use self::settings::Settings;
+use self::slow_mode::SlowMode;
 use crate::audit::Audit;
 pub use crate::platform::SERVER;
 use crate::tenants::Tenants;
@@ -60,6 +62,8 @@ pub struct Moderation {
     #[doc(hidden)]
     pub room_types: RoomTypes,
     enforcer: Arc<Enforcer>,
+    /// The host serves it for as long as it exists.
+    _slow_mode: Arc<SlowMode>,
 }
 
 impl Moderation {
@@ -78,7 +82,8 @@ impl Moderation {
         host.set_policy(Arc::<Enforcer>::downgrade(&enforcer));
         host.set_restriction_source(Arc::<Enforcer>::downgrade(&enforcer));
         let room_types = enforcer.room_types.clone();
-        Self { host: host.clone(), settings, reports, blocks, tenants, room_types, enforcer }
+        let slow_mode = SlowMode::start(host, enforcer.clone());
+        Self { host: host.clone(), settings, reports, blocks, tenants, room_types, enforcer, _slow_mode: slow_mode }
     }
 
     /// Reads up to `count` events below `before`, or from the head. Also returns the next `before` if older events exist.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use futures_util::future::try_join_all;
+use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::future::boxed;
 use schema::id::{ReportId, RuleId};
@@ -200,19 +201,20 @@ impl Reports {
         report
     }
 
-    /// The system deletes the message where the queue's moderator has no right to, for example in a direct room.
+    /// The system deletes the message where the queue's moderator lacks the role, for example in a direct room.
     async fn delete_message(&self, report: &MessageReport, moderator: UserId) -> Result<(), Error> {
-        for user in [moderator, UserId::SYSTEM] {
-            let cmid = derive_cmid(&[b"delete reported", report.id.as_bytes(), user.as_bytes()]);
-            let Err(rejected) = self.host.submit(user, report.room, cmid, RoomCommand::Delete { target: report.seq, reason: None }).await
-            else {
-                break;
-            };
-            if rejected.0.code.is_temporary() || user == UserId::SYSTEM && rejected.0.code != ErrorCode::NotFound {
-                return Err(rejected.into());
-            }
+        let cmid = |user: UserId| derive_cmid(&[b"delete reported", report.id.as_bytes(), user.as_bytes()]);
+        let deletion = || RoomCommand::Delete { target: report.seq, reason: None };
+        match self.host.submit(moderator, report.room, cmid(moderator), deletion()).await {
+            Ok(_) => return Ok(()),
+            Err(rejected) if rejected.0.code.is_temporary() => return Err(rejected.into()),
+            Err(_) => {}
         }
-        Ok(())
+        let action = Action::DeleteMessage { own: report.author == moderator };
+        match self.host.submit_for(moderator, action, report.room, cmid(UserId::SYSTEM), deletion()).await {
+            Err(error) if error.code != ErrorCode::NotFound => Err(error),
+            _ => Ok(()),
+        }
     }
 }
 

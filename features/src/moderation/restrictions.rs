@@ -102,6 +102,13 @@ impl RestrictionSource for Enforcer {
         self.tenants.has_customers()
     }
 
+    fn is_customer(&self, user: UserId) -> Result<bool, Load> {
+        self.tenants.peek_customer(user).ok_or_else(|| {
+            let tenants = self.tenants.clone();
+            load(async move { tenants.is_customer(user).await.map(drop).map_err(crate::Error::from) })
+        })
+    }
+
     fn customer_workspaces(&self, user: UserId, rooms: Vec<RoomId>) -> BoxFuture<'static, Result<Vec<RoomId>, store::Error>> {
         let tenants = self.tenants.clone();
         Box::pin(async move { tenants.customer_workspaces(user, rooms).await })

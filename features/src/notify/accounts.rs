@@ -36,11 +36,12 @@ impl Notifier {
         let empty = NotifyAccount { user, ..NotifyAccount::default() };
         let apply = move |account: &mut NotifyAccount| {
             let before = account.clone();
-            change(account).map(|()| (account.clone(), *account != before))
+            change(account).map(|()| (before, account.clone()))
         };
-        let (account, is_changed) = rows::modify(&self.host, empty, apply).await?;
-        if is_changed {
+        let (before, account) = rows::modify(&self.host, empty, apply).await?;
+        if account != before {
             self.revise(user).await?;
+            self.release_devices(user, &before.devices, &account.devices).await?;
         }
         Ok(account)
     }

@@ -53,13 +53,16 @@ impl Notifier {
             self.config.outbound.check(&device.address).await?;
         }
         let (_, ended) = self.partition_devices(user).await?;
+        self.claim_device(user, &device).await?;
         let account = self.edit(user, |account| {
             let is_replaced = |old: &PushDevice| old.id == device.id || (old.login, old.provider) == (device.login, device.provider);
             account.devices.retain(|old| !is_replaced(old) && !ended.contains(old));
             account.devices.insert(0, device.clone());
             account.devices.truncate(DEVICES_MAX);
         });
-        self.index_account(&account.await?, None).await?;
+        let account = account.await?;
+        self.confirm_device(user, &device).await?;
+        self.index_account(&account, None).await?;
         self.host.signal_user(user, SIGNAL, "");
         Ok(describe(device))
     }

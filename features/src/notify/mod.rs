@@ -18,6 +18,7 @@ mod explain;
 mod inbox;
 mod keywords;
 mod outbox;
+mod owners;
 mod personal;
 mod plan;
 mod preferences;
@@ -142,7 +143,8 @@ impl Notifier {
                 Err(_) => tokio::time::sleep(Duration::from_secs(1)).await,
             }
         };
-        feed::run(self.host.clone(), consumer::Events::new(self, since), feed::Limits::default()).await;
+        let events = feed::run(self.host.clone(), consumer::Events::new(self.clone(), since), feed::Limits::default());
+        tokio::join!(events, self.claim_earlier_devices());
     }
 
     async fn gateway(&self) -> Result<&Arc<Gateway>, Error> {

@@ -33,6 +33,7 @@ impl PersonalData for Notifier {
         Box::pin(async move {
             self.outbox.erase(user).await?;
             self.release_address(user).await?;
+            self.release_devices(user, &self.account(user).await?.devices, &[]).await?;
             self.host.records().delete(NotifyAccount::key_of(user)).await?;
             let revision = Write::delete(NotifyRevision { user }.key(), self.next_revision(user).await?);
             self.host.records().put_many(vec![revision]).await?;

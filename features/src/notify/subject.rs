@@ -62,6 +62,31 @@ impl Notifier {
         Ok(Some((subject, message.and_then(|message| message.reply))))
     }
 
+    /// The message that records a call's start, as the caller's. A call without one has the `seq` 0, and takes the room's head.
+    pub(super) async fn call(&self, room: RoomId, seq: u64, caller: UserId) -> Result<Option<Subject>, store::Error> {
+        if seq > 0 {
+            return Ok(self.message(room, seq).await?.map(|(subject, _)| Subject { author: caller, ..subject }));
+        }
+        Ok(self.host.room(room).await?.map(|view| Subject {
+            room,
+            kind: view.kind,
+            workspace: view.settings.workspace,
+            room_name: view.settings.name.clone(),
+            seq: view.head,
+            at: crate::now_ms(),
+            author: caller,
+            text: Some(String::new()),
+            searchable: String::new(),
+            imported: false,
+            mentioned: Vec::new(),
+            mentions_channel: false,
+            mentions_here: false,
+            thread: None,
+            followers: HashSet::new(),
+            quoted_author: None,
+        }))
+    }
+
     /// Everything that a decision needs to know about the message.
     pub(super) async fn subject(&self, room: RoomId, seq: u64) -> Result<Option<Subject>, store::Error> {
         let Some((mut subject, quoted)) = self.message(room, seq).await? else { return Ok(None) };

@@ -16,17 +16,18 @@ impl Tenants {
         self.policy.ever_denies(Permission::SearchDirectory)
     }
 
-    pub(super) async fn is_customer(&self, user: UserId) -> Result<bool, Error> {
-        if !self.has_customers() {
-            return Ok(false);
-        }
-        let cache = &self.host.tenancies.is_customer;
-        if let Some(is_customer) = cache.get(&user) {
+    /// `None` until `is_customer` has loaded the answer.
+    pub(crate) fn peek_customer(&self, user: UserId) -> Option<bool> {
+        if self.has_customers() { self.host.tenancies.is_customer.get(&user) } else { Some(false) }
+    }
+
+    pub(crate) async fn is_customer(&self, user: UserId) -> Result<bool, Error> {
+        if let Some(is_customer) = self.peek_customer(user) {
             return Ok(is_customer);
         }
         let read_at = Instant::now();
         let is_customer = self.is_denied(user, Permission::SearchDirectory).await?;
-        cache.insert(user, is_customer, read_at);
+        self.host.tenancies.is_customer.insert(user, is_customer, read_at);
         Ok(is_customer)
     }
 

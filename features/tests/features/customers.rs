@@ -1,4 +1,6 @@
-//! What a tenant's next customer costs. `web/e2e/api/customers.test.ts` covers what customers can see.
+//! A customer's role in channels, and what a tenant's next customer costs.
+//!
+//! `web/e2e/api/customers.test.ts` covers what customers can see.
 
 use std::sync::Arc;
 
@@ -7,14 +9,16 @@ use actors::{Config, ConnectRequest, Node};
 use features::Host;
 use features::moderation::Moderation;
 use features::tenants::{self, Contacts, Permission, Policy, Tenants, issuer_in};
+use schema::authz::Action;
+use schema::client::RoomCommand;
 use schema::record::{Extended, ManagedAccount, RoomRow, Table, Tenancy, TenancyKind, TenantEntry, TenantEntryExtra};
 use schema::rest::LinkedIdentity;
-use schema::{ConnectionId, DeviceId, LoginId, RoomId, RoomKind, UserId};
+use schema::{ConnectionId, DeviceId, ErrorCode, LoginId, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Expect, RecordsExt, SimStore, Write};
 use uuid::Uuid;
 
 use crate::counting::Counting;
-use crate::moderation::{create, user};
+use crate::moderation::{create, submit, user};
 
 /// The tables that grow with a tenant. Background work uses others.
 const TABLES: [Table; 4] = [Table::Tenants, Table::Members, Table::ManagedAccounts, Table::AuthorSpans];
@@ -139,4 +143,26 @@ async fn a_room_of_unreadable_kind_does_not_fail_the_search_for_hidden_rooms() {
     // Every connect of a customer makes this lookup.
     assert!(shop.node.reader().without_hidden(customer, vec![damaged, intact]).await.unwrap().contains(&intact));
     assert!(shop.store.take().reads.contains(&Table::Rooms), "the lookup reads the kinds");
+}
+
+#[tokio::test]
+async fn a_customer_is_a_guest_outside_their_channels() {
+    let shop = Shop::open().await;
+    let host = &shop.host;
+    let customer = user(host).await;
+    let identity = LinkedIdentity { issuer: "shop".into(), subject: customer.to_string() };
+    host.records().store(&ManagedAccount { user: customer, identities: vec![identity] }, Expect::Absent).await.unwrap();
+    submit(host, shop.agent, shop.workspace, RoomCommand::Invite { user: customer }).await.unwrap();
+    let settings = RoomSettings { name: "staff".into(), workspace: Some(shop.workspace), public: true, ..RoomSettings::default() };
+    let creation = RoomCommand::Create { kind: RoomKind::Channel, settings, members: Vec::new() };
+    let channel = RoomId(Uuid::now_v7());
+    let refusal = async |act: RoomCommand| submit(host, customer, channel, act).await.unwrap_err().0.code;
+
+    assert_eq!(refusal(creation.clone()).await, ErrorCode::Forbidden);
+    submit(host, shop.agent, channel, creation).await.unwrap();
+    assert_eq!(refusal(RoomCommand::Join).await, ErrorCode::NotFound);
+    submit(host, shop.agent, channel, RoomCommand::Invite { user: customer }).await.unwrap();
+    assert_eq!(host.authorize(customer, channel, Action::Pin).await, Ok(()));
+    submit(host, shop.agent, channel, RoomCommand::Kick { user: customer }).await.unwrap();
+    assert_eq!(refusal(RoomCommand::Join).await, ErrorCode::NotFound);
 }

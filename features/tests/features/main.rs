@@ -17,6 +17,7 @@ mod mail;
 mod moderation;
 mod notify;
 mod push_budget;
+mod push_owners;
 mod reads;
 mod retention;
 mod retention_budget;

@@ -107,7 +107,7 @@ impl World {
         let key = PrivateKey::generate(&ECDH_P256).unwrap().compute_public_key().unwrap();
         let point: &[u8] = key.as_ref();
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
-        let request = serde_json::from_value(json!({ "endpoint": service.url, "keys": keys })).unwrap();
+        let request = serde_json::from_value(json!({ "endpoint": format!("{}?{user}", service.url), "keys": keys })).unwrap();
         let login = self.store_login(user, false);
         self.node().runtime.block_on(self.notifiers[0].subscribe(user, login, request)).unwrap().id
     }

@@ -221,3 +221,41 @@ fn a_room_without_a_type_is_read_once_and_only_if_its_scopes_have_types() {
         assert_eq!([reads_of_a_post(), reads_of_a_post()], expected);
     }
 }
+
+#[test]
+fn a_moderator_outside_the_room_has_a_moderators_limits_when_the_system_acts() {
+    run(async |host, moderation| {
+        let owner = user(host).await;
+        let outsider = user(host).await;
+        let room = create(host, owner, RoomKind::Group, &[]).await.unwrap();
+        for (role, expected) in [("member", None), ("moderator", Some(ErrorCode::Forbidden))] {
+            limit(host, &moderation, room, json!({ role: { "deny": ["delete_others"] } })).await;
+            let target = submit(host, owner, room, post()).await.unwrap();
+            let cmid = features::derive_cmid(&[role.as_bytes()]);
+            let deleted = host.submit_for(outsider, Action::DeleteMessage { own: false }, room, cmid, delete(target)).await;
+            assert_eq!(deleted.err().map(|error| error.code), expected, "{role}");
+        }
+    });
+}
+
+#[test]
+fn the_systems_posts_for_a_user_share_their_interval_of_slow_mode() {
+    run(async |host, moderation| {
+        let owner = user(host).await;
+        let member = user(host).await;
+        let room = create(host, owner, RoomKind::Group, &[member]).await.unwrap();
+        moderation.settings.set_limits(room, serde_json::from_value(json!({ "slow_mode_seconds": 600 })).unwrap()).await.unwrap();
+        let post_for = |user: UserId, number: u8| {
+            host.submit_for(user, Action::Post, room, features::derive_cmid(&[user.as_bytes().as_slice(), &[number]]), post())
+        };
+        let accepted = async |user: UserId| -> Vec<u8> {
+            let results = futures_util::future::join_all((0..5).map(|number| post_for(user, number))).await;
+            (0..).zip(results).filter_map(|(number, result)| result.is_ok().then_some(number)).collect()
+        };
+        let first = accepted(member).await;
+        assert_eq!(first.len(), 1);
+        assert_eq!(accepted(member).await, first, "only a retry succeeds");
+        assert_eq!(submit(host, member, room, post()).await.unwrap_err().0.code, ErrorCode::Forbidden);
+        assert_eq!(accepted(owner).await.len(), 5);
+    });
+}

@@ -33,6 +33,7 @@ mod password;
 mod password_reset;
 mod policy;
 mod profile;
+mod push_days;
 mod reauthenticate;
 mod recovery;
 mod refresh;
@@ -79,6 +80,8 @@ pub use imported_hash::check_password_hash;
 pub use invite_links::{LinkData, is_link_code};
 pub use name::{check_display, check_username, clean_label, is_deceptive_char};
 pub use policy::SignInPolicy;
+#[doc(hidden)]
+pub use push_days::PushDays;
 #[doc(hidden)]
 pub use recovery::{NoticeMailer, notice_queue};
 pub use sign_up::NewUser;

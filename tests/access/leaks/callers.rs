@@ -57,6 +57,8 @@ pub const CALLERS: &[Caller] = &[
     Caller { name: "rival_key/rival", ..STRANGER },
     Caller { name: "banned", sees: &[TENANT], ..STRANGER },
     Caller { name: "guest", in_workspace: Some(Role::Guest), ..COLLEAGUE },
+    // Stored as a member, but denied the directory.
+    Caller { name: "customer", in_workspace: Some(Role::Guest), ..COLLEAGUE },
     Caller { name: "removed", ..COLLEAGUE },
     Caller { name: "member", ..MEMBER },
     Caller { name: "timed_out", sanction: Some(SanctionKind::Timeout), ..MEMBER },
@@ -65,6 +67,11 @@ pub const CALLERS: &[Caller] = &[
 impl Caller {
     pub fn is_user(&self) -> bool {
         matches!(self.credential, Credential::User | Credential::Admin)
+    }
+
+    /// Whether the caller has no more rights in a public channel than in a private one.
+    pub fn cannot_browse(&self) -> bool {
+        self.is_user() && self.in_workspace < Some(Role::Member)
     }
 
     /// `is_targeted`: the request names something of the tenant.

@@ -4,6 +4,7 @@
 //! an entitled caller must then succeed with the same request. The data files are read at run time, so a change needs no rebuild.
 
 mod callers;
+mod on_behalf;
 mod planted;
 mod requests;
 mod world;
@@ -17,6 +18,8 @@ use schema::routes::{Access, ROUTES, Route};
 use callers::{CALLERS, DELETED, ENTITLED};
 use requests::{Samples, is_in_room, is_read};
 use world::World;
+
+const CUSTOMERS: &str = r#"[{ issuer = "customers", secret = "a shared secret of at least 32 bytes", deny = ["search_directory"] }]"#;
 
 fn read(name: &str) -> String {
     std::fs::read_to_string(format!("tests/access/leaks/{name}")).unwrap_or_else(|error| panic!("{name}: {error}"))
@@ -41,6 +44,7 @@ impl Suite {
             ("assistant", "model", "\"mock\"".to_owned()),
             // Without it, a user who has no tenant may look up every tenant's users.
             ("auth", "contacts", "\"workspace\"".to_owned()),
+            ("jwt", "issuers", CUSTOMERS.to_owned()),
             ("outbound", "allow_public", "false".to_owned()),
             ("api_keys", "requests_per_minute", "0".to_owned()),
         ]);
@@ -54,12 +58,17 @@ impl Suite {
 
     /// Returns each leak, and each request that was not refused although it had to be.
     async fn try_callers(&self, route: &Route) -> Vec<String> {
+        self.try_some_callers(route, |_| true).await
+    }
+
+    async fn try_some_callers(&self, route: &Route, is_tried: fn(&callers::Caller) -> bool) -> Vec<String> {
         let sample = self.samples.of(route);
         let mut failures = Vec::new();
         for request in self.samples.requests(route) {
             let is_targeted = self.world.is_named_by(&request);
             let must_refuse = |caller: &callers::Caller| caller.must_be_refused(route, is_targeted, &sample);
-            let callers: Vec<_> = CALLERS.iter().filter(|caller| must_refuse(caller) || caller.is_harmless(route, &sample)).collect();
+            let tried = CALLERS.iter().filter(|caller| is_tried(caller));
+            let callers: Vec<_> = tried.filter(|caller| must_refuse(caller) || caller.is_harmless(route, &sample)).collect();
             let responses = join_all(callers.iter().map(|caller| self.world.send(caller.name, &request))).await;
             for (caller, response) in callers.into_iter().zip(responses) {
                 let is_refused = if is_for_operators(route) { response.rejects_credential() } else { response.is_refusal() };
@@ -145,4 +154,17 @@ async fn no_route_serves_a_caller_who_is_not_entitled() {
     }
     println!("{} routes, {} callers; without a control: {:#?}", ROUTES.len(), CALLERS.len(), suite.samples.untested());
     assert!(failures.is_empty(), "{}", failures.join("\n"));
+}
+
+#[tokio::test]
+async fn no_route_opens_a_public_channel_to_a_guest_or_a_customer() {
+    let mut suite = Suite::start().await;
+    suite.world.run(&read("public.txt")).await;
+    let (reads, writes): (Vec<&Route>, Vec<&Route>) = ROUTES.iter().partition(|route| is_read(route));
+    let mut failures = Vec::new();
+    for route in reads.iter().chain(&writes) {
+        failures.extend(suite.try_some_callers(route, callers::Caller::cannot_browse).await);
+    }
+    assert!(failures.is_empty(), "{}", failures.join("\n"));
+    suite.world.run(&read("public_control.txt")).await;
 }

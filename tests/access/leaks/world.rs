@@ -81,6 +81,10 @@ impl World {
         self.values.keys().any(|name| text.contains(&format!("{{{name}}}")))
     }
 
+    pub fn value(&self, name: &str) -> &str {
+        &self.values[name]
+    }
+
     fn fill(&self, template: &str) -> String {
         let unique = Uuid::now_v7();
         let text = template.replace("{new}", &unique.to_string());

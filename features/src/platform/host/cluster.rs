@@ -59,6 +59,11 @@ impl Host {
         self.node.table_changed()
     }
 
+    /// False while a node may run that stores and erases push subscriptions without their claims.
+    pub(crate) fn may_store_push_claims(&self) -> bool {
+        self.node.feature_level() >= Capability::ReleaseCheck.level()
+    }
+
     /// False while a node may run that reads only each consumer's own cursors.
     pub(crate) fn may_share_feed_rows(&self) -> bool {
         self.node.feature_level() >= Capability::ReleaseCheck.level()

@@ -9,6 +9,7 @@ mod floor;
 mod history;
 mod labels;
 mod notices;
+mod on_behalf;
 mod permitted;
 mod rooms;
 mod rpc;
@@ -30,6 +31,7 @@ pub(crate) use actors::{BatchListener, CommitListener, Submission, View, canonic
 pub use actors::{now_ms, tick};
 pub(crate) use commands::validate_content;
 pub(crate) use notices::{next_notice, take_revalidation};
+pub(crate) use on_behalf::SLOW_MODE_SERVICE;
 pub use rpc::{Caller, RoomService};
 use schema::server::Refusal;
 use store::Records;

@@ -8,9 +8,10 @@ use super::key_set::KeySet;
 use super::remote::Remote;
 use super::settings::{IssuerSettings, JwtSettings};
 use super::verify::{Expected, Vouched, invalid, malformed};
-use crate::Error;
+use crate::{Error, PushDays};
 
 const MEMBER_CLAIM: &str = "hubbub_workspace_member";
+const PUSH_CLAIM: &str = "hubbub_push_days";
 
 pub struct JwtIssuers(Vec<Issuer>);
 
@@ -72,11 +73,21 @@ impl JwtIssuers {
     }
 }
 
+/// Some providers can issue custom claims only as text.
+fn push_days(claim: &Value) -> Result<Option<PushDays>, Error> {
+    if claim.is_null() {
+        return Ok(None);
+    }
+    let days = claim.as_u64().or_else(|| claim.as_str()?.parse().ok());
+    days.and_then(PushDays::new).map(Some).ok_or_else(|| invalid(&format!("`{PUSH_CLAIM}` {}", PushDays::RULE)))
+}
+
 impl Issuer {
     fn user(&self, claims: &Value) -> Result<Vouched, Error> {
         let IssuerSettings { issuer, claims: rules, keep_email, .. } = &self.settings;
         let mut vouched = Vouched::of(issuer, rules, claims, rules.verified_email(claims).filter(|_| *keep_email))?;
         vouched.workspace_member = self.workspace_member(claims)?;
+        vouched.push_days = push_days(&claims[PUSH_CLAIM])?;
         Ok(vouched)
     }
 

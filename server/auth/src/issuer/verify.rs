@@ -85,6 +85,7 @@ pub struct Vouched {
     other_display: Option<String>,
     expires_at_s: u64,
     pub(super) workspace_member: Option<bool>,
+    pub(super) push_days: Option<crate::PushDays>,
     pub(super) claiming_email: Option<String>,
 }
 
@@ -99,7 +100,15 @@ impl Vouched {
         let user = ExternalUser { issuer: issuer.to_owned(), subject, name: rules.username(claims), display: rules.display(claims) };
         // RFC 7519, 2: a date may have a fraction.
         let expires_at_s = claims["exp"].as_f64().map_or(0, |exp| exp as u64);
-        Ok(Self { user, email, other_display: other_display(claims), expires_at_s, workspace_member: None, claiming_email: None })
+        Ok(Self {
+            user,
+            email,
+            other_display: other_display(claims),
+            expires_at_s,
+            workspace_member: None,
+            push_days: None,
+            claiming_email: None,
+        })
     }
 
     /// The token's `exp`, or 0 if the issuer sent none.
@@ -112,6 +121,12 @@ impl Vouched {
     #[doc(hidden)]
     pub fn workspace_member(&self) -> Option<bool> {
         self.workspace_member
+    }
+
+    /// How long the device's pushes outlast this exchange, if the token says so.
+    #[doc(hidden)]
+    pub fn push_days(&self) -> Option<crate::PushDays> {
+        self.push_days
     }
 
     /// The address, if it is proved well enough to claim an imported account.

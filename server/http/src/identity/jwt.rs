@@ -34,6 +34,7 @@ pub async fn exchange(State(http): State<Http>, client: ClientInfo, Body(body): 
     let device = origin.device;
     let tokens = http.0.auth.issue_access_for_jwt(user.id, origin, vouched.expires_at_s()).await?;
     super::recheck(&http, Identity { user: user.id, login: tokens.login, device }, &vouched).await?;
+    http.0.auth.keep_pushes(&tokens, vouched.push_days()).await?;
     Ok(Json(tokens))
 }
 

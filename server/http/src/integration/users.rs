@@ -6,9 +6,9 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::tenants::{issuer_in, split_issuer};
-use hubbub_auth::{ACCESS_S, Delegation, ExternalUser, Origin, SERVER_API_LABEL, check_password_hash};
+use hubbub_auth::{ACCESS_S, Delegation, ExternalUser, Origin, PushDays, SERVER_API_LABEL, check_password_hash};
 use schema::record::User;
-use schema::rest::{ApiScope, CustomData, IssueToken, ServerUser, Tokens, UserUpsert};
+use schema::rest::{ApiScope, CustomData, ServerUser, TokenOptions, Tokens, UserUpsert};
 use schema::{DeviceId, ErrorCode, UserId};
 use uuid::Uuid;
 
@@ -89,7 +89,7 @@ pub async fn issue_token(
     State(http): State<Http>,
     key: ServerKey,
     Params(user): Params<UserId>,
-    Body(body): Body<IssueToken>,
+    Body(body): Body<TokenOptions>,
 ) -> Result<Json<Tokens>, Problem> {
     tokens(&http, key.delegation(), user, body).await.map(Json)
 }
@@ -100,12 +100,19 @@ pub async fn disconnect(State(http): State<Http>, Params(user): Params<UserId>) 
     Ok(StatusCode::NO_CONTENT)
 }
 
-pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, request: IssueToken) -> Result<Tokens, Problem> {
+pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, request: TokenOptions) -> Result<Tokens, Problem> {
+    let invalid = |rule: &str| Problem::new(ErrorCode::BadRequest, format!("field `push_days`: {rule}"));
+    let push_days = request.push_days.map(|days| PushDays::new(days.into()).ok_or_else(|| invalid(PushDays::RULE))).transpose()?;
+    if push_days.is_some() && request.refresh {
+        return Err(invalid("cannot be combined with `refresh`, because it would prolong the refresh token"));
+    }
     refuse_admin(find(http, user).await?.admin)?;
     // Users see this in their device list, where the backend's address would mislead.
     let origin = |device| Origin { address: Ipv4Addr::UNSPECIFIED.into(), device, label: SERVER_API_LABEL.to_owned() };
     if !request.refresh {
-        return Ok(http.0.auth.issue_access_by(delegation, user, origin(request.device.unwrap_or_default())).await?);
+        let tokens = http.0.auth.issue_access_by(delegation, user, origin(request.device.unwrap_or_default())).await?;
+        http.0.auth.keep_pushes(&tokens, push_days).await?;
+        return Ok(tokens);
     }
     let signed_in =
         http.0.auth.start_login_by(delegation, user, origin(request.device.unwrap_or_else(|| DeviceId(Uuid::now_v7())))).await?;

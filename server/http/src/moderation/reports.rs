@@ -96,7 +96,7 @@ pub async fn resolve(
     if clears && report.room == SERVER {
         profiles::clear_in(&http, who, &moderation, report.workspace.unwrap_or(SERVER), report.author, false).await?;
     } else if clears {
-        Box::pin(requests::clear(&http, &report)).await?;
+        Box::pin(requests::clear(&http, who.user, &report)).await?;
     }
     Ok(Json(Reports::seen_by(who.user, moderation.reports.resolve(&report, who.user, body.outcome).await?)))
 }

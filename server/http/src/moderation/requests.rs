@@ -3,9 +3,10 @@
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use features::Host;
 use features::files::Files;
 use features::moderation::Blocks;
+use features::{Host, derive_cmid};
+use schema::authz::Action;
 use schema::client::RoomCommand;
 use schema::event::SettingsUpdate;
 use schema::record::AssetScope;
@@ -14,7 +15,7 @@ use schema::{ErrorCode, RoomId, RoomKind, UserId};
 use uuid::Uuid;
 
 use super::profiles;
-use crate::request::{Body, Caller, Key, Params};
+use crate::request::{Body, Caller, Params};
 use crate::service::Service;
 use crate::{Http, Problem};
 
@@ -48,7 +49,7 @@ pub async fn report(
 }
 
 /// Declines a reported request for its reporters, and removes the room's name, topic and picture.
-pub(super) async fn clear(http: &Http, report: &MessageReport) -> Result<(), Problem> {
+pub(super) async fn clear(http: &Http, moderator: UserId, report: &MessageReport) -> Result<(), Problem> {
     let (blocks, room) = (http.service::<Blocks>()?, report.room);
     for reporter in &report.reporters {
         // `NotFound` means that the reporter has accepted the request since.
@@ -69,8 +70,8 @@ pub(super) async fn clear(http: &Http, report: &MessageReport) -> Result<(), Pro
     let cleared = SettingsUpdate { name: Some(name.to_owned()), topic: Some(String::new()), public: None, archived: Some(false) };
     let archived = view.settings.archived.then(|| SettingsUpdate { archived: Some(true), ..SettingsUpdate::default() });
     for update in [Some(cleared), archived].into_iter().flatten() {
-        let key = Key::internal(Uuid::now_v7().to_string());
-        http.submit(UserId::SYSTEM, room, key, None, RoomCommand::UpdateSettings(Box::new(update))).await?;
+        let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
+        host.submit_for(moderator, Action::ChangeSettings, room, cmid, RoomCommand::UpdateSettings(Box::new(update))).await?;
     }
     Ok(http.service::<Files>()?.remove_picture(AssetScope::RoomPicture(room)).await?)
 }

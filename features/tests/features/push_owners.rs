@@ -1,0 +1,126 @@
+//! A push address belongs to the user who subscribed it last.
+
+use std::sync::Arc;
+
+use aws_lc_rs::agreement::{ECDH_P256, PrivateKey};
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use features::notify::Notifier;
+use features::personal::PersonalData;
+use schema::level::FeatureLevel;
+use schema::record::{Login, PushBackfill, PushClaim};
+use schema::{DeviceId, LoginId, UserId};
+use serde_json::json;
+use sha2::{Digest, Sha256};
+use store::{Expect, Range, Records, RecordsExt, SimStore};
+use tokio::task::JoinSet;
+
+use crate::chat::user;
+use crate::fixture::{self, Cluster, until};
+
+const ADDRESS: &str = "http://127.0.0.1:9/phone";
+
+/// Two nodes.
+struct World {
+    _tasks: JoinSet<()>,
+    notifiers: Vec<Arc<Notifier>>,
+    store: Arc<SimStore>,
+    cluster: Cluster,
+}
+
+impl World {
+    fn start(level: FeatureLevel) -> Self {
+        let store = Arc::new(SimStore::default());
+        let cluster = Cluster::start(2, || fixture::store(store.clone()));
+        cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(level));
+        let mut tasks = JoinSet::new();
+        let notifiers = cluster.nodes.iter().map(|node| crate::notify::start(node, &mut tasks)).collect();
+        Self { _tasks: tasks, notifiers, store, cluster }
+    }
+
+    fn run<T>(&self, work: impl Future<Output = T>) -> T {
+        self.cluster.nodes[0].runtime.block_on(work)
+    }
+
+    async fn subscribe(&self, node: usize, user: UserId) -> String {
+        let login = Login {
+            user,
+            id: LoginId(user.0),
+            device: DeviceId::default(),
+            label: String::new(),
+            address: String::new(),
+            created_at: 0,
+            last_used: 0,
+            expires_at: u64::MAX,
+            token_hash: [0; 32],
+            rotation: 0,
+            revoked: false,
+            previous: None,
+        };
+        self.store.store(&login, Expect::Any).await.unwrap();
+        let key = PrivateKey::generate(&ECDH_P256).unwrap().compute_public_key().unwrap();
+        let point: &[u8] = key.as_ref();
+        let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
+        let request = serde_json::from_value(json!({ "endpoint": ADDRESS, "keys": keys })).unwrap();
+        self.notifiers[node].subscribe(user, login.id, request).await.unwrap().id
+    }
+
+    fn subscribers(&self) -> Vec<UserId> {
+        (1..=8).map(user).filter(|user| !self.run(self.notifiers[0].subscriptions(*user)).unwrap().is_empty()).collect()
+    }
+
+    fn claimants(&self) -> Vec<UserId> {
+        let partition = PushClaim::key_of(&Sha256::digest(ADDRESS).into(), UserId::default());
+        self.run(self.store.list::<PushClaim>(Range::all(partition, 100))).unwrap().into_iter().map(|(claim, _)| claim.user).collect()
+    }
+}
+
+#[test]
+fn subscribing_takes_the_address_from_its_owner_on_any_node() {
+    let world = World::start(FeatureLevel::CURRENT);
+    for (node, number) in [(0, 2), (1, 1), (1, 1), (0, 2)] {
+        world.run(world.subscribe(node, user(number)));
+        assert_eq!(world.subscribers(), [user(number)]);
+        assert_eq!(world.claimants(), [user(number)]);
+    }
+}
+
+#[test]
+fn concurrent_subscribers_leave_one_owner() {
+    let world = World::start(FeatureLevel::CURRENT);
+    world.run(futures_util::future::join_all((1..=8).map(|number| world.subscribe(usize::from(number % 2), user(number)))));
+    assert_eq!(world.subscribers().len(), 1);
+    assert_eq!(world.subscribers(), world.claimants());
+}
+
+#[test]
+fn unsubscribing_and_erasure_remove_only_the_users_own_claim() {
+    let world = World::start(FeatureLevel::CURRENT);
+    let id = world.run(world.subscribe(0, user(1)));
+    world.run(world.notifiers[1].unsubscribe(user(1), &id)).unwrap();
+    assert_eq!(world.claimants(), []);
+    world.run(world.subscribe(0, user(1)));
+    world.run(world.subscribe(0, user(2)));
+    world.run(world.notifiers[0].erase(user(1))).unwrap();
+    assert_eq!(world.claimants(), [user(2)]);
+    world.run(world.notifiers[0].erase(user(2))).unwrap();
+    assert_eq!(world.claimants(), []);
+}
+
+#[test]
+fn an_address_of_an_earlier_release_goes_to_its_latest_subscriber() {
+    let world = World::start(FeatureLevel::APPLICATIONS);
+    for number in [3, 1, 2] {
+        world.run(world.subscribe(0, user(number)));
+        let subscribed_by = features::now_ms();
+        until("the clock moves on", || features::now_ms() > subscribed_by);
+    }
+    assert_eq!(world.subscribers().len(), 3);
+    assert_eq!(world.claimants(), [], "release 0.4.0 would not erase a claim");
+
+    world.cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(FeatureLevel::CURRENT));
+    until("the addresses are claimed", || world.run(world.store.get(PushBackfill::key_of())).unwrap().is_some());
+    assert_eq!(world.subscribers(), [user(2)]);
+    world.run(world.subscribe(1, user(4)));
+    assert_eq!(world.subscribers(), [user(4)]);
+}
