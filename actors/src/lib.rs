@@ -24,6 +24,8 @@ pub mod session;
 pub mod slot;
 mod telemetry;
 pub mod tick;
+#[doc(hidden)]
+pub mod work;
 
 pub use crate::compat::aliases::root::*;
 pub use clock::now_ms;

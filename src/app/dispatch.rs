@@ -19,7 +19,7 @@ use actors::error::Refused;
 use actors::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
 use actors::{ConnectRequest, Destination, Node, PageQuery, Submission};
 use features::webhooks::Gate;
-use hubbub_http::Services;
+use hubbub_http::{Demand, Services, WorkLimits};
 use parking_lot::Mutex;
 use schema::client::{Hello, History, Rpc, StateHash};
 use schema::peer::RoomRpc;
@@ -62,6 +62,7 @@ struct Dispatcher {
     pending: Vec<Mutex<VecDeque<WorkerEvent>>>,
     hellos: Arc<HelloQueue>,
     reads: Arc<Semaphore>,
+    work: WorkLimits,
     rpc_rate: Users,
     tenants: features::tenants::Tenants,
     /// The node holds only a weak reference.
@@ -74,6 +75,7 @@ pub fn event_sink(
     node: Node,
     services: &Services,
     auth: Auth,
+    work: WorkLimits,
     active: ActiveUserTracker,
     queues: Vec<WorkerQueue>,
     runtime: Handle,
@@ -97,6 +99,7 @@ pub fn event_sink(
         runtime,
         hellos: hellos.clone(),
         reads: Arc::new(Semaphore::new(READS_MAX)),
+        work,
         rpc_rate: Users::new(&Limits { user_events_per_minute: RPCS_PER_MINUTE, user_events_burst: RPC_BURST, ..Limits::default() }),
         started: Instant::now(),
     });
@@ -255,7 +258,7 @@ impl Dispatcher {
         }
         let this = self.clone();
         self.spawn_for(connection, async move {
-            match this.limited_read(room, this.node.page(user, query, format)).await {
+            match this.limited_read(user, room, this.node.page(user, query, format)).await {
                 Ok(page) => this.queue_for(connection).push(WorkerCommand::Page { connection, id, page }),
                 Err(error) => this.respond(connection, id, Err(error)),
             }
@@ -266,7 +269,7 @@ impl Dispatcher {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let StateHash { id, room, from, to } = request;
-            let hash = this.limited_read(room, this.node.state_hash(user, room, from, to)).await;
+            let hash = this.limited_read(user, room, this.node.state_hash(user, room, from, to)).await;
             let response = hash.map(|hash| ServerEvent::StateHash(server::StateHash { id, room, from, to, hash }));
             this.respond(connection, id, response);
         });
@@ -296,13 +299,21 @@ impl Dispatcher {
         });
     }
 
-    /// Runs a read under a permit. The timeout includes the wait for the permit, because the client gives up by then.
-    async fn limited_read<T>(&self, room: RoomId, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
+    /// Runs a read in the user's turn and under a permit. The timeout includes the wait for both, because the client gives up by then.
+    async fn limited_read<T>(&self, user: UserId, room: RoomId, read: impl Future<Output = Result<T, Refused>>) -> Result<T, Refused> {
         let limited = async {
             // Reads of unavailable rooms must not take the permits of the others.
             self.node.wait_for_owner(room).await?;
-            let _permit = self.reads.acquire().await;
-            read.await
+            let permitted = pin!(async {
+                let _permit = self.reads.acquire().await;
+                read.await
+            });
+            // Anonymous viewers share this id. The edge limits each of their connections.
+            if user == UserId::SYSTEM {
+                return permitted.await;
+            }
+            let turn = self.work.admit(user, Demand::SOCKET_READ).await.map_err(|_| ErrorCode::RateLimited)?;
+            turn.run(permitted).await
         };
         tokio::time::timeout(READ_TIMEOUT, limited).await.unwrap_or(Err(ErrorCode::Unavailable.into()))
     }

@@ -8,7 +8,7 @@ use axum::Router;
 use axum::extract::{ConnectInfo, Request};
 use axum::http::{StatusCode, header};
 use axum::routing::get;
-use hubbub_http::Services;
+use hubbub_http::{Services, WorkLimits};
 
 use crate::app::active::ActiveUserTracker;
 use crate::auth::Auth;
@@ -24,6 +24,7 @@ pub fn router(
     active: &ActiveUserTracker,
     workers: &Arc<IoWorkers>,
     services: Services,
+    work: WorkLimits,
 ) -> Router {
     let (active, counted) = (active.clone(), workers.clone());
     let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.record([user])));
@@ -47,6 +48,7 @@ pub fn router(
     };
     Http::with_directory(auth.clone(), node.clone(), admit, settings, config.auth.directory)
         .with_features(services)
+        .with_work_limits(work)
         .router()
         .layer(axum::middleware::map_request(peer))
 }

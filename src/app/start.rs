@@ -87,12 +87,14 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let (features, services, auth) = startup.start_features(&actors, host.clone(), prepared.queues(), additions).await?;
     let Actors { node, active, engagement, .. } = actors;
 
-    let (sink, hellos) = dispatch::event_sink(node.clone(), &services, auth.clone(), active.clone(), prepared.queues(), Handle::current());
+    let work = hubbub_http::WorkLimits::new(config.limits.user_events_per_minute);
+    let (sink, hellos) =
+        dispatch::event_sink(node.clone(), &services, auth.clone(), work.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);
     features::task::spawn(auth.clone().run_maintenance());
     startup.start_admin(&node, &auth, &observer, services.transfers.clone())?;
 
-    let router = router::router(config, &auth, &node, &active, &workers, services).merge(router::probes(&startup.health));
+    let router = router::router(config, &auth, &node, &active, &workers, services, work).merge(router::probes(&startup.health));
     let listener = Listener::new(workers.clone(), router, origins, config.edge.trusted_proxies.clone(), certificates);
     listener.set_capacity(budget, move || hellos.is_full());
     usage::sample_usage(memory, node.clone(), &listener, &workers);

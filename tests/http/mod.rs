@@ -11,3 +11,4 @@ mod races;
 mod rooms;
 mod shortcuts;
 mod users;
+mod work;

@@ -9,6 +9,7 @@ const INTRODUCTION: &str = "# Rate limits
 Each REST route has one class. A class has a budget per user and node; `Public` has one per client address. A request over the budget
 gets `rate_limited` with `Retry-After`. Raising `limits.user_events_per_minute` raises every class in proportion.
 A request with an API key counts only against `api_keys.requests_per_minute`, except that an upload for a user also counts as theirs.
+A user's [working time](limits.md#work-per-user) also counts against `Read` and `Write`.
 
 ";
 

@@ -3,6 +3,7 @@
 mod buttons;
 mod incoming;
 mod payload;
+mod rendered;
 mod repair;
 pub mod slack;
 

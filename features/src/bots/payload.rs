@@ -6,11 +6,12 @@ use encoding_rs::{Encoding, WINDOWS_1252};
 use percent_encoding::percent_decode_str;
 use serde_json::Value;
 
+use super::rendered::Rendered;
 use super::repair::repair;
 
 /// Accepts JSON, or a form of either kind with the JSON in `payload`. The error is the JSON parser's, which quotes nothing.
 pub fn parse(body: &[u8]) -> Result<Value, String> {
-    if let Ok(payload) = serde_json::from_slice(body) {
+    if let Ok(Rendered(payload)) = serde_json::from_slice(body) {
         return Ok(payload);
     }
     let text = match Encoding::for_bom(body) {
@@ -23,9 +24,9 @@ pub fn parse(body: &[u8]) -> Result<Value, String> {
     let field = form_field(document);
     let mut readings = vec![document.to_owned()];
     readings.extend(field.into_iter().flat_map(decode_field));
-    let strict = readings.iter().find_map(|reading| serde_json::from_str::<Value>(reading).ok());
-    let repaired = || readings.iter().find_map(|reading| serde_json::from_str::<Value>(&repair(reading)).ok());
-    if let Some(payload) = strict.or_else(repaired).or_else(|| field.and_then(parse_unencoded)) {
+    let strict = readings.iter().find_map(|reading| serde_json::from_str::<Rendered>(reading).ok());
+    let repaired = || readings.iter().find_map(|reading| serde_json::from_str::<Rendered>(&repair(reading)).ok());
+    if let Some(Rendered(payload)) = strict.or_else(repaired).or_else(|| field.and_then(parse_unencoded)) {
         return Ok(payload);
     }
     Err(match field.filter(|_| !document.starts_with('{')) {
@@ -98,9 +99,9 @@ fn decode_field(field: &str) -> Vec<String> {
 }
 
 /// Takes the value as it is. Other fields may follow it.
-fn parse_unencoded(field: &str) -> Option<Value> {
+fn parse_unencoded(field: &str) -> Option<Rendered> {
     let json = repair(field);
-    let mut values = serde_json::Deserializer::from_str(&json).into_iter::<Value>();
+    let mut values = serde_json::Deserializer::from_str(&json).into_iter::<Rendered>();
     let payload = values.next()?.ok()?;
     let rest = json[values.byte_offset()..].trim_start();
     (rest.is_empty() || rest.starts_with('&')).then_some(payload)
@@ -109,7 +110,7 @@ fn parse_unencoded(field: &str) -> Option<Value> {
 /// Reports the fault that repair leaves. Its position is given only if repair moved nothing.
 fn explain(json: &str) -> String {
     let repaired = repair(json);
-    let error = serde_json::from_str::<Value>(&repaired).err().map(|error| error.to_string()).unwrap_or_default();
+    let error = serde_json::from_str::<Rendered>(&repaired).err().map(|error| error.to_string()).unwrap_or_default();
     if repaired == json { error } else { error.split(" at line ").next().unwrap_or_default().to_owned() }
 }
 

@@ -11,8 +11,9 @@ use tokio::time::{Instant, sleep_until, timeout};
 use super::protocol::{Command, Operation, from_base64, malformed, to_base64};
 use super::sessions::{SessionId, Sessions};
 use super::update::{TextUpdate, parse_state_vector};
+use super::usage::Usage;
 use super::writer::Writer;
-use super::{catalog, storage, versions};
+use super::{catalog, versions};
 use crate::{Error, Host};
 
 const QUEUE_MAX: usize = 512;
@@ -45,12 +46,12 @@ struct Actor {
 }
 
 /// The task ends when it is idle, when the room moves and after any failed write. The next request then loads the document again.
-pub fn spawn(host: Host, room: RoomId, id: DocumentId, budget: Arc<Semaphore>) -> mpsc::Sender<Job> {
+pub fn spawn(host: Host, room: RoomId, id: DocumentId, budget: Arc<Semaphore>, user_bytes_max: u64) -> mpsc::Sender<Job> {
     let (sender, mut jobs) = mpsc::channel::<Job>(QUEUE_MAX);
     crate::task::spawn(async move {
         let load = async {
-            catalog::entry(&host, room, id).await?;
-            Writer::load(host.clone(), id, budget).await
+            let creator = catalog::entry(&host, room, id).await?.created_by;
+            Writer::load(host.clone(), id, budget, Usage::new(host.clone(), user_bytes_max, id, creator)).await
         };
         let loaded: Result<Writer, Error> = load.await;
         match loaded {
@@ -106,10 +107,13 @@ impl Actor {
             let Operation::Edit(edit) = op else { continue };
             match self.sessions.receive(session, &edit) {
                 Ok(Some(bytes)) => match TextUpdate::parse(&bytes) {
-                    Some(update) => {
-                        edits.push((session.0, update));
-                        replies.push((bytes.len(), reply));
-                    }
+                    Some(update) => match self.writer.usage.admit_change(session.0).await {
+                        Ok(()) => {
+                            edits.push((session.0, update));
+                            replies.push((bytes.len(), reply));
+                        }
+                        refused => self.respond(reply, refused),
+                    },
                     None => self.respond(reply, Err(malformed())),
                 },
                 other => self.respond(reply, other.map(drop)),
@@ -135,6 +139,12 @@ impl Actor {
 
     async fn handle(&mut self, Job { session, op, reply }: Job) -> Result<(), Error> {
         let (user, is_deletion) = (session.0, matches!(op, Operation::Internal(Command::Delete)));
+        if matches!(op, Operation::Internal(Command::Replace(_) | Command::Restore(_) | Command::SaveVersion))
+            && let Err(error) = self.writer.usage.admit_change(user).await
+        {
+            self.respond(reply, Err(error));
+            return Ok(());
+        }
         let outcome = match op {
             Operation::Sync { state_vector } => {
                 let _ = reply.send(self.sync(session, &state_vector).await);
@@ -155,7 +165,7 @@ impl Actor {
             },
             Operation::Internal(Command::SaveVersion) => self.writer.save_version(true).await,
             Operation::Internal(Command::Erase) => self.writer.erase(user).await,
-            Operation::Internal(Command::Delete) => storage::purge(&self.host, self.id).await.map_err(Error::from),
+            Operation::Internal(Command::Delete) => self.writer.usage.purge().await,
         };
         self.respond(reply, outcome.clone());
         if is_deletion { Err(ErrorCode::NotFound.into()) } else { outcome }

@@ -11,7 +11,7 @@ use uuid::Uuid;
 
 use super::protocol::{Command, to_base64};
 use super::replica::Replica;
-use super::storage::{Stored, blocking, purge, snapshot_of, write};
+use super::storage::{Stored, blocking, snapshot_of, write};
 use super::{Documents, catalog, versions};
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
@@ -45,6 +45,8 @@ impl Documents {
             snapshot_of(id, &replica)
         })
         .await?;
+        let mut usage = self.usage(id, user);
+        usage.require_space(user, snapshot.state.len()).await?;
         catalog::quota().claim(&self.host, user, id.0).await?;
         let add = |entries: &mut Vec<DocumentEntry>| {
             entries.retain(|other| other.id != id);
@@ -57,6 +59,7 @@ impl Documents {
         // With `edited_since` at 0, the first edit saves the initial text as a version.
         write(&self.host, &DocumentLog { id, updated_at: now, editors, ..DocumentLog::default() }, Expect::Absent).await?;
         write(&self.host, &snapshot, Expect::Absent).await?;
+        usage.charge_state(snapshot.state.len()).await;
         catalog::announce(&self.host, room);
         Ok(catalog::info(room, entry, now))
     }
@@ -84,7 +87,7 @@ impl Documents {
         self.access.check(user, room, Action::DeleteDocument { own: creator == user }).await?;
         match self.command(user, room, id, Command::Delete).await {
             // The document cannot be loaded, for example because an earlier deletion was interrupted.
-            Err(error) if matches!(error.code, ErrorCode::NotFound | ErrorCode::Internal) => purge(&self.host, id).await?,
+            Err(error) if matches!(error.code, ErrorCode::NotFound | ErrorCode::Internal) => self.usage(id, creator).purge().await?,
             other => other?,
         }
         catalog::quota().release(&self.host, creator, id.0).await?;

@@ -12,6 +12,7 @@ mod replica;
 mod sessions;
 mod storage;
 mod update;
+mod usage;
 mod versions;
 mod writer;
 
@@ -30,6 +31,7 @@ pub(crate) use self::history::is_announcement;
 use self::protocol::{Command, Operation, Request};
 pub use self::replica::Replica;
 pub use self::update::{TextUpdate, parse_state_vector};
+use self::usage::Usage;
 use crate::moderation::Moderation;
 use crate::{Caller, Error, Host, RoomService};
 
@@ -42,17 +44,25 @@ pub struct Documents {
     pub finder: Finder,
     mailboxes: Mutex<HashMap<(RoomId, DocumentId), mpsc::Sender<Job>>>,
     budget: Arc<Semaphore>,
+    user_bytes_max: u64,
 }
 
 impl Documents {
     /// Moderation must be running, because the permission decision depends on it.
-    pub fn start(host: &Host, _: Moderation) -> Arc<Self> {
+    pub fn start(host: &Host, moderation: Moderation) -> Arc<Self> {
+        Self::start_with_quota(host, moderation, 0)
+    }
+
+    /// `user_bytes_max` is the quota that documents share with files. 0 means unlimited.
+    #[doc(hidden)]
+    pub fn start_with_quota(host: &Host, _: Moderation, user_bytes_max: u64) -> Arc<Self> {
         let documents = Arc::new(Self {
             host: host.clone(),
             access: Access::new(host.clone()),
             finder: Finder::new(host.clone()),
             mailboxes: Mutex::default(),
             budget: Arc::new(Semaphore::new(OPEN_KIB_MAX)),
+            user_bytes_max,
         });
         host.serve(&documents);
         documents
@@ -62,12 +72,17 @@ impl Documents {
         self.host.rpc::<Self>(user, room, &Request { document, session: 0, op: Operation::Internal(command) }).await.map(drop)
     }
 
+    fn usage(&self, id: DocumentId, creator: UserId) -> Usage {
+        Usage::new(self.host.clone(), self.user_bytes_max, id, creator)
+    }
+
     fn enqueue(&self, room: RoomId, id: DocumentId, job: Job) -> Result<(), Error> {
         let mut mailboxes = self.mailboxes.lock();
         if mailboxes.get(&(room, id)).is_none_or(mpsc::Sender::is_closed) {
             mailboxes.retain(|_, sender| !sender.is_closed());
         }
-        let sender = mailboxes.entry((room, id)).or_insert_with(|| actor::spawn(self.host.clone(), room, id, self.budget.clone()));
+        let spawn = || actor::spawn(self.host.clone(), room, id, self.budget.clone(), self.user_bytes_max);
+        let sender = mailboxes.entry((room, id)).or_insert_with(spawn);
         sender.try_send(job).map_err(|_| Error::new(ErrorCode::Busy, "the document is busy; retry later"))
     }
 }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use super::protocol::Command;
 use super::storage::{Stored, blocking};
-use super::{Documents, catalog, storage};
+use super::{Documents, catalog};
 use crate::Error;
 use crate::personal::{BoxFuture, RoomData};
 
@@ -59,7 +59,7 @@ impl RoomData for Documents {
     fn purge(&self, room: RoomId) -> BoxFuture<'_, anyhow::Result<()>> {
         Box::pin(async move {
             for entry in catalog::entries(&self.host, room).await? {
-                storage::purge(&self.host, entry.id).await?;
+                self.usage(entry.id, entry.created_by).purge().await?;
                 catalog::quota().release(&self.host, entry.created_by, entry.id.0).await?;
             }
             Ok(self.host.records().delete(DocumentCatalog::key_of(room)).await?)

@@ -2,6 +2,7 @@
 
 use std::io::{Read, Write};
 
+use actors::work::Meter;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
@@ -67,10 +68,10 @@ pub async fn write<R: Record>(host: &Host, row: &R, expect: Expect) -> Result<u6
     }
 }
 
-/// The log goes first, which stops further commits.
+/// The caller has deleted the log, which stops further commits.
 pub async fn purge(host: &Host, id: DocumentId) -> Result<(), store::Error> {
     let records = host.records();
-    for key in [DocumentLog::key_of(id), DocumentSnapshot::key_of(id), DocumentHistory::key_of(id)] {
+    for key in [DocumentSnapshot::key_of(id), DocumentHistory::key_of(id)] {
         records.delete(key).await?;
     }
     loop {
@@ -99,10 +100,11 @@ pub fn inflate(bytes: &[u8]) -> Result<Vec<u8>, Error> {
 
 /// Runs CPU-bound work. A panic becomes `Internal`.
 pub async fn blocking<T: Send + 'static>(work: impl FnOnce() -> Result<T, Error> + Send + 'static) -> Result<T, Error> {
+    let meter = Meter::current();
     let permit = WORKERS.acquire().await;
     let task = tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        work()
+        meter.measure(work)
     });
     task.await.map_err(internal)?
 }

@@ -10,6 +10,7 @@ use store::{Expect, Range, RecordsExt};
 
 use super::replica::{Runs, internal};
 use super::storage::{VERSIONS_PAGE, blocking, deflate, inflate, write};
+use super::usage::Usage;
 use crate::platform::rows;
 use crate::{Error, Host};
 
@@ -25,19 +26,28 @@ pub async fn read(host: &Host, id: DocumentId, revision: u64) -> Result<Runs, Er
 }
 
 /// Saving a revision again can only mark it as manual.
-pub async fn save(host: &Host, id: DocumentId, version: DocumentVersion, runs: Runs) -> Result<(), Error> {
+pub async fn save(host: &Host, id: DocumentId, version: DocumentVersion, runs: Runs, usage: &mut Usage) -> Result<(), Error> {
     let (history, row_version) = host.records().fetch::<DocumentHistory>(DocumentHistory::key_of(id)).await?.unzip();
     let (mut versions, manual) = (history.unwrap_or_default().versions, version.manual);
+    let mut added_bytes = None;
     if let Some(saved) = versions.iter_mut().find(|saved| saved.revision == version.revision) {
         saved.manual |= manual;
     } else {
-        write(host, &encode(id, version.revision, runs).await?, Expect::Any).await?;
-        versions.push(version);
+        let row = encode(id, version.revision, runs).await?;
+        write(host, &row, Expect::Any).await?;
+        added_bytes = Some(row.runs.len());
+        versions.push(version.clone());
         versions.sort_by_key(|saved| Reverse(saved.revision));
     }
     let oldest = versions.iter().filter(|saved| saved.manual == manual).nth(VERSIONS_MAX).map(|saved| saved.revision);
+    if let Some(dropped) = versions.iter().find(|saved| Some(saved.revision) == oldest) {
+        usage.release_version(dropped).await?;
+    }
     versions.retain(|saved| Some(saved.revision) != oldest);
     write(host, &DocumentHistory { id, versions }, row_version.map_or(Expect::Absent, Expect::Version)).await?;
+    if let Some(bytes) = added_bytes {
+        usage.charge_version(&version, bytes).await;
+    }
     if let Some(revision) = oldest {
         host.records().delete(DocumentVersionRow::key_of(id, revision)).await?;
     }

@@ -13,6 +13,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::replica::{Authors, Replica, Runs, history_full};
 use super::storage::{Stored, blocking, snapshot_of, write};
 use super::update::TextUpdate;
+use super::usage::Usage;
 use super::versions;
 use crate::{Error, Host, now_ms};
 
@@ -46,17 +47,18 @@ pub struct Writer {
     memory: OwnedSemaphorePermit,
     /// Durable updates that editors have not received yet. Each is one revision.
     pub unpublished: Vec<Vec<u8>>,
+    pub usage: Usage,
 }
 
 impl Writer {
-    pub async fn load(host: Host, id: DocumentId, budget: Arc<Semaphore>) -> Result<Self, Error> {
+    pub async fn load(host: Host, id: DocumentId, budget: Arc<Semaphore>, usage: Usage) -> Result<Self, Error> {
         let stored = Stored::read(&host, id).await?;
         blocking(move || {
             let updates = stored.updates()?;
             let memory = reserve(budget, kib_of(updates[0].len()))?;
             let replica = Arc::new(Mutex::new(Replica::load(&updates, stored.authors())?));
             let Stored { log, log_version, snapshot_version, .. } = stored;
-            Ok(Self { host, replica, log, log_version, snapshot_version, memory, unpublished: Vec::new() })
+            Ok(Self { host, replica, log, log_version, snapshot_version, memory, unpublished: Vec::new(), usage })
         })
         .await
     }
@@ -116,7 +118,7 @@ impl Writer {
         let editors = std::mem::take(&mut self.log.editors);
         let version = DocumentVersion { revision: self.log.revision, at: self.log.updated_at, editors, manual };
         let runs = self.with(|replica| Ok(replica.runs())).await?;
-        versions::save(&self.host, self.log.id, version, runs).await?;
+        versions::save(&self.host, self.log.id, version, runs, &mut self.usage).await?;
         self.write_log().await
     }
 
@@ -159,7 +161,9 @@ impl Writer {
         self.snapshot_version = write(&self.host, &snapshot, Expect::Version(self.snapshot_version)).await?;
         self.log.updates.clear();
         self.log.authors.clear();
-        self.write_log().await
+        self.write_log().await?;
+        self.usage.charge_state(snapshot.state.len()).await;
+        Ok(())
     }
 
     async fn write_log(&mut self) -> Result<(), Error> {

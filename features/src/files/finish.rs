@@ -1,6 +1,7 @@
 //! Makes a complete upload ready: detects its type, removes its location and gives an image its preview.
 //! Nothing is served before this step.
 
+use actors::work::Meter;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use media::picture::{self, Fit, Header, Picture, Preview};
@@ -94,10 +95,11 @@ impl Files {
             Some(AssetScope::Emoji(_)) => |input| picture::process(input, Fit::Within(320)),
             Some(AssetScope::UserPicture(_) | AssetScope::RoomPicture(_)) => |input| picture::process(input, Fit::Square(256)),
         };
+        let meter = Meter::exclusive().await;
         let permit = self.image_permit(file).await;
         let input = self.read_to_vec(file, 0..file.size()).await?;
         // The thread owns the permit, because it keeps running if the request is cancelled.
-        let decoded = tokio::task::spawn_blocking(move || (process(input), permit)).await;
+        let decoded = tokio::task::spawn_blocking(move || (meter.measure(|| process(input)), permit)).await;
         let (processed, permit) = decoded.map_err(|_| Error::new(ErrorCode::BadRequest, "the image is damaged"))?;
         let processed = processed.map_err(|excess| Error::new(ErrorCode::TooLong, excess.to_string()))?;
         let Some(Picture { stripped, preview }) = processed else { return Ok(None) };

@@ -21,6 +21,7 @@ pub mod rows;
 pub(crate) mod shard;
 #[doc(hidden)]
 pub mod shares;
+pub(crate) mod storage_quota;
 pub mod task;
 pub mod text;
 pub(crate) mod word_list;

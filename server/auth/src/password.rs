@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use actors::work::Meter;
 use argon2::password_hash::{PasswordHasher, PasswordVerifier, phc::PasswordHash};
 use argon2::{Algorithm, Argon2, Params, Version};
 use tokio::sync::Semaphore;
@@ -55,6 +56,7 @@ impl Passwords {
     }
 
     async fn run<T: Send + 'static>(&self, work: impl FnOnce() -> T + Send + 'static) -> Result<T, Error> {
+        let meter = Meter::exclusive().await;
         let admission_permit = self.admitted.clone().try_acquire_owned().map_err(|_| {
             metrics().passwords_refused.increment(1);
             Error::Busy
@@ -62,7 +64,7 @@ impl Passwords {
         let run_permit = self.running.clone().acquire_owned().await.map_err(|_| Error::Busy)?;
         // The permits move into the task, so that a cancelled caller does not release them while the hash is still running.
         let task = tokio::task::spawn_blocking(move || {
-            let result = work();
+            let result = meter.measure(work);
             drop((run_permit, admission_permit));
             result
         });

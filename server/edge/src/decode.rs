@@ -66,6 +66,10 @@ fn request_id(format: Format, bytes: &[u8]) -> u32 {
     struct WithId {
         id: u32,
     }
+    // Only a `hello` may be longer, and it has no id.
+    if bytes.len() > limits::MESSAGE_BYTES_MAX {
+        return 0;
+    }
     let event = format.decode::<HashMap<String, WithId>>(bytes).unwrap_or_default();
     event.into_values().next().map_or(0, |event| event.id)
 }

@@ -100,6 +100,23 @@ impl Users {
         Ok(())
     }
 
+    /// Takes `tokens` whatever the limit, but leaves the user at most `overdraft_max_ms` beyond it.
+    #[doc(hidden)]
+    pub fn charge(&self, user: UserId, tokens: u64, overdraft_max_ms: u64, now_ms: u64) {
+        let mut shard = self.shard(user).lock();
+        let limiter = &mut shard.users.entry(user).or_default().limiter;
+        limiter.charge(tokens * self.interval_ms, now_ms);
+        limiter.cap(self.burst_ms + overdraft_max_ms, now_ms);
+        shard.sweep(now_ms);
+    }
+
+    /// The time until the user's charges are within the limit again.
+    #[doc(hidden)]
+    pub fn overdraft_ms(&self, user: UserId, now_ms: u64) -> u64 {
+        let shard = self.shard(user).lock();
+        shard.users.get(&user).filter(|_| self.interval_ms > 0).map_or(0, |entry| entry.limiter.wait(self.burst_ms, now_ms))
+    }
+
     fn shard(&self, user: UserId) -> &Mutex<Shard> {
         &self.shards[usize::from(user.as_bytes()[15]) % SHARDS]
     }

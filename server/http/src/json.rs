@@ -1,18 +1,24 @@
 //! JSON request bodies: `null` for optional fields, and JSON Merge Patch (RFC 7396).
 
+mod nulls;
+
 use axum::body::{HttpBody, to_bytes};
 use axum::extract::{FromRequest, Request};
 use axum::http::header;
 use bytes::Bytes;
+use schema::routes::Route;
 use schema::wire::{from_json, to_json};
 use schema::{ErrorCode, limits};
-use serde::Serialize;
-use serde::de::DeserializeOwned;
+use serde::de::{DeserializeOwned, IgnoredAny};
+use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
 use super::{Http, Problem};
 
 const BODY_BYTES_MAX: usize = limits::MESSAGE_BYTES_MAX;
+const BATCH_BYTES_MAX: usize = 4 << 20;
+/// The routes whose handlers take a [`Batch`].
+const BATCH_ROUTES: [&str; 2] = ["postBatch", "changeMembers"];
 
 /// A JSON body. An empty body counts as `{}`, and a `null` field as an omitted one.
 pub struct Body<T>(pub T);
@@ -23,6 +29,25 @@ impl<T: DeserializeOwned> FromRequest<Http> for Body<T> {
     async fn from_request(request: Request, _: &Http) -> Result<Self, Problem> {
         let is_json = has_type(&request, "application/json");
         parse(&receive(request, is_json).await?).map(Self)
+    }
+}
+
+/// A larger body, whose items are counted before any is built.
+pub struct Batch<T>(pub T);
+
+/// The lists of all batches. Their elements take no memory.
+#[derive(Deserialize)]
+struct Items {
+    messages: Option<Vec<IgnoredAny>>,
+    add: Option<Vec<IgnoredAny>>,
+    remove: Option<Vec<IgnoredAny>>,
+}
+
+impl<T: DeserializeOwned> FromRequest<Http> for Batch<T> {
+    type Rejection = Problem;
+
+    async fn from_request(request: Request, _: &Http) -> Result<Self, Problem> {
+        parse(&read_batch(request.into_body()).await?).map(Self)
     }
 }
 
@@ -58,13 +83,34 @@ fn has_type(request: &Request, media_type: &str) -> bool {
     given.is_some_and(|given| given.trim().eq_ignore_ascii_case(media_type))
 }
 
-async fn receive(request: Request, is_json: bool) -> Result<Bytes, Problem> {
+/// Reads a body within the limits that the route's handler applies.
+pub async fn read_for(route: &Route, body: axum::body::Body) -> Result<Bytes, Problem> {
+    if BATCH_ROUTES.contains(&route.name) { read_batch(body).await } else { read_single(body).await }
+}
+
+async fn read_single(body: axum::body::Body) -> Result<Bytes, Problem> {
     let too_long = || Problem::new(ErrorCode::TooLong, format!("request body must have at most {BODY_BYTES_MAX} bytes"));
-    let body = request.into_body();
-    if body.size_hint().lower() > BODY_BYTES_MAX as u64 {
-        return Err(too_long());
+    read(body, BODY_BYTES_MAX).await.ok_or_else(too_long)
+}
+
+async fn read_batch(body: axum::body::Body) -> Result<Bytes, Problem> {
+    let too_long = || Problem::new(ErrorCode::TooLong, "a batch must have at most 4 MiB; split it");
+    let text = read(body, BATCH_BYTES_MAX).await.ok_or_else(too_long)?;
+    let Items { messages, add, remove } = parse(&text)?;
+    features::server_api::batch::check_size([messages, add, remove].iter().flatten().map(Vec::len).sum())?;
+    Ok(text)
+}
+
+/// A body whose declared length is too large is not read.
+async fn read(body: axum::body::Body, bytes_max: usize) -> Option<Bytes> {
+    if body.size_hint().lower() > bytes_max as u64 {
+        return None;
     }
-    let body = to_bytes(body, BODY_BYTES_MAX).await.map_err(|_| too_long())?;
+    to_bytes(body, bytes_max).await.ok()
+}
+
+async fn receive(request: Request, is_json: bool) -> Result<Bytes, Problem> {
+    let body = read_single(request.into_body()).await?;
     if body.is_empty() {
         return Ok(Bytes::from_static(b"{}"));
     }
@@ -78,22 +124,8 @@ pub fn parse<T: DeserializeOwned>(text: &[u8]) -> Result<T, Problem> {
         return Err(invalid("expected a JSON object, such as {\"name\": \"value\"}"));
     }
     // Only a body that fails as it is pays for the second pass.
-    let parsed = from_json(text).or_else(|error| {
-        let Ok(mut value) = from_json::<Value>(text) else { return Err(error) };
-        if remove_nulls(&mut value) > 0 { from_json(&to_json(&value)) } else { Err(error) }
-    });
+    let parsed = from_json(text).or_else(|error| nulls::blank(text).map_or(Err(error), |text| from_json(&text)));
     parsed.map_err(|error| invalid(&error.0))
-}
-
-/// Returns how many fields were removed. A `null` inside `custom` is the application's data, and stays.
-fn remove_nulls(value: &mut Value) -> usize {
-    if let Value::Array(items) = value {
-        return items.iter_mut().map(remove_nulls).sum();
-    }
-    let Value::Object(fields) = value else { return 0 };
-    let before = fields.len();
-    fields.retain(|_, field| !field.is_null());
-    before - fields.len() + fields.iter_mut().filter(|(name, _)| *name != "custom").map(|(_, field)| remove_nulls(field)).sum::<usize>()
 }
 
 #[cfg(test)]

@@ -60,6 +60,7 @@ mod tenants;
 mod transfer;
 mod users;
 mod viewers;
+mod work;
 
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
@@ -87,6 +88,8 @@ pub use integration::ServerApi;
 pub use peer::Peer;
 pub use problem::Problem;
 pub use service::Services;
+#[doc(hidden)]
+pub use work::{Demand, Turn, WorkLimits};
 
 use ack::Ack;
 use handler::BoxedHandler;
@@ -119,6 +122,7 @@ struct Inner {
     node: Node,
     admit: Admit,
     rates: limits::Rates,
+    work: OnceLock<WorkLimits>,
     config: Config,
     directory: DirectoryScope,
     origins: Origins,
@@ -149,6 +153,7 @@ impl Http {
             node,
             admit,
             rates,
+            work: OnceLock::new(),
             config,
             directory,
             origins,
@@ -158,6 +163,13 @@ impl Http {
             pages,
             services: OnceLock::new(),
         }))
+    }
+
+    /// Shares the users' limits with the node's socket reads. It has no effect after the first request.
+    #[doc(hidden)]
+    pub fn with_work_limits(self, work: WorkLimits) -> Self {
+        let _ = self.0.work.set(work);
+        self
     }
 
     /// Routes everything except the WebSocket. Requests must carry a `Peer` extension.
@@ -208,6 +220,10 @@ impl Http {
     /// Counts a request against the user's event budget. The router does this for routes of the class `Event`.
     fn admit(&self, user: UserId) -> Result<(), Problem> {
         (self.0.admit)(user).map_err(|ms| Problem::from(ErrorCode::RateLimited).after_ms(ms))
+    }
+
+    fn work(&self) -> &WorkLimits {
+        self.0.work.get_or_init(|| WorkLimits::new(self.0.config.events_per_minute))
     }
 
     async fn permit(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Problem> {

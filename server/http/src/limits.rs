@@ -15,12 +15,12 @@ use schema::routes::{ROUTES, Rate, Route};
 use schema::{ErrorCode, UserId};
 
 use super::request::bearer;
-use super::{Http, Peer, Problem};
+use super::{Demand, Http, Peer, Problem, WorkLimits};
 
 /// Per minute and burst, for each address. Anybody can download from an open room, so the class's own limit would be too generous.
 const VIEWER_DOWNLOADS: (u32, u32) = (3_000, 1_000);
 
-/// The budgets of the classes that have no configuration keys of their own.
+/// The budgets of the classes that have no configuration keys of their own, except those of `WorkLimits`.
 pub struct Rates {
     classes: HashMap<Rate, Users>,
     viewer_downloads: Users,
@@ -28,16 +28,11 @@ pub struct Rates {
 }
 
 impl Rates {
-    /// Raising the event rate raises every class in proportion, so that one key lifts all limits for a load test.
     pub fn new(events_per_minute: u32) -> Self {
-        let defaults = Limits::default();
-        let scale = events_per_minute.div_ceil(defaults.user_events_per_minute).max(1);
-        let budget = |(per_minute, burst): (u32, u32)| {
-            let (user_events_per_minute, user_events_burst) = (per_minute.saturating_mul(scale), burst.saturating_mul(scale));
-            Users::new(&Limits { user_events_per_minute, user_events_burst, ..defaults.clone() })
-        };
-        let classes = Rate::ALL.into_iter().filter_map(|rate| Some((rate, budget(rate.limit()?)))).collect();
-        Self { classes, viewer_downloads: budget(VIEWER_DOWNLOADS), started: Instant::now() }
+        let scale = scale_of(events_per_minute);
+        let own = Rate::ALL.into_iter().filter(|rate| !WorkLimits::counts(*rate));
+        let classes = own.filter_map(|rate| Some((rate, budget_of(rate.limit()?, scale)))).collect();
+        Self { classes, viewer_downloads: budget_of(VIEWER_DOWNLOADS, scale), started: Instant::now() }
     }
 
     fn admit(&self, route: &Route, caller: UserId) -> Result<(), Problem> {
@@ -47,6 +42,24 @@ impl Rates {
             .admit(caller, None, self.started.elapsed().as_millis() as u64)
             .map_err(|ms| Problem::from(ErrorCode::RateLimited).after_ms(ms))
     }
+}
+
+/// Raising the event rate raises every class in proportion, so that one key lifts all limits for a load test.
+pub fn scale_of(events_per_minute: u32) -> u32 {
+    events_per_minute.div_ceil(Limits::default().user_events_per_minute).max(1)
+}
+
+pub fn budget_of((per_minute, burst): (u32, u32), scale: u32) -> Users {
+    let user_events_per_minute = per_minute.saturating_mul(scale);
+    let user_events_burst = burst.saturating_mul(scale);
+    Users::new(&Limits { user_events_per_minute, user_events_burst, ..Limits::default() })
+}
+
+/// The user whose turn the request must wait for. An API key has none, even when it acts as a user.
+pub fn demand_of(http: &Http, request: &Request) -> Option<(UserId, Demand)> {
+    let demand = Demand::of(route_of(request)?, crate::files::deadline(request).is_some())?;
+    let who = http.0.auth.check(bearer(request.headers())?).ok()?;
+    Some((who.user, demand))
 }
 
 /// The router answers `HEAD` with the `GET` handler unless the path has its own.

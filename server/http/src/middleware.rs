@@ -1,8 +1,9 @@
-//! The middleware around every route. It assigns a request id, checks the origin and limits requests in flight. It then adds security
-//! headers, renders errors as problem documents, logs the request and records its latency.
+//! The middleware around every route. It assigns a request id, checks the origin and limits the requests in flight, per user and per node.
+//! It then adds security headers, renders errors as problem documents, logs the request and records its latency.
 
 use std::collections::HashMap;
 use std::panic::AssertUnwindSafe;
+use std::pin::pin;
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
@@ -17,7 +18,7 @@ use parking_lot::RwLock;
 use schema::ErrorCode;
 
 use super::body::SharedBody;
-use super::{Http, Peer, Problem, cors};
+use super::{Http, Peer, Problem, Turn, cors, limits};
 
 /// Only an unhealthy node takes this long. Its clients then retry.
 const DEADLINE: Duration = Duration::from_secs(30);
@@ -98,12 +99,23 @@ async fn respond(http: Http, request: Request, next: Next, id: RequestId, route:
 }
 
 async fn run(http: &Http, request: Request, next: Next) -> Response {
+    // A queued request holds none of the node's permits.
+    let demand = limits::demand_of(http, &request);
+    let turn = match demand {
+        Some((user, demand)) => http.work().admit(user, demand).await,
+        None => Ok(Turn::unmetered()),
+    };
+    let turn = match turn {
+        Ok(turn) => turn,
+        Err(delay_ms) => return Problem::from(ErrorCode::RateLimited).after_ms(delay_ms).into_response(),
+    };
     let Ok(_permit) = http.0.permits.try_acquire() else {
         return Problem::new(ErrorCode::Busy, "too many requests in flight; retry later").into_response();
     };
     http.0.used.set(1.0 - http.0.permits.available_permits() as f64 / http.0.config.requests_max.max(1) as f64);
     let deadline = super::files::deadline(&request).unwrap_or(DEADLINE);
-    let work = AssertUnwindSafe(next.run(request)).catch_unwind();
+    let handler = pin!(next.run(request));
+    let work = AssertUnwindSafe(turn.run(handler)).catch_unwind();
     match tokio::time::timeout(deadline, work).await {
         Ok(Ok(response)) => response,
         Ok(Err(_)) => {

@@ -91,7 +91,8 @@ impl Dispatcher {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let id = request.id;
-            match this.limited_read(request.room, this.node.viewer_page(viewer.user, request)).await {
+            match this.limited_read(viewer.user.unwrap_or(UserId::SYSTEM), request.room, this.node.viewer_page(viewer.user, request)).await
+            {
                 Ok(event) => this.queue_for(connection).push(WorkerCommand::Send { connection, event }),
                 Err(error) => this.respond(connection, id, Err(error)),
             }
@@ -102,7 +103,7 @@ impl Dispatcher {
         let this = self.clone();
         self.spawn_for(connection, async move {
             let id = request.id;
-            let page = this.limited_read(request.room, this.node.message_page(user, request)).await;
+            let page = this.limited_read(user, request.room, this.node.message_page(user, request)).await;
             this.respond(connection, id, page.map(ServerEvent::Messages));
         });
     }

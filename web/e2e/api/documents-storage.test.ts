@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import type { RequestError } from '@hubbub/sdk';
 import { strFromU8, unzipSync } from 'fflate';
 import { expect, onTestFinished, test } from 'vitest';
-import { Api } from '../src/api';
+import { Api, type Person } from '../src/api';
 import { eventually } from '../src/browser';
 import { append, documentsAs, edit, online } from '../src/documents';
 import { Group } from '../src/group';
@@ -63,6 +63,30 @@ test('erasure removes a former member’s text everywhere, and deleting the chan
 
   await api.ask('DELETE', `/v1/rooms/${room}`, ann);
   await untilGone(node, CONTROL);
+});
+
+test('documents and their versions count towards the storage quota, and a user over it keeps them', async () => {
+  const { node, api, ann, ben, room, documents } = await start({ HUBBUB_FILES_USER_BYTES_MAX: '100000' });
+  const used = async (user: Person) => (await api.ask<{ used_bytes: number }>('GET', '/v1/me/storage', user)).used_bytes;
+  const [text, bens, full] = ['x'.repeat(40_000), documentsAs(node.url, ben), { code: 'quota_exceeded' }];
+  const info = await documents.create(room, { text });
+  expect(await used(ann)).toBeGreaterThan(40_000);
+  await expect(documents.create(room, { text: 'x'.repeat(60_000) })).rejects.toMatchObject(full);
+  const { revision } = (await documents.saveVersion(room, info.id)).versions[0]!;
+  expect(await used(ann)).toBeGreaterThan(80_000);
+
+  // Each restore saves the text before it as a version, which Ben pays for.
+  const restoreOften = async () => {
+    for (let count = 0; count < 6; count++) await bens.restore(room, info.id, revision);
+  };
+  await expect(restoreOften()).rejects.toMatchObject(full);
+  expect(await used(ben)).toBeGreaterThan(100_000);
+  await expect(append(await edit(await online(node.url, ben), info), '!')).rejects.toMatchObject(full);
+  expect(await bens.text(room, info.id)).toMatchObject({ text });
+  await append(await edit(await online(node.url, ann), info), '!');
+
+  await documents.delete(room, info.id);
+  expect([await used(ann), await used(ben)]).toEqual([0, 0]);
 });
 
 test('room requests have their own rate limit', async () => {

@@ -64,6 +64,11 @@ impl Host {
         self.node.feature_level() >= Capability::ReleaseCheck.level()
     }
 
+    /// False while a node may run that would delete a document without releasing its bytes.
+    pub(crate) fn may_charge_documents(&self) -> bool {
+        self.node.feature_level() >= Capability::ReleaseCheck.level()
+    }
+
     /// False while a node may run that reads only each consumer's own cursors.
     pub(crate) fn may_share_feed_rows(&self) -> bool {
         self.node.feature_level() >= Capability::ReleaseCheck.level()

@@ -13,15 +13,14 @@ use schema::event::Message;
 use schema::rest::{BatchResults, Committed, MessageBatch, Page, ServerMessage, SystemMessage, UpdateMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
-use serde::de::DeserializeOwned;
 
 use super::Api;
+use crate::json::Batch;
 use crate::messages::{edit_commands, redacting};
 use crate::request::{Body, Key, Params, QueryParams, page_limit};
 use crate::service::Service;
-use crate::{Ack, Http, Problem, json};
+use crate::{Ack, Http, Problem};
 
-const BATCH_BYTES_MAX: usize = 4 << 20;
 const ACCOUNT_READS_IN_FLIGHT: usize = 64;
 const AUTHOR_REFUSED: &str = "field `user`: cannot post as a disabled account or as the system user";
 
@@ -77,10 +76,8 @@ pub async fn post_batch(
     State(http): State<Http>,
     Service(api): Api,
     header: Key,
-    body: axum::body::Body,
+    Batch(MessageBatch { messages }): Batch<MessageBatch>,
 ) -> Result<Json<BatchResults>, Problem> {
-    let MessageBatch { messages } = read_batch(body).await?;
-    batch::check_size(messages.len())?;
     let authors = Vec::from_iter(messages.iter().map(|message| message.user).collect::<HashSet<_>>());
     let mut allowed = HashMap::new();
     for page in authors.chunks(ACCOUNT_READS_IN_FLIGHT) {
@@ -121,11 +118,6 @@ pub async fn history(
 
 pub async fn delete(State(http): State<Http>, Params((room, target)): Params<(RoomId, u64)>, header: Key) -> Result<Ack, Problem> {
     http.submit(UserId::SYSTEM, room, header, None, RoomCommand::Delete { target, reason: None }).await
-}
-
-pub(super) async fn read_batch<T: DeserializeOwned>(body: axum::body::Body) -> Result<T, Problem> {
-    let too_long = |_| Problem::new(ErrorCode::TooLong, "a batch must have at most 4 MiB; split it");
-    json::parse(&axum::body::to_bytes(body, BATCH_BYTES_MAX).await.map_err(too_long)?)
 }
 
 /// The room checks membership and everything else.

@@ -9,6 +9,7 @@ use schema::rest::{BatchResults, ChangeMembers, ChangeServerRoom, CustomData, Fu
 use schema::{ErrorCode, RoomId, UserId};
 
 use super::{Api, ServerKey, users};
+use crate::json::Batch;
 use crate::moderation::audit;
 use crate::request::{Body, Key, List, Params, QueryParams, cursor};
 use crate::service::Service;
@@ -78,9 +79,8 @@ pub async fn members(
 pub async fn change_members(
     Service(api): Api,
     Params(room): Params<RoomId>,
-    body: axum::body::Body,
+    Batch(changes): Batch<ChangeMembers>,
 ) -> Result<Json<BatchResults>, Problem> {
-    let changes: ChangeMembers = super::messages::read_batch(body).await?;
     let (added, removed) = (changes.add.iter().map(|member| member.user).collect::<Vec<_>>(), changes.remove.clone());
     let done = api.rooms.change_members(room, changes).await?;
     let mut results = done.results.iter();

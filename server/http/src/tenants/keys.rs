@@ -1,43 +1,21 @@
 //! Confines an API key that is limited to a workspace.
 //!
 //! Invariant: a handler gets such a key only from `confine`, which knows the operation and has checked every id in the request. A new
-//! route is therefore closed to these keys until it is listed in `rule`, and a new field is checked until it is listed in `NOT_IDS`.
+//! route is therefore closed to these keys until it is listed in `rule`, and a new field is checked until it is listed in `ids::NOT_IDS`.
 
 use std::collections::HashSet;
 
-use axum::body::{Body, to_bytes};
+use axum::body::Body;
 use axum::extract::Request;
 use features::tenants::Tenants;
 use schema::routes::Route;
 use schema::{ErrorCode, RoomId, UserId};
-use serde_json::Value;
 use uuid::Uuid;
 
+use super::ids::{BodyIds, ids_in_query};
 use super::{no_user, path_params};
 use crate::integration::ServerKey;
 use crate::{Http, Problem, json};
-
-/// That of a batch, the largest JSON body.
-const BODY_BYTES_MAX: usize = 4 << 20;
-/// Fields and query parameters whose values may look like ids, but name no user or room.
-const NOT_IDS: &[&str] = &[
-    "attachments",
-    "cursor",
-    "custom",
-    "data",
-    "device",
-    "display",
-    "external_id",
-    "issuer",
-    "key",
-    "kind",
-    "labels",
-    "name",
-    "q",
-    "room_type",
-    "text",
-    "topic",
-];
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Rule {
@@ -87,11 +65,10 @@ pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Req
             }
         }
         if rule != Rule::Path {
-            let too_long = |_| Problem::new(ErrorCode::TooLong, "the body must have at most 4 MiB");
-            let bytes = to_bytes(body, BODY_BYTES_MAX).await.map_err(too_long)?;
+            let bytes = json::read_for(route, body).await?;
             let mut ids = ids_in_query(parts.uri.query().unwrap_or_default());
             if !bytes.is_empty() {
-                collect_ids(&json::parse::<Value>(&bytes)?, &mut ids);
+                ids.extend(json::parse::<BodyIds>(&bytes)?.0);
             }
             check.ids(ids).await?;
             body = Body::from(bytes);
@@ -132,42 +109,9 @@ impl Check {
     }
 }
 
-fn ids_in_query(query: &str) -> HashSet<Uuid> {
-    let pairs = url::form_urlencoded::parse(query.as_bytes()).filter(|(name, _)| !NOT_IDS.contains(&&**name));
-    pairs.flat_map(|(_, list)| list.split(',').filter_map(|id| id.trim().parse::<Uuid>().ok()).collect::<Vec<_>>()).collect()
-}
-
-/// It ignores the body's type, so it also finds the ids of a struct that is sent as an array.
-fn collect_ids(value: &Value, ids: &mut HashSet<Uuid>) {
-    match value {
-        Value::String(text) => ids.extend(text.parse::<Uuid>().ok()),
-        Value::Array(items) => items.iter().for_each(|item| collect_ids(item, ids)),
-        Value::Object(fields) => {
-            fields.iter().filter(|(name, _)| !NOT_IDS.contains(&name.as_str())).for_each(|(_, field)| collect_ids(field, ids));
-        }
-        _ => {}
-    }
-}
-
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
-
-    #[test]
-    fn ids_are_found_at_any_depth_and_in_any_spelling_but_not_in_the_applications_own_data() {
-        let [a, b, c, own] = [1, 2, 3, 4].map(Uuid::from_u128);
-        let body = json!({
-            "add": [{ "user": a.simple().to_string() }, [b.urn().to_string()]],
-            "settings": { "workspace": c.to_string(), "name": own.to_string() },
-            "custom": { "user": own.to_string() },
-        });
-        let mut ids = HashSet::new();
-        collect_ids(&body, &mut ids);
-        assert_eq!(ids, HashSet::from([a, b, c]));
-        assert_eq!(ids_in_query(&format!("member={a}%2C{b}&external_id={own}")), HashSet::from([a, b]));
-    }
 
     #[test]
     fn every_route_of_the_server_api_has_a_rule() {

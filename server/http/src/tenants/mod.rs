@@ -2,6 +2,7 @@
 //!
 //! Rooms check creations and additions themselves, so those rules also hold over the WebSocket.
 
+mod ids;
 mod keys;
 pub mod lifecycle;
 

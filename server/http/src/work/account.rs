@@ -1,0 +1,133 @@
+//! What a node knows about one user's work, and the bill that converts one request's CPU time to tokens of a budget.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering};
+use std::time::Duration;
+
+use actors::work::Payer;
+use futures_util::future::BoxFuture;
+use hubbub_edge::Users;
+use parking_lot::Mutex;
+use schema::UserId;
+use schema::timing::RateLimiter;
+use tokio::sync::{Mutex as Queue, OwnedMutexGuard, Semaphore};
+use tokio::time::sleep;
+
+use super::{Budget, WorkLimits};
+
+/// The CPU time that one token pays for, by `Budget`. At the default rates, each budget sustains a fifth of a core.
+const TOKEN_MS: [u64; 2] = [1, 2];
+/// How much slower this build does the same work.
+const SLOWDOWN: u64 = if cfg!(debug_assertions) { 25 } else { 1 };
+/// One request delays the next ones by at most this long, however much it has cost.
+const OVERDRAFT_MAX_MS: u64 = 5_000;
+/// A millisecond of work is remembered for this many, so that recent work grows above 2% of a core.
+const RECENT_WEIGHT: u64 = 50;
+/// Longer than any budget takes to refill.
+const RECENT_MAX_MS: u64 = 60_000;
+/// Reached by 100 ms of work at once.
+const COSTLY_FROM_MS: u64 = 100 * RECENT_WEIGHT;
+
+pub struct Account {
+    pub slots: Arc<Semaphore>,
+    /// By `Budget`, so that reads do not queue behind an overdrawn write budget. The holder is the next request to start.
+    pub queues: [Queue<()>; 2],
+    queued: AtomicUsize,
+    exclusive: Arc<Queue<()>>,
+    /// The work beyond each request's first token.
+    recent: Mutex<RateLimiter>,
+}
+
+pub struct Queued<'a>(&'a AtomicUsize);
+
+impl Drop for Queued<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl Account {
+    pub fn new(slots: u32) -> Self {
+        Self {
+            slots: Arc::new(Semaphore::new(slots as usize)),
+            queues: Default::default(),
+            queued: AtomicUsize::new(0),
+            exclusive: Arc::default(),
+            recent: Mutex::default(),
+        }
+    }
+
+    pub fn enqueue(&self, queued_max: usize) -> Option<Queued<'_>> {
+        let ahead = self.queued.fetch_add(1, Ordering::Relaxed);
+        let queued = Queued(&self.queued);
+        (ahead < queued_max).then_some(queued)
+    }
+
+    pub fn has_recent_work(&self, now_ms: u64) -> bool {
+        self.recent.lock().idle_at() > now_ms
+    }
+}
+
+#[derive(Clone)]
+pub struct Bill {
+    pub limits: WorkLimits,
+    pub account: Arc<Account>,
+    user: UserId,
+    budget: Budget,
+    used_us: Arc<AtomicU64>,
+}
+
+impl Bill {
+    pub(super) fn new(limits: WorkLimits, user: UserId, budget: Budget) -> Self {
+        Self { account: limits.account(user), limits, user, budget, used_us: Arc::default() }
+    }
+
+    /// Errors: the milliseconds until the budget allows the request.
+    pub fn try_start(&self, takes_token: bool) -> Result<(), u32> {
+        let now_ms = self.limits.now_ms();
+        if takes_token {
+            return self.budget().admit(self.user, None, now_ms);
+        }
+        match self.budget().overdraft_ms(self.user, now_ms) {
+            0 => Ok(()),
+            delay_ms => Err(delay_ms as u32),
+        }
+    }
+
+    pub fn is_costly(&self) -> bool {
+        self.account.recent.lock().wait(COSTLY_FROM_MS, self.limits.now_ms()) > 0
+    }
+
+    fn budget(&self) -> &Users {
+        &self.limits.0.budgets[self.budget as usize]
+    }
+}
+
+impl Payer for Bill {
+    /// Rounds down, because the request has paid one token to start.
+    fn charge(&self, work: Duration) {
+        let token_ms = TOKEN_MS[self.budget as usize];
+        let token_us = token_ms * 1_000 * SLOWDOWN;
+        let work_us = work.as_micros() as u64;
+        let before_us = self.used_us.fetch_add(work_us, Ordering::Relaxed);
+        let tokens = (before_us + work_us) / token_us - before_us / token_us;
+        if tokens == 0 {
+            return;
+        }
+        let now_ms = self.limits.now_ms();
+        let mut recent = self.account.recent.lock();
+        recent.charge(tokens * token_ms * RECENT_WEIGHT / u64::from(self.limits.0.scale), now_ms);
+        recent.cap(RECENT_MAX_MS, now_ms);
+        self.budget().charge(self.user, tokens, OVERDRAFT_MAX_MS, now_ms);
+    }
+
+    fn exclusive(&self) -> BoxFuture<'_, OwnedMutexGuard<()>> {
+        Box::pin(async move {
+            let guard = self.account.exclusive.clone().lock_owned().await;
+            if let Err(delay_ms) = self.try_start(false) {
+                sleep(Duration::from_millis(delay_ms.into())).await;
+            }
+            guard
+        })
+    }
+}
