@@ -33,7 +33,7 @@ export class Auth {
   onSignOut?: () => void;
   /** When the access token expires, in Unix milliseconds by the local clock. */
   expiresAt = 0;
-  private refreshing: Promise<Tokens> | null = null;
+  private refreshing?: Promise<Tokens> | null;
   /** The request that is spending the refresh token. Unlike `refreshing`, it never waits for the lock. */
   private rotating?: Promise<Tokens>;
   /** The tokens at the last sign-out, so that a repeated one concerns the same user. Null once it has succeeded. */

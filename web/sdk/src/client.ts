@@ -71,6 +71,8 @@ export class Client extends Emitter<ClientEvents> {
   readonly outbox: Outbox;
   readonly rest: ReturnType<typeof reads>;
   readonly recentRooms?: RecentRooms;
+  /** Absent if `outbox` was passed. `HubbubProvider` replaces the store with a shared one, which every tab reloads and sends when it connects. */
+  readonly defaultOutbox?: { store: OutboxStore; isShared?: boolean };
   ready: Ready | null = null;
   /** Return true for a room that must get no receipts, markers or typing notices, such as a pending message request. */
   isConcealed: (room: RoomId) => boolean = () => false;
@@ -79,14 +81,10 @@ export class Client extends Emitter<ClientEvents> {
   /** Rooms that did not fit into the last `hello`. */
   private notResumed: Resume[] = [];
   private typedAt = new Map<RoomId, number>();
-  private readonly lastDraftWrites = new Map<RoomId, symbol>();
   private readyAt = 0;
   private readonly confirmations = confirmations();
   private readonly ownsStore: boolean;
-  /** The options of an outbox whose store `persistOutbox` may replace. */
-  private defaultOutbox?: OutboxOptions;
-  private sharesStore?: boolean;
-  private encryptor: Encryptor | null = null;
+  private encryptor?: Encryptor | null;
   private shown?: RoomId[];
   private releaseShown?: () => void;
 
@@ -170,14 +168,6 @@ export class Client extends Emitter<ClientEvents> {
   start(): void {
     if (this.ownsStore) void this.outbox.reload().catch((error: Error) => this.emit('error', error)).then(() => this.outbox.holdByDefault());
     this.connection.start();
-  }
-
-  /** Called by `HubbubProvider` with a store that every tab reloads and sends when it connects. Returns false if `outbox` was passed. */
-  persistOutbox(store: OutboxStore): boolean {
-    if (!this.defaultOutbox) return false;
-    this.defaultOutbox.store = store;
-    this.sharesStore = true;
-    return true;
   }
 
   /** Disconnects. Positions and unsent messages are kept for the next `start`. */
@@ -292,22 +282,14 @@ export class Client extends Emitter<ClientEvents> {
     this.markers.unread(room, from);
   }
 
-  /** Returns whether the server has it; if not, the caller retries. With `replaces`, the current draft's FNV-1a hash must be in that list. */
-  async draft(room: RoomId, text: string, replaces?: number[]): Promise<boolean> {
-    const write = Symbol();
-    this.lastDraftWrites.set(room, write);
+  /** Returns whether the server has it; if not, the caller retries. */
+  async draft(room: RoomId, text: string): Promise<boolean> {
     try {
       if (this.recentRooms) await this.recentRooms.load(room);
       // In an encrypted room a draft stays on this device. Clearing still removes one from before encryption.
-      if (!text || !this.rooms.encrypted.has(room)) {
-        await (replaces
-          ? this.connection.request('rpc', { room, service: 'draft', data: JSON.stringify({ text, replaces }) })
-          : this.connection.request('draft', { room, text }));
-      }
-    } catch (error) {
-      // A 0.4.0 server lacks the service. It can respond out of order, so only the latest write is repeated.
-      const lacksService = !!replaces && (error as RequestError).code === 'not_found';
-      return lacksService && this.lastDraftWrites.get(room) === write && this.draft(room, text);
+      if (!text || !this.rooms.encrypted.has(room)) await this.connection.request('draft', { room, text });
+    } catch {
+      return false;
     }
     this.rooms.setDraft(room, text);
     return true;
@@ -375,7 +357,7 @@ export class Client extends Emitter<ClientEvents> {
     // Only now are the heads known that a queued message needs for `after`, and a listener has cleared another user's entries.
     const resume = (): void => this.outbox.setOnline(this.connection.state === 'open');
     // Another tab may have sent an entry meanwhile. Only its stored `after` lets the server recognise a repeat.
-    if (this.sharesStore) void this.outbox.reload().then(resume, resume);
+    if (this.defaultOutbox?.isShared) void this.outbox.reload().then(resume, resume);
     else resume();
     for (const gap of gapsOf(this.notResumed.splice(0), ready)) this.emit('said', { gap });
   }

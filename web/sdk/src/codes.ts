@@ -13,10 +13,10 @@ export const isTemporary = (code: string): boolean => TEMPORARY.includes(code);
 export const mayReconnect = (code: number): boolean => !PROTOCOL_VIOLATIONS.includes(code) && !(code >= 4100 && code <= 4199);
 
 /** The access token was refused: refresh it before giving up. */
-export const isStaleToken = (code: number): boolean => code === 4101;
+export const CLOSE_STALE_TOKEN = 4101;
 
 /** This device was signed out, here or elsewhere. */
-export const isRevoked = (code: number): boolean => code === 4102;
+export const CLOSE_REVOKED = 4102;
 
 /** A request that failed, over either way. */
 export class RequestError extends Error {

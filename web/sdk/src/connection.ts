@@ -1,7 +1,7 @@
 // A member's connection: the `hello` handshake and typed requests, on the connection core. It knows nothing of rooms.
 
 import type { Addresses } from './addresses';
-import { isRevoked, isStaleToken, RequestError } from './codes';
+import { CLOSE_REVOKED, CLOSE_STALE_TOKEN, RequestError } from './codes';
 import { Emitter } from './emitter';
 import { checkFrame } from './frame-check';
 import type { Link } from './link';
@@ -16,8 +16,8 @@ export interface ConnectionOptions extends SocketOptions {
   addresses: Addresses;
   /** Called for each attempt. `stale` says that the last token was refused. Throw a permanent `RequestError` to stop. */
   hello: (stale: boolean) => Promise<Hello>;
-  /** Asks for a `ready` with only this many of the rooms that have nothing unread. */
-  recentRooms?: { count: number };
+  /** Asks for a `ready` with only some of the rooms that have nothing unread: see `RecentRooms`. */
+  recentRooms?: { query: string };
   random?: () => number;
 }
 
@@ -65,9 +65,9 @@ export class Connection extends Emitter<ConnectionEvents> implements Link {
         for (const each of 'events' in frame ? frame.events.events.map((event) => ({ event })) : [frame]) this.emit('said', each);
       },
       onRefused(code) {
-        isStale = isStaleToken(code);
+        isStale = code === CLOSE_STALE_TOKEN;
         if (isStale && ++refusals <= TOKEN_RENEWALS_MAX) core.reconnect();
-        else halt(isStale || isRevoked(code) ? 'revoked' : 'refused');
+        else halt(isStale || code === CLOSE_REVOKED ? 'revoked' : 'refused');
       },
       onSignedOut: () => halt('revoked'),
       onState: (state) => {

@@ -1,23 +1,17 @@
-// This installation's storage, and its ID.
+// The ID of this installation.
 
 import { uuidv7 } from './ids';
 
 const ITEM = 'hubbub.device';
 
-/** Returns undefined outside a page, and where storage is forbidden or full. */
-export function withLocalStorage<T>(action: (storage: Storage) => T): T | undefined {
+/** The ID in the browser's storage, created on first use. Undefined outside a page, and where storage is forbidden or full. */
+export function storedDevice(): string | undefined {
   try {
     // Through `window`, because Node warns when its own `localStorage` is read.
-    return action(window.localStorage);
+    const storage = window.localStorage;
+    if (!storage.getItem(ITEM)) storage.setItem(ITEM, uuidv7());
+    return storage.getItem(ITEM) ?? undefined;
   } catch {
     return undefined;
   }
-}
-
-/** The ID in the browser's storage, created on first use. */
-export function storedDevice(): string | undefined {
-  return withLocalStorage((storage) => {
-    if (!storage.getItem(ITEM)) storage.setItem(ITEM, uuidv7());
-    return storage.getItem(ITEM) ?? undefined;
-  });
 }

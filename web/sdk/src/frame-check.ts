@@ -1,7 +1,7 @@
 // Refuses requests that the server cannot answer: it closes the socket on an oversized frame, and cannot read the `id` of a deeply nested one.
 
 import { RequestError } from './codes';
-import { utf8 } from './encoding';
+import { utf8Length } from './encoding';
 import { MESSAGE_BYTES_MAX } from './core-limits';
 
 const DEPTH_MAX = 32;
@@ -21,7 +21,7 @@ export function checkFrame(frame: object): number {
     throw new RequestError('bad_request', 'the request is not JSON');
   }
   if (!isShallow(JSON.parse(json), DEPTH_MAX)) throw new RequestError('bad_request', 'the request is nested too deeply');
-  const bytes = utf8(json).length;
+  const bytes = utf8Length(json);
   if (bytes > MESSAGE_BYTES_MAX) throw tooLarge();
   return bytes;
 }

@@ -18,17 +18,37 @@ export function queryString(query: Record<string, string | number | boolean | un
   return pairs.map((pair, index) => `${index ? '&' : '?'}${pair.map(String).map(percentEncode).join('=')}`).join('');
 }
 
-/** The deadline and `init.signal` apply until `read` has finished. */
-export async function send<T>(url: string, init: RequestInit, timeoutMs: number, read: (response: Response) => T | Promise<T>): Promise<T> {
+/** The deadline applies until `read` has finished. */
+export async function send<T>(
+  url: string,
+  init: Omit<RequestInit, 'signal'>,
+  timeoutMs: number,
+  read: (response: Response) => T | Promise<T>,
+  controller: AbortController = new AbortController(),
+): Promise<T> {
+  try {
+    return await withTimeout(fetch(url, { ...init, signal: controller.signal }).then(read, throwNetworkError), timeoutMs, 'the request');
+  } catch (error) {
+    controller.abort();
+    throw error;
+  }
+}
+
+/** Like `send`, and `init.signal` also ends the request. It is separate so that the browser core does not carry it. */
+export async function sendAbortable<T>(
+  url: string,
+  init: RequestInit,
+  timeoutMs: number,
+  read: (response: Response) => T | Promise<T>,
+): Promise<T> {
   const { signal } = init;
   const controller = new AbortController();
   const abort = (): void => controller.abort();
   if (signal?.aborted) abort();
   signal?.addEventListener('abort', abort);
   try {
-    return await withTimeout(fetch(url, { ...init, signal: controller.signal }).then(read, throwNetworkError), timeoutMs, 'the request');
+    return await send(url, init, timeoutMs, read, controller);
   } catch (error) {
-    abort();
     throw signal?.aborted ? (signal.reason ?? Object.assign(new Error('the request was aborted'), { name: 'AbortError' })) : error;
   } finally {
     signal?.removeEventListener('abort', abort);
@@ -50,14 +70,18 @@ export async function readJson<T>(response: Response, isDownload: boolean = fals
   }
 }
 
-/** The error in a failed response. `byStatus` gives codes for responses without a problem body, such as those of proxies. */
-export async function readError(response: Response, byStatus: Record<number, string> = {}): Promise<RequestError> {
+/** The error in a failed response. `fallback` is the code for a response without a problem body, such as that of a proxy. */
+export async function readError(response: Response, fallback?: string): Promise<RequestError> {
   const { status, headers } = response;
   const isOurs = headers.get('content-type')?.includes('problem+json');
   const problem = await readJson<Partial<Problem> | null>(response).catch(
     () => (isOurs ? { code: 'unavailable' } : null) as Partial<Problem> | null,
   );
-  const fallback = byStatus[status] ?? (status === 429 ? 'rate_limited' : status >= 500 || status === 408 ? 'unavailable' : 'bad_request');
   const message = problem?.detail ?? problem?.title ?? `the server returned status ${status}`;
-  return new RequestError(problem?.code ?? fallback, message, Number(headers.get('retry-after')) * 1000 || undefined, problem?.reason);
+  return new RequestError(
+    problem?.code ?? fallback ?? (status === 429 ? 'rate_limited' : status >= 500 || status === 408 ? 'unavailable' : 'bad_request'),
+    message,
+    Number(headers.get('retry-after')) * 1000 || undefined,
+    problem?.reason,
+  );
 }

@@ -28,6 +28,7 @@ export { PreviewsApi } from './previews';
 export { FORWARD_TEXT, isForward } from './forward';
 export { SharingApi } from './sharing';
 export { RecentRooms } from './recent-rooms';
+export { replaceDraft } from './replace-draft';
 export { ReadBatcher } from './read-batcher';
 export { threadTyping, type ThreadTyping } from './thread-typing';
 export { TransferApi, type ImportedAuthor, type ImportOptions, type ImportReport } from './transfer';

@@ -82,8 +82,8 @@ export function trim(log: RoomLog, max: number, keep: number): RoomLog {
     room -= cut.events.length;
   }
   kept.sort((a, b) => a.from - b.from);
-  const known = (seq: number) => kept.some((span) => span.from <= seq && seq <= lastOf(span));
-  return { ...log, spans: kept, marks: new Map([...log.marks].filter(([target]) => known(target))) };
+  const trimmed = { ...log, spans: kept };
+  return { ...trimmed, marks: new Map([...log.marks].filter(([target]) => spanAt(trimmed, target))) };
 }
 
 const distance = (span: Span, seq: number): number => (seq < span.from ? span.from - seq : Math.max(0, seq - lastOf(span)));
@@ -91,7 +91,7 @@ const distance = (span: Span, seq: number): number => (seq < span.from ? span.fr
 function mergeEvents(log: RoomLog, added: Span, later: readonly Event[], head: number, ordinal: number): RoomLog {
   const { events } = added;
   const spans = lastOf(added) >= added.from ? insert(log.spans, added) : log.spans;
-  const marks = markAll(log.marks, events, later);
+  const marks = markAll(log.marks, [...events, ...later]);
   const top = events[events.length - 1];
   const newest = Math.max(log.head, head, top?.seq ?? 0);
   const messages = Math.max(log.ordinal, ordinal, top?.ordinal ?? 0);
@@ -99,9 +99,9 @@ function mergeEvents(log: RoomLog, added: Span, later: readonly Event[], head: n
   return { head: newest, ordinal: messages, spans, marks };
 }
 
-function markAll(marks: ReadonlyMap<number, Marks>, ...lists: readonly (readonly Event[])[]): ReadonlyMap<number, Marks> {
+function markAll(marks: ReadonlyMap<number, Marks>, events: readonly Event[]): ReadonlyMap<number, Marks> {
   let next: Map<number, Marks> | null = null;
-  for (const event of lists.flat()) {
+  for (const event of events) {
     const target = targetOf(event);
     if (target === null) continue;
     const before = (next ?? marks).get(target) ?? NO_MARKS;

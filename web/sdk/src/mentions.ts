@@ -32,5 +32,8 @@ export const mentioned = (text: string): UserId[] => [...new Set(targets(text).f
 export const mentionsEveryone = (text: string): boolean => targets(text).some(isEveryone);
 
 /** Whether the text notifies `user`. In imported messages only names count. */
-export const mentionsUser = (text: string, user: UserId, imported = false): boolean =>
-  text.includes('<@') && (mentioned(text).slice(0, USERS_MAX).includes(user) || (!imported && mentionsEveryone(text)));
+export function mentionsUser(text: string, user: UserId, imported = false): boolean {
+  const all = text.includes('<@') ? [...new Set(targets(text))] : [];
+  const users = all.filter((target) => !isEveryone(target));
+  return users.slice(0, USERS_MAX).includes(user) || (!imported && users.length < all.length);
+}

@@ -61,10 +61,10 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
   private writing = new Set<string>();
   /** Not here any more, and on its way out of the store. */
   private gone = new Set<string>();
-  private reloading: Promise<void> | null = null;
-  private stale = false;
+  private reloading?: Promise<void> | null;
+  private stale?: boolean;
   private lastAt = 0;
-  private online = false;
+  private online?: boolean;
   private holder?: boolean;
   private readonly options: OutboxOptions;
 

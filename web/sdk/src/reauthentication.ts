@@ -6,8 +6,8 @@ import { RequestError } from './codes';
 export type ConfirmIdentity = () => Promise<boolean>;
 
 export class RecentSignIn {
-  private confirm: ConfirmIdentity | null = null;
-  private confirming: Promise<boolean> | null = null;
+  private confirm?: ConfirmIdentity | null;
+  private confirming?: Promise<boolean> | null;
 
   /** Without a prompt, sensitive requests reject with `reauthentication_required`. */
   setPrompt(confirm: ConfirmIdentity | null): void {

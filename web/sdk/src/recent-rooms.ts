@@ -20,6 +20,8 @@ const HELD_MAX = 200;
  */
 export class RecentRooms {
   readonly count: number;
+  /** What the connection appends to the socket's URL. */
+  readonly query: string;
   private client?: Client;
   private readonly held = new Map<RoomId, ServerEvent[]>();
   /** Rooms that the user has left. A response that was in flight must not add them again. */
@@ -32,6 +34,7 @@ export class RecentRooms {
   constructor(count: number) {
     if (!Number.isInteger(count) || count < 0) throw new RangeError('`count` must be a whole number of rooms');
     this.count = count;
+    this.query = `&recent=${count}`;
   }
 
   /** Called by the client. */

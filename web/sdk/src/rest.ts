@@ -22,12 +22,12 @@ export async function ask<T>(base: string, path: string, access: string | null, 
     cache: 'cache' in Request.prototype ? 'no-store' : undefined,
     keepalive: asking.keepalive,
     headers: {
-      ...(access ? { authorization: `Bearer ${access}` } : {}),
-      ...(asking.body === undefined ? {} : { 'content-type': 'application/json' }),
-      ...(asking.native ? { 'hubbub-client': 'native' } : {}),
-      ...(asking.key ? { 'idempotency-key': asking.key } : {}),
+      ...(access && { authorization: `Bearer ${access}` }),
+      ...(asking.body !== undefined && { 'content-type': 'application/json' }),
+      ...(asking.native && { 'hubbub-client': 'native' }),
+      ...(asking.key && { 'idempotency-key': asking.key }),
     },
-    ...(asking.body === undefined ? {} : { body: JSON.stringify(asking.body) }),
+    ...(asking.body !== undefined && { body: JSON.stringify(asking.body) }),
   }, TIMEOUT_MS, async (response) => {
     if (!response.ok) throw await readError(response);
     return readJson<T>(response, DOWNLOADS.test(path));

@@ -6,7 +6,7 @@ import { Emitter } from './emitter';
 import { messageOf, SYSTEM_USER } from './events';
 import { eraseRemoved, skipExpired } from './expiry';
 import { roleGiven } from './join-search';
-import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, missing, noteHead, sizeOf, spanAt, trim, type RoomLog } from './log';
+import { apply, contiguousSeq, EMPTY_LOG, liveSpan, mergeCompactPage, mergePage, noteHead, sizeOf, spanAt, trim, type RoomLog } from './log';
 import { logBudget, type LogBudget } from './log-budget';
 import { sharePending } from './retry';
 import { indexAt, lastOf, withoutMarks } from './span';
@@ -158,24 +158,17 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.delivery.onReady(ready, this.isPartial);
   }
 
-  /** Called by `RecentRooms` with a room that `ready` left out. `event` continues after `floor`. */
-  adopt(state: RoomState, floor: number): void {
-    this.early = this.early.filter(({ room }) => room !== state.room);
-    this.delivery.add(state.room, state.head, floor);
-    this.onRoom(state);
-  }
-
   hear(said: ServerEvent): void {
     if ('behind' in said) this.delivery.onBehind(said.behind.room);
     if ('event' in said) this.onEvent(said.event);
-    else if ('room' in said) this.onRoom(said.room);
+    else if ('room' in said) this.adopt(said.room);
     else if ('gap' in said) this.note(said.gap.room, said.gap.to);
     else if ('behind' in said) this.onBehind(said.behind.room, said.behind.head);
     else if ('read' in said) this.onRead(said.read.room, said.read.marks);
     else if ('read_counts' in said) this.change(said.read_counts.room, (room) => ({ ...room, readCounts: raiseCounts(room.readCounts, said.read_counts.counts) }));
     else if ('viewers' in said) this.change(said.viewers.room, (room) => ({ ...room, viewers: said.viewers.count }));
     else if ('signal' in said && said.signal.user === SYSTEM_USER && said.signal.kind === 'expired') this.change(said.signal.room, (room) => ({ ...room, state: skipExpired(room.state, said.signal.data) }));
-    else if ('draft' in said) this.change(said.draft.room, (room) => ({ ...room, state: { ...room.state, draft: said.draft.text } }));
+    else if ('draft' in said) this.setDraft(said.draft.room, said.draft.text);
     this.delivery.onFrame();
     this.budget.enforce();
   }
@@ -202,8 +195,8 @@ export class Rooms extends Emitter<RoomsEvents> {
     const log = this.all.get(room)?.log;
     if (!log) return;
     this.budget.onRead(room);
-    const hole = missing(log);
-    if (hole && contiguousSeq(log) > 0 && hole.to - hole.from < PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room, hole.to);
+    const known = contiguousSeq(log);
+    if (known > 0 && known < log.head && log.head - known <= PAGE * CATCH_UP_PAGES_MAX) await this.catchUp(room, log.head);
     else if (!liveSpan(log)) await this.loadMessages(room, {});
     if (this.evicted.has(room)) await this.loadMessages(room, {});
     this.evicted.delete(room);
@@ -291,11 +284,12 @@ export class Rooms extends Emitter<RoomsEvents> {
     this.onRead(room, entries.map((entry) => ({ ...entry, ordinal: 0 })));
   }
 
-  private onRoom(state: RoomState): void {
-    const newer = this.early.filter(({ room, seq }) => room === state.room && seq > state.head);
+  /** Adds a room. For one that `ready` left out, `RecentRooms` passes `floor`, after which `event` continues, and repeats its early events. */
+  adopt(state: RoomState, floor?: number): void {
+    const newer = this.early.filter(({ room, seq }) => floor === undefined && room === state.room && seq > state.head);
     this.early = this.early.filter(({ room }) => room !== state.room);
     this.take(state);
-    this.delivery.add(state.room, state.head);
+    this.delivery.add(state.room, state.head, floor);
     for (const event of newer) this.onEvent(event);
     this.delivery.advance(state.room);
   }

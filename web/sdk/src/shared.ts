@@ -46,255 +46,285 @@ const PAGES_MAX = 64;
 
 export class SharedLink extends Emitter<ConnectionEvents> implements Link {
   state: ConnectionState = 'idle';
-  private leading = false;
-  private leader: string | null = null;
-  private wanted = false;
-  private next = 1;
-  private asked = new Map<number, { resolve: (value: never) => void; reject: (error: Error) => void }>();
-  /** The leader's: whom each page shows, and how many are in each room, for pages that join. */
-  private watched = new Map<string, readonly UserId[]>();
-  /** The leader's: the rooms on each page's screen, the latest change first. */
-  private shown: [page: string, rooms: RoomId[]][] = [];
-  private online = new Map<RoomId, ServerEvent>();
-  /** The leader's: rooms whose live events the server has paused. */
-  private behind = new Set<RoomId>();
-  private heardAt = 0;
-  private stopWaking?: () => void;
-  private readonly options: SharedOptions;
+  private readonly core: ReturnType<typeof sharedCore>;
 
   constructor(options: SharedOptions) {
     super();
-    this.options = options;
-    const { direct, channel } = options;
-    direct.on('state', (state) => { if (this.leading) { this.turn(state); this.tellAll({ state }); } });
-    direct.on('ready', (ready) => { if (this.leading) { this.online.clear(); this.emit('ready', ready); this.tellAll({ ready }); } });
-    direct.on('said', (said) => { if (this.leading) this.onSaid(said); });
-    direct.on('stopped', (stopped) => { if (this.leading) { this.emit('stopped', stopped); this.tellAll({ stopped }); } });
-    direct.on('error', (error) => this.emit('error', error));
-    channel.listen((word) => this.hear(word as Word));
+    this.core = sharedCore(options, this, (name, value) => this.emit(name, value));
   }
 
   /** This page holds the socket from here on. */
   lead(): void {
-    if (this.leading) return;
-    this.leading = true;
-    this.leader = this.options.page;
-    this.watched.clear();
-    this.shown = [];
-    this.fail();
-    this.post(null, { lead: true });
-    if (!this.wanted) return;
-    this.turn('connecting');
-    this.options.direct.start();
+    this.core.lead();
   }
 
   /** Another page leads, or will. */
   follow(): void {
-    if (!this.leading) return;
-    this.leading = false;
-    this.leader = null;
-    this.options.direct.stop();
-    if (this.wanted) this.join();
-    else this.turn('idle');
+    this.core.follow();
   }
 
   start(): void {
-    // The leader's own connection listens for itself.
-    if (!this.wanted && this.options.probeOnWake !== false) this.stopWaking = onWake(() => this.leading || this.probe());
-    this.wanted = true;
-    if (this.leading) this.options.direct.start();
-    else this.join();
+    this.core.start();
   }
 
   stop(): void {
-    this.wanted = false;
-    this.stopWaking?.();
-    if (this.leading) return this.options.direct.stop();
-    this.question({ leave: true });
-    this.fail();
-    this.turn('idle');
+    this.core.stop();
   }
 
   probe(): void {
-    if (this.leading) return this.options.direct.probe();
-    if (!this.wanted || !this.leader) return;
-    const asked = Date.now();
-    const { leader } = this;
-    this.heardAt = 0;
-    this.question({ probe: true });
-    const stop = (this.options.ticker ?? timerTicker).every(PROBE_MS, () => {
-      stop();
-      if (!this.leading && this.leader === leader && this.heardAt < asked) this.options.onSilent?.();
-    });
+    this.core.probe();
   }
 
   request<Name extends keyof Requests>(name: Name, body: Requests[Name]): Promise<ServerEvent> {
-    return this.ask({ request: name, body });
+    return this.core.ask({ request: name, body });
   }
 
   history(query: { room: RoomId } & HistoryQuery): Promise<Page> {
-    return this.ask({ history: query });
+    return this.core.ask({ history: query });
   }
 
   ordered(order: Omit<Order, 'id'>, act: Act): Promise<Done> {
-    return this.ask({ ordered: order, act });
+    return this.core.ask({ ordered: order, act });
   }
 
   tell<Name extends keyof Remarks>(name: Name, body: Remarks[Name]): void {
-    if (this.leading) this.relay(this.options.page, name, body);
-    // How far this device is, the leader says for all.
-    else if (name !== 'delivered' && this.state === 'open') this.question({ tell: name, body });
+    this.core.tell(name, body);
+  }
+}
+
+/** A closure instead of private members, because minifiers shorten its names and the browser core has a size limit. */
+function sharedCore(options: SharedOptions, link: Pick<SharedLink, 'state' | 'probe'>, emit: SharedLink['emit']) {
+  const { direct, channel } = options;
+  let leading = false;
+  let leader: string | null = null;
+  let wanted = false;
+  let next = 1;
+  const asked = new Map<number, { resolve: (value: never) => void; reject: (error: Error) => void }>();
+  /** The leader's: whom each page shows, and how many are in each room, for pages that join. */
+  const watched = new Map<string, readonly UserId[]>();
+  /** The leader's: the rooms on each page's screen, the latest change first. */
+  let shown: [page: string, rooms: RoomId[]][] = [];
+  const online = new Map<RoomId, ServerEvent>();
+  /** The leader's: rooms whose live events the server has paused. */
+  const behind = new Set<RoomId>();
+  let heardAt = 0;
+  let stopWaking: (() => void) | undefined;
+
+  direct.on('state', (state) => { if (leading) { turn(state); tellAll({ state }); } });
+  direct.on('ready', (ready) => { if (leading) { online.clear(); emit('ready', ready); tellAll({ ready }); } });
+  direct.on('said', (said) => { if (leading) onSaid(said); });
+  direct.on('stopped', (stopped) => { if (leading) { emit('stopped', stopped); tellAll({ stopped }); } });
+  direct.on('error', (error) => emit('error', error));
+  channel.listen((word) => hear(word as Word));
+
+  function lead(): void {
+    if (leading) return;
+    leading = true;
+    leader = options.page;
+    watched.clear();
+    shown = [];
+    fail();
+    post(null, { lead: true });
+    if (!wanted) return;
+    turn('connecting');
+    direct.start();
   }
 
-  private ask<Answer>(call: Call): Promise<Answer> {
-    if (this.leading) return this.perform(this.options.page, call) as Promise<Answer>;
-    return new Promise((resolve, reject) => {
-      if (this.state !== 'open' && this.state !== 'moving') return reject(new RequestError('offline', 'not connected'));
-      if (this.asked.size >= ASKED_MAX) return reject(new RequestError('busy', 'too many requests are waiting'));
-      const ask = this.next++;
-      this.asked.set(ask, { resolve: resolve as (value: never) => void, reject });
-      this.question({ ask, call });
+  function follow(): void {
+    if (!leading) return;
+    leading = false;
+    leader = null;
+    direct.stop();
+    if (wanted) join();
+    else turn('idle');
+  }
+
+  function start(): void {
+    // The leader's own connection listens for itself.
+    if (!wanted && options.probeOnWake !== false) stopWaking = onWake(() => leading || link.probe());
+    wanted = true;
+    if (leading) direct.start();
+    else join();
+  }
+
+  function stop(): void {
+    wanted = false;
+    stopWaking?.();
+    if (leading) return direct.stop();
+    tellLeader({ leave: true });
+    fail();
+    turn('idle');
+  }
+
+  function probe(): void {
+    if (leading) return direct.probe();
+    if (!wanted || !leader) return;
+    const askedAt = Date.now();
+    const probed = leader;
+    heardAt = 0;
+    tellLeader({ probe: true });
+    const stopTimer = (options.ticker ?? timerTicker).every(PROBE_MS, () => {
+      stopTimer();
+      if (!leading && leader === probed && heardAt < askedAt) options.onSilent?.();
     });
   }
 
-  private async perform(page: string, call: Call): Promise<unknown> {
-    const { direct } = this.options;
+  function tell<Name extends keyof Remarks>(name: Name, body: Remarks[Name]): void {
+    if (leading) relay(options.page, name, body);
+    // How far this device is, the leader says for all.
+    else if (name !== 'delivered' && link.state === 'open') tellLeader({ tell: name, body });
+  }
+
+  function ask<Answer>(call: Call): Promise<Answer> {
+    if (leading) return perform(options.page, call) as Promise<Answer>;
+    return new Promise((resolve, reject) => {
+      if (link.state !== 'open' && link.state !== 'moving') return reject(new RequestError('offline', 'not connected'));
+      if (asked.size >= ASKED_MAX) return reject(new RequestError('busy', 'too many requests are waiting'));
+      const id = next++;
+      asked.set(id, { resolve: resolve as (value: never) => void, reject });
+      tellLeader({ ask: id, call });
+    });
+  }
+
+  async function perform(page: string, call: Call): Promise<unknown> {
     if ('history' in call) return direct.history(call.history);
     if ('ordered' in call) return direct.ordered(call.ordered, call.act);
-    if (call.request === 'watch') return direct.request('watch', { users: this.watch(page, (call.body as Requests['watch']).users) });
+    if (call.request === 'watch') return direct.request('watch', { users: watch(page, (call.body as Requests['watch']).users) });
     const answer = await direct.request(call.request, call.body as never);
-    const echo = echoOf(call.request, call.body, this.options.snapshot()?.user);
-    if (echo) this.spread(echo, page);
+    const echo = echoOf(call.request, call.body, options.snapshot()?.user);
+    if (echo) spread(echo, page);
     return answer;
   }
 
-  private relay(page: string, name: keyof Remarks, body: object): void {
-    const { direct } = this.options;
+  function relay(page: string, name: keyof Remarks, body: object): void {
     if (name !== 'show') return direct.tell(name, body as never);
     const { rooms } = body as Remarks['show'];
     const send = (all: RoomId[]) => direct.tell(name, { rooms: [...new Set(all)].slice(0, SHOWN_MAX) });
-    const others = this.shown.filter(([each]) => each !== page).slice(0, PAGES_MAX);
+    const others = shown.filter(([each]) => each !== page).slice(0, PAGES_MAX);
     const theirs = others.flatMap(([, each]) => each);
     const rest = theirs.filter((room) => !rooms.includes(room));
-    this.shown = [[page, rooms], ...others];
+    shown = [[page, rooms], ...others];
     // The server sends current counts only for newly shown rooms, so a room that another page shows is hidden first.
     if (rest.length < theirs.length) send(rest);
     send([...rooms, ...rest]);
   }
 
   /** Whom all pages show together. */
-  private watch(page: string, users: readonly UserId[]): UserId[] {
-    this.watched.delete(page);
-    this.watched.set(page, users);
-    if (this.watched.size > PAGES_MAX) this.watched.delete(this.watched.keys().next().value!);
-    return [...new Set([...this.watched.values()].flat())].slice(0, this.options.snapshot()?.limits.watch_max ?? 200);
+  function watch(page: string, users: readonly UserId[]): UserId[] {
+    watched.delete(page);
+    watched.set(page, users);
+    if (watched.size > PAGES_MAX) watched.delete(watched.keys().next().value!);
+    return [...new Set([...watched.values()].flat())].slice(0, options.snapshot()?.limits.watch_max ?? 200);
   }
 
   /** The node tells one's other connections what this one said; its other pages hear it from here. */
-  private spread(said: ServerEvent, except: string): void {
-    if (except !== this.options.page) this.emit('said', said);
-    this.tellAll({ said, except });
+  function spread(said: ServerEvent, except: string): void {
+    if (except !== options.page) emit('said', said);
+    tellAll({ said, except });
   }
 
-  private onSaid(said: ServerEvent): void {
-    this.emit('said', said);
-    if ('behind' in said) this.behind.add(said.behind.room);
+  function onSaid(said: ServerEvent): void {
+    emit('said', said);
+    if ('behind' in said) behind.add(said.behind.room);
     // Live events resume after this page's head, so the other pages must learn it.
-    if ('history' in said && said.history.to >= said.history.head && this.behind.delete(said.history.room)) {
-      const { room, head } = said.history;
-      this.tellAll({ said: { gap: { room, from: head, to: head } } });
-    }
+    if ('history' in said && said.history.to >= said.history.head && behind.delete(said.history.room)) tellHead(said.history);
     if (answerOf(said)) return;
-    if ('online' in said) this.online.set(said.online.room, said);
+    if ('online' in said) online.set(said.online.room, said);
     // The leader catches up for this connection; the others need to know only that there is more.
-    if ('behind' in said) this.tellAll({ said: { gap: { room: said.behind.room, from: said.behind.head, to: said.behind.head } } });
-    else if (!('error' in said || 'draining' in said || 'reconnect' in said)) this.tellAll({ said });
+    if ('behind' in said) tellHead(said.behind);
+    else if (!('error' in said || 'draining' in said || 'reconnect' in said)) tellAll({ said });
   }
 
-  private hear(word: Word): void {
-    if (word.to !== null && word.to !== this.options.page) return;
-    if ('lead' in word) return this.onLead(word.from);
-    if ('question' in word) { if (this.leading) this.onQuestion(word.from, word.question); return; }
-    if (this.leading || !this.wanted || word.from !== this.leader && this.leader !== null) return;
-    this.leader = word.from;
-    this.heardAt = Date.now();
-    this.onNews(word.news);
+  function hear(word: Word): void {
+    if (word.to !== null && word.to !== options.page) return;
+    if ('lead' in word) return onLead(word.from);
+    if ('question' in word) { if (leading) onQuestion(word.from, word.question); return; }
+    if (leading || !wanted || word.from !== leader && leader !== null) return;
+    leader = word.from;
+    heardAt = Date.now();
+    onNews(word.news);
   }
 
-  private onLead(leader: string): void {
-    const was = this.leading;
-    this.leader = leader;
-    if (was) { this.leading = false; this.options.direct.stop(); }
-    if (this.wanted) this.join();
+  function onLead(page: string): void {
+    const was = leading;
+    leader = page;
+    if (was) { leading = false; direct.stop(); }
+    if (wanted) join();
   }
 
-  private onQuestion(page: string, question: Question): void {
-    const news = (each: News) => this.post(page, { news: each });
-    const { direct, snapshot } = this.options;
+  function onQuestion(page: string, question: Question): void {
+    const news = (each: News) => post(page, { news: each });
+    const { snapshot } = options;
     if ('join' in question) {
       const ready = direct.state === 'open' ? snapshot() : null;
       news({ state: direct.state });
       if (ready) news({ ready });
-      if (ready) for (const said of this.online.values()) news({ said });
+      if (ready) for (const said of online.values()) news({ said });
     } else if ('probe' in question) {
       news({ state: direct.state });
       direct.probe();
     } else if ('leave' in question) {
-      this.watched.delete(page);
-      if (this.shown.some(([each]) => each === page)) this.relay(page, 'show', { rooms: [] });
-    } else if ('tell' in question) this.relay(page, question.tell, question.body);
+      watched.delete(page);
+      if (shown.some(([each]) => each === page)) relay(page, 'show', { rooms: [] });
+    } else if ('tell' in question) relay(page, question.tell, question.body);
     else {
-      this.perform(page, question.call).then(
+      perform(page, question.call).then(
         (value) => news({ answer: question.ask, value }),
         (error: unknown) => news({ answer: question.ask, error: error instanceof RequestError ? errorData(error) : { code: 'offline', message: String(error) } }),
       );
     }
   }
 
-  private onNews(news: News): void {
-    if ('state' in news) this.turn(news.state === 'idle' ? 'connecting' : news.state);
-    else if ('ready' in news) { this.turn('open'); this.emit('ready', news.ready); }
-    else if ('stopped' in news) this.emit('stopped', news.stopped);
-    else if ('said' in news) { if (news.except !== this.options.page) this.emit('said', news.said); }
+  function onNews(news: News): void {
+    if ('state' in news) turn(news.state === 'idle' ? 'connecting' : news.state);
+    else if ('ready' in news) { turn('open'); emit('ready', news.ready); }
+    else if ('stopped' in news) emit('stopped', news.stopped);
+    else if ('said' in news) { if (news.except !== options.page) emit('said', news.said); }
     else {
-      const waiting = this.asked.get(news.answer);
-      this.asked.delete(news.answer);
+      const waiting = asked.get(news.answer);
+      asked.delete(news.answer);
       if ('error' in news) waiting?.reject(errorFrom(news.error));
       else waiting?.resolve(news.value as never);
     }
   }
 
-  private join(): void {
-    this.fail();
-    this.turn('connecting');
-    this.post(null, { question: { join: true } });
+  function join(): void {
+    fail();
+    turn('connecting');
+    post(null, { question: { join: true } });
   }
 
-  private question(question: Question): void {
-    if (this.leader) this.post(this.leader, { question });
+  function tellLeader(question: Question): void {
+    if (leader) post(leader, { question });
   }
 
-  private tellAll(news: News): void {
-    this.post(null, { news });
+  function tellAll(news: News): void {
+    post(null, { news });
   }
 
-  private post(to: string | null, content: Content): void {
-    this.options.channel.post({ from: this.options.page, to, ...content } satisfies Word);
+  function tellHead({ room, head }: { room: RoomId; head: number }): void {
+    tellAll({ said: { gap: { room, from: head, to: head } } });
+  }
+
+  function post(to: string | null, content: Content): void {
+    channel.post({ from: options.page, to, ...content } satisfies Word);
   }
 
   /** What was asked of a page that leads no more: nobody answers it. */
-  private fail(): void {
-    const waiting = [...this.asked.values()];
-    this.asked.clear();
+  function fail(): void {
+    const waiting = [...asked.values()];
+    asked.clear();
     for (const each of waiting) each.reject(new RequestError('offline', 'the connection was lost'));
   }
 
-  private turn(state: ConnectionState): void {
-    if (this.state === state) return;
-    if (state !== 'open' && state !== 'moving') this.fail();
-    this.state = state;
-    this.emit('state', state);
+  function turn(state: ConnectionState): void {
+    if (link.state === state) return;
+    if (state !== 'open' && state !== 'moving') fail();
+    link.state = state;
+    emit('state', state);
   }
+
+  return { lead, follow, start, stop, probe, tell, ask };
 }
 
 /** What the node would say of this request to one's other connections. */

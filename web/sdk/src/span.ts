@@ -18,7 +18,8 @@ export const spanOf = (from: number, to: number, events: readonly Event[]): Span
 
 /** The index of the first event at or after `seq`; the length if there is none. */
 export function indexAt({ events }: Span, seq: number): number {
-  let [low, high] = [0, events.length];
+  let low = 0;
+  let high = events.length;
   while (low < high) {
     const middle = (low + high) >> 1;
     if (events[middle]!.seq < seq) low = middle + 1;
@@ -48,10 +49,12 @@ export const withoutMarks = (span: Span): Span =>
 
 /** Joins spans that touch or overlap. Only an erasure replaces a known event. Returns `known` itself if nothing is new. */
 export function union(known: Span, added: Span): Span {
-  const [start, end] = [indexAt(known, added.from), indexAt(known, lastOf(added) + 1)];
+  const start = indexAt(known, added.from);
+  const end = indexAt(known, lastOf(added) + 1);
   const overlap = new Map(known.events.slice(start, end).map((event) => [event.seq, event]));
   const news = added.events.filter(({ seq, body }) => !overlap.has(seq) || (body === 'erased' && overlap.get(seq)!.body !== 'erased'));
-  const [from, to] = [Math.min(known.from, added.from), Math.max(lastOf(known), lastOf(added))];
+  const from = Math.min(known.from, added.from);
+  const to = Math.max(lastOf(known), lastOf(added));
   if (news.length === 0 && from === known.from && to === lastOf(known)) return known;
   for (const event of news) overlap.set(event.seq, event);
   return spanOf(

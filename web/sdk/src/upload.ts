@@ -4,7 +4,7 @@ import type { Auth } from './auth';
 import { backoff } from './backoff';
 import { RequestError } from './codes';
 import { toBase64 } from './encoding';
-import { readError, send } from './http';
+import { readError, sendAbortable } from './http';
 import type { FileId, RoomId } from './types';
 
 export interface UploadOptions {
@@ -29,7 +29,7 @@ const CHUNK_MS = 1000;
 const REQUEST_MS = 120_000;
 const RETRIES_MAX = 6;
 /** Responses to HEAD have no problem body. */
-const CODES_BY_STATUS = { 401: 'unauthenticated', 404: 'not_found', 413: 'too_long' };
+const CODES_BY_STATUS: Record<number, string> = { 401: 'unauthenticated', 404: 'not_found', 413: 'too_long' };
 const CHUNK_TYPE = 'application/offset+octet-stream';
 
 /** Sends an authenticated request to the current node, and returns what `read` makes of a success. A stale token is refreshed once. */
@@ -41,9 +41,9 @@ export async function binaryRequest<T = Response>(
 ): Promise<T> {
   for (let stale = false; ; stale = true) {
     const headers = { ...init.headers, authorization: `Bearer ${await auth.access(stale)}` };
-    const result = await send(auth.base + path, { ...init, headers }, init.timeoutMs ?? REQUEST_MS, async (response) => {
+    const result = await sendAbortable(auth.base + path, { ...init, headers }, init.timeoutMs ?? REQUEST_MS, async (response) => {
       if (response.ok) return { value: await read(response) };
-      const error = await readError(response, CODES_BY_STATUS);
+      const error = await readError(response, CODES_BY_STATUS[response.status]);
       if (response.status !== 401 || stale) throw error;
       return null;
     });

@@ -3,7 +3,7 @@
 import fc from 'fast-check';
 import { expect, test, vi } from 'vitest';
 import { FilesApi, ServerClient, TransferApi } from '../src';
-import { fromBase64Url, toBase64, utf8 } from '../src/encoding';
+import { fromBase64Url, toBase64, utf8, utf8Length } from '../src/encoding';
 import { queryString } from '../src/http';
 import { ask } from '../src/rest';
 import { advance, newClient } from './fake-client';
@@ -93,7 +93,7 @@ test("the encodings agree with Node's, also for broken surrogate pairs", () => {
   const text = fc.string({ unit: fc.constantFrom('\ud83d', '\ude00', '👋', '\0', '\uffff', 'é', 'a', '%', '&', '+', ' ', '?', '~') });
   const agrees = fc.property(text, (value) => {
     const bytes = Buffer.from(value);
-    expect([utf8(value), toBase64(value)]).toEqual([bytes.toString('latin1'), bytes.toString('base64')]);
+    expect([utf8(value), utf8Length(value), toBase64(value)]).toEqual([bytes.toString('latin1'), bytes.length, bytes.toString('base64')]);
     expect(fromBase64Url(bytes.toString('base64url'))).toBe(bytes.toString('latin1'));
     expect(new URLSearchParams(queryString({ none: undefined, value, n: 0 })).get('value') ?? '').toBe(bytes.toString());
   });

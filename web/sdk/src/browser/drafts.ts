@@ -3,6 +3,7 @@
 import { backoff } from '../backoff';
 import type { Client } from '../client';
 import { Emitter } from '../emitter';
+import { replaceDraft } from '../replace-draft';
 import type { UserStorage } from './user-storage';
 
 interface Unconfirmed {
@@ -129,7 +130,7 @@ export class Drafts extends Emitter<{ change: string }> {
     if (draft.text === this.confirmed(room) && !this.lastUploads.has(room)) return this.store(room, undefined);
     this.store(room, { ...draft, replaces: [...draft.replaces, hashOf(draft.text)] });
     // If the server has another device's draft, it refuses this one and sends that, which `reconcile` merges.
-    const upload = this.client.draft(room, draft.text, draft.replaces);
+    const upload = replaceDraft(this.client, room, draft.text, draft.replaces);
     this.lastUploads.set(room, upload);
     const isConfirmed = await upload;
     if (this.lastUploads.get(room) !== upload) return;

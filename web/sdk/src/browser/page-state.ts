@@ -34,7 +34,8 @@ export class PageState {
     const attachedAt = Date.now();
     const store = new BrowserOutbox(storage);
     if (client.connection.state === 'open') storage.open(client.rooms.me);
-    const ownsOutbox = client.persistOutbox(store);
+    const ownsOutbox = client.defaultOutbox !== undefined;
+    if (ownsOutbox) Object.assign(client.defaultOutbox, { store, isShared: true });
     if (ownsOutbox) for (const entry of client.outbox.entries) if (entry.state !== 'acked') void store.put(entry);
     if (ownsOutbox && storage.user) void client.outbox.reload();
     drafts.resume();

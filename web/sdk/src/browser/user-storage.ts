@@ -1,7 +1,6 @@
 // One user's values in `localStorage`. Each value is its own item, so that tabs do not overwrite each other's changes.
 
 import { Emitter } from '../emitter';
-import { withLocalStorage } from '../device';
 import type { UserId } from '../types';
 
 /** Belongs to the user who opened it last, in any tab. For other users, and where storage is forbidden or full, values stay in memory. */
@@ -75,5 +74,15 @@ export class UserStorage extends Emitter<{ erased: undefined; changedElsewhere: 
   private ownKeys(items: string[]): string[] {
     const prefix = this.itemOf('');
     return items.filter((item) => item.startsWith(prefix)).map((item) => item.slice(prefix.length));
+  }
+}
+
+/** Returns undefined outside a page, and where storage is forbidden or full. */
+function withLocalStorage<T>(action: (storage: Storage) => T): T | undefined {
+  try {
+    // Through `window`, because Node warns when its own `localStorage` is read.
+    return action(window.localStorage);
+  } catch {
+    return undefined;
   }
 }

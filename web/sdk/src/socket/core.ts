@@ -27,7 +27,7 @@ export interface SocketOptions {
 
 export interface CoreOptions extends SocketOptions {
   addresses: Addresses;
-  recentRooms?: { count: number };
+  recentRooms?: { query: string };
   random?: () => number;
 }
 
@@ -142,8 +142,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
       if (!isCurrent()) return;
       level = protocol.level?.() ?? LEVEL;
       // The level is in the URL, where an older node ignores it.
-      const recent = options.recentRooms ? `&recent=${options.recentRooms.count}` : '';
-      const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${level}${recent}`;
+      const url = `${address.socket}${address.socket.includes('?') ? '&' : '?'}level=${level}${options.recentRooms?.query ?? ''}`;
       socket = options.open?.(url, SUBPROTOCOL) ?? new WebSocket(url, SUBPROTOCOL);
     } catch (error) {
       if (isCurrent()) protocol.onError(error instanceof Error ? error : new Error(String(error)));

@@ -1,7 +1,7 @@
 // A viewer's connection: signs in if it can and subscribes to one room, on the connection core.
 
 import { addressOf, Addresses } from '../addresses';
-import { isRevoked, isStaleToken, RequestError } from '../codes';
+import { CLOSE_REVOKED, CLOSE_STALE_TOKEN, RequestError } from '../codes';
 import { storedDevice } from '../device';
 import { Emitter } from '../emitter';
 import { checkFrame, tooLarge } from '../frame-check';
@@ -281,9 +281,9 @@ export class ViewerConnection extends Emitter<ViewerConnectionEvents> {
       inFlight.reduce((largest, each) => (bytesOf(each) > bytesOf(largest) ? each : largest)).reject(tooLarge());
       return this.core.reconnect();
     }
-    if (!isStaleToken(code) && !isRevoked(code)) return this.onRefused();
+    if (code !== CLOSE_STALE_TOKEN && code !== CLOSE_REVOKED) return this.onRefused();
     this.isAccessTokenStale = true;
-    this.renewToken(this.options.getToken !== undefined && !isRevoked(code));
+    this.renewToken(this.options.getToken !== undefined && code !== CLOSE_REVOKED);
   }
 
   private renewToken(possible: boolean): void {
