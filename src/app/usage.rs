@@ -27,6 +27,7 @@ async fn run(memory: Memory, node: Node, listener: Weak<Listener>, workers: Weak
 
 fn sample(memory: &Memory, node: &Node, listener: &Listener, workers: &IoWorkers) {
     let Measures { level, close_bytes } = memory.sample();
+    node.apply_memory_limit();
     listener.set_accept_sockets(level.accepts_sockets());
     node.shed(level.classes_shed());
     workers.close_slowest(close_bytes);

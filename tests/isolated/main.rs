@@ -1,8 +1,10 @@
-//! Tests that use process-wide state (the heap, metrics, the logger). Each one reruns itself in a process of its own.
+//! Tests that use process-wide state (the heap, the memory budget, metrics, the logger). Each one reruns itself in a process of its own.
 
 mod decoding_memory;
 mod edge_counts;
 mod idle_memory;
+mod memory_budget;
+mod memory_pressure;
 mod panic_report;
 mod post_allocations;
 #[allow(dead_code)]

@@ -1,6 +1,5 @@
 //! Tests a complete node with its own data, through its real ports.
 
 mod batch_import;
-mod memory;
 mod missed_notices;
 mod sign_in;

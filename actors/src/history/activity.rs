@@ -6,17 +6,15 @@ use std::collections::BTreeMap;
 
 use cluster::NodeId;
 use futures_util::future::{join_all, try_join_all};
-use quick_cache::sync::Cache;
 use schema::RoomId;
 use schema::peer::{PeerRequest, PeerResponse};
 use schema::record::RoomHead;
+use store::memory::{Bounds, Cache};
 use store::records::decode;
 use store::{Error, Range};
 
 use super::{Reader, empty_if_damaged};
 
-/// As many rooms as the head caches of 256 slots hold.
-const CACHED_MAX: usize = 131_072;
 const ROOMS_PER_RPC: usize = 10_000;
 const ROOMS_PER_STORE_CALL: usize = 256;
 const CONCURRENT_VIEWS: usize = 64;
@@ -29,7 +27,7 @@ pub(super) struct ActivityCache(Cache<RoomId, Activity>);
 
 impl Default for ActivityCache {
     fn default() -> Self {
-        Self(Cache::new(CACHED_MAX))
+        Self(Cache::new(Bounds::LARGE, |_, _| 0))
     }
 }
 

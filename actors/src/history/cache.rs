@@ -8,11 +8,10 @@
 
 use std::sync::Arc;
 
-use quick_cache::Weighter;
-use quick_cache::sync::Cache;
 use schema::wire::{Format, to_msgpack};
 use schema::{Role, RoomId, UserId, rest};
 use store::ephemeral::Cache as Shared;
+use store::memory::{Bounds, Cache};
 
 use super::View;
 use super::page::Span;
@@ -24,16 +23,12 @@ type PageKey = (RoomId, u64, Span);
 /// Room, seq and user. The seq is the head or, for a member, the room's last removal.
 type RoleKey = (RoomId, u64, UserId);
 
-/// Each entry takes 48 bytes plus the cache's overhead.
-const ROLES_MAX: usize = 50_000;
-/// Views of rooms that have no local subscriber. Each takes less than 1 KiB.
-const VIEWS_MAX: usize = 16_384;
-/// Low enough that each shard of the cache can hold several pages of the maximum size.
-const PAGES_EXPECTED: usize = 1_024;
+/// Few enough that each can hold several pages of the maximum size.
+const PAGE_SHARDS: usize = 8;
 
 pub struct PageCache {
-    pages: Cache<PageKey, Arc<rest::Page>, PageBytes>,
-    encoded: Cache<(PageKey, Format), EncodedPage, PageBytes>,
+    pages: Cache<PageKey, Arc<rest::Page>>,
+    encoded: Cache<(PageKey, Format), EncodedPage>,
     roles: Cache<RoleKey, Option<Role>>,
     views: Cache<(RoomId, u64), Option<View>>,
     shared: Option<Arc<Shared>>,
@@ -42,12 +37,12 @@ pub struct PageCache {
 impl PageCache {
     /// Splits the bytes equally between decoded and encoded pages.
     pub fn new(pages_bytes_max: usize, shared: Option<Arc<Shared>>) -> Self {
-        let half = pages_bytes_max as u64 / 2;
+        let half = Bounds { shards: PAGE_SHARDS, ..Bounds::up_to(pages_bytes_max as u64 / 2) };
         Self {
-            pages: Cache::with_weighter(PAGES_EXPECTED, half, PageBytes),
-            encoded: Cache::with_weighter(PAGES_EXPECTED, half, PageBytes),
-            roles: Cache::new(ROLES_MAX),
-            views: Cache::new(VIEWS_MAX),
+            pages: Cache::new(half, page_bytes),
+            encoded: Cache::new(half, |_, page: &EncodedPage| page.bytes.len()),
+            roles: Cache::new(Bounds::up_to(8 << 20), |_, _| 0),
+            views: Cache::new(Bounds::up_to(8 << 20), |_, view: &Option<View>| view.as_ref().map_or(0, View::heap_bytes)),
             shared,
         }
     }
@@ -142,18 +137,6 @@ fn shared_key((room, head, span): &PageKey) -> Vec<u8> {
     [prefix, &room.as_bytes()[..], numbers.as_flattened()].concat()
 }
 
-#[derive(Clone)]
-struct PageBytes;
-
-impl Weighter<PageKey, Arc<rest::Page>> for PageBytes {
-    fn weight(&self, _: &PageKey, page: &Arc<rest::Page>) -> u64 {
-        let events = page.events.iter().chain(&page.marks);
-        events.map(|event| crate::journal::weight(event) as u64).sum::<u64>() + size_of::<rest::Page>() as u64
-    }
-}
-
-impl Weighter<(PageKey, Format), EncodedPage> for PageBytes {
-    fn weight(&self, _: &(PageKey, Format), page: &EncodedPage) -> u64 {
-        (page.bytes.len() + size_of::<(PageKey, EncodedPage)>()) as u64
-    }
+fn page_bytes(_: &PageKey, page: &Arc<rest::Page>) -> usize {
+    size_of::<rest::Page>() + page.events.iter().chain(&page.marks).map(crate::journal::weight).sum::<usize>()
 }

@@ -5,22 +5,18 @@
 
 use std::sync::Arc;
 
-use quick_cache::Weighter;
-use quick_cache::sync::Cache;
 use schema::fate::Removal;
 use schema::peer::SessionRoom;
 use schema::{RoomId, UserId};
 use store::Error;
+use store::memory::{Bounds, Cache};
 
 use super::{AnnotatedMessages, Counted, PageStart, Reader, Unread, View, room_state};
 use crate::journal::weight;
 
 const PARTICIPANTS_MAX: usize = 10;
 /// For each of the two caches.
-const CACHE_BYTES_MAX: u64 = 16 << 20;
-const ENTRIES_EXPECTED: usize = 4_096;
-/// An entry's key, its fixed fields and the cache's own overhead.
-const ENTRY_BYTES: usize = 384;
+const BOUNDS: Bounds = Bounds::up_to(16 << 20);
 
 struct Preview {
     head: u64,
@@ -39,16 +35,13 @@ struct UnreadState {
 type UnreadKey = (RoomId, UserId, Counted);
 
 pub(super) struct InboxCache {
-    previews: Cache<RoomId, Arc<Preview>, EntryBytes>,
-    unread: Cache<UnreadKey, Arc<UnreadState>, EntryBytes>,
+    previews: Cache<RoomId, Arc<Preview>>,
+    unread: Cache<UnreadKey, Arc<UnreadState>>,
 }
 
 impl Default for InboxCache {
     fn default() -> Self {
-        Self {
-            previews: Cache::with_weighter(ENTRIES_EXPECTED, CACHE_BYTES_MAX, EntryBytes),
-            unread: Cache::with_weighter(ENTRIES_EXPECTED, CACHE_BYTES_MAX, EntryBytes),
-        }
+        Self { previews: Cache::new(BOUNDS, preview_bytes), unread: Cache::new(BOUNDS, unread_bytes) }
     }
 }
 
@@ -110,19 +103,12 @@ impl Reader {
     }
 }
 
-#[derive(Clone)]
-struct EntryBytes;
-
-impl Weighter<RoomId, Arc<Preview>> for EntryBytes {
-    fn weight(&self, _: &RoomId, preview: &Arc<Preview>) -> u64 {
-        let events = preview.last_message.messages.iter().chain(&preview.last_message.annotations);
-        (ENTRY_BYTES + size_of_val(&preview.members[..]) + events.map(weight).sum::<usize>()) as u64
-    }
+fn preview_bytes(_: &RoomId, preview: &Arc<Preview>) -> usize {
+    let events = preview.last_message.messages.iter().chain(&preview.last_message.annotations);
+    size_of::<Preview>() + size_of_val(&preview.members[..]) + events.map(weight).sum::<usize>()
 }
 
-impl Weighter<UnreadKey, Arc<UnreadState>> for EntryBytes {
-    fn weight(&self, _: &UnreadKey, state: &Arc<UnreadState>) -> u64 {
-        let bytes = |room: &SessionRoom| room.draft.len() + size_of_val(&room.mentions[..]);
-        (ENTRY_BYTES + bytes(&state.from_session) + bytes(&state.with_mentions) + size_of_val(&state.unread.uncounted[..])) as u64
-    }
+fn unread_bytes(_: &UnreadKey, state: &Arc<UnreadState>) -> usize {
+    let bytes = |room: &SessionRoom| room.draft.len() + size_of_val(&room.mentions[..]);
+    size_of::<UnreadState>() + bytes(&state.from_session) + bytes(&state.with_mentions) + size_of_val(&state.unread.uncounted[..])
 }

@@ -5,11 +5,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quick_cache::sync::Cache;
 use schema::mention::Mentions;
 use schema::peer::SessionRoom;
 use schema::record::{Annotation, ExpiredRange, ExpiredRanges, HistoryRow, Key, MentionRow};
 use schema::{Event, EventBody, RoomId, UserId};
+use store::memory::{Bounds, Cache};
 use store::records::decode;
 use store::{Error, Range};
 
@@ -34,7 +34,12 @@ pub(super) struct MentionCache {
 
 impl Default for MentionCache {
     fn default() -> Self {
-        Self { latest: Cache::new(16_384), current: Cache::new(4_096) }
+        Self {
+            latest: Cache::new(Bounds::SMALL, |_, (_, expired): &(u64, Vec<ExpiredRange>)| size_of_val(&expired[..])),
+            current: Cache::new(Bounds::SMALL, |_, found: &Option<Mentions>| {
+                found.as_ref().map_or(0, |found| size_of_val(&found.users[..]))
+            }),
+        }
     }
 }
 

@@ -44,6 +44,12 @@ impl From<View> for RoomView {
 }
 
 impl View {
+    /// The size of its settings, for a cache.
+    #[doc(hidden)]
+    pub fn heap_bytes(&self) -> usize {
+        size_of::<RoomSettings>() + self.settings.name.len() + self.settings.topic.len()
+    }
+
     /// Returns the other user of a direct room, or `user` in a direct room with oneself.
     pub fn peer(&self, user: UserId) -> Option<UserId> {
         self.pair.map(|(a, b)| if a == user { b } else { a })

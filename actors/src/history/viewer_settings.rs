@@ -1,22 +1,20 @@
 //! Stores and reads the settings that are saved with a room's access.
 
-use quick_cache::sync::Cache;
 use schema::access::{RoomAccess, ViewerSettings};
 use schema::record::ViewerSettingsRow;
 use schema::{Cmid, ErrorCode, EventBody, RoomId};
+use store::memory::{Bounds, Cache};
 use store::{Error, RecordsExt, Write};
 
 use super::Reader;
 use crate::error::{Refused, code_of};
-
-const CACHED_MAX: usize = 4_096;
 
 /// By room and seq of the `access_changed` event. An entry never becomes stale.
 pub(super) struct SettingsCache(Cache<(RoomId, u64), Option<ViewerSettings>>);
 
 impl Default for SettingsCache {
     fn default() -> Self {
-        Self(Cache::new(CACHED_MAX))
+        Self(Cache::new(Bounds::SMALL, |_, _| 0))
     }
 }
 

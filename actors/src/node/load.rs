@@ -72,6 +72,12 @@ impl Node {
         let _ = self.services.subscribers.pressure.tenant_of.set(tenant_of);
     }
 
+    /// Makes the rooms shrink if they exceed their part of the memory budget. Must be called every second.
+    #[doc(hidden)]
+    pub fn apply_memory_limit(&self) {
+        self.services.rooms.apply_memory_limit();
+    }
+
     /// Makes the first `classes` entries of `Class::ALL` fail with `busy`.
     pub fn shed(&self, classes: u8) {
         self.services.shed.set(classes);

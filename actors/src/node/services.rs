@@ -109,6 +109,7 @@ impl Services {
             forwards: Default::default(),
             policy: Default::default(),
             full_disk: Default::default(),
+            memory: Default::default(),
             admission: Admission::new(limits, slots),
         });
         let slot_context = Arc::new(SlotContext {

@@ -12,6 +12,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
+use super::memory::RoomUsage;
 use super::policy::{ReviewContext, Ruling};
 use super::{facts, load};
 use crate::error::code_of;
@@ -38,7 +39,7 @@ pub enum RoomMessage {
     Moved,
     /// Stops the actor. The last message after `Moved`.
     End,
-    /// Periodic. Starts passivation if the room has been idle for `room_idle`.
+    /// Periodic. Applies the memory budget, and starts passivation if the room has been idle for `room_idle`.
     Tick,
     /// Passivates the actor if it is still idle.
     Park,
@@ -100,8 +101,11 @@ pub struct State {
     next_token: u64,
     activated_at: Instant,
     last_used: Instant,
+    usage: RoomUsage,
 }
 
+/// A room without members and events: its task, mailbox, timer and state.
+const ACTOR_BYTES: usize = 5 << 10;
 const LOAD_RETRIES_MAX: usize = 5;
 const LOAD_RETRY_DELAY: Duration = Duration::from_millis(100);
 
@@ -118,7 +122,20 @@ impl Actor for RoomActor {
         let tick_interval = (ctx.config.room_idle / 4).max(Duration::from_millis(50));
         crate::tick::send_to(myself, tick_interval, || RoomMessage::Tick);
         let (pending, last_used) = (FastMap::default(), Instant::now());
-        Ok(State { ctx, room, activation, slot, core: None, pending, has_moved: false, next_token: 1, activated_at: last_used, last_used })
+        let usage = ctx.memory.usage();
+        Ok(State {
+            ctx,
+            room,
+            activation,
+            slot,
+            core: None,
+            pending,
+            has_moved: false,
+            next_token: 1,
+            activated_at: last_used,
+            last_used,
+            usage,
+        })
     }
 
     async fn post_start(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
@@ -141,6 +158,7 @@ impl Actor for RoomActor {
         };
         let core = Core::new(state.room, loaded);
         state.core = Some(if state.ctx.peers.is_clustered() { core.clustered() } else { core });
+        state.usage.set(state.memory_bytes());
         metrics().rooms_active.increment(1.0);
         Ok(())
     }
@@ -161,6 +179,7 @@ impl Actor for RoomActor {
                 state.last_used = Instant::now();
                 let inputs: Vec<RoomRequest> = requests.into_iter().map(|request| state.register(request)).collect();
                 state.step(&myself, inputs.into_iter().map(Input::Ask));
+                state.usage.set_roughly(state.memory_bytes());
             }
             RoomMessage::Applied(events) => state.step(&myself, [Input::Applied(events)]),
             RoomMessage::Learned { token, fact: Ok(fact) } => state.step(&myself, [Input::Learned { token, fact }]),
@@ -178,12 +197,7 @@ impl Actor for RoomActor {
                 let resends = pending.into_iter().filter_map(|(_, request)| request.into_resend()).collect();
                 state.ctx.route_requests(state.room, resends);
             }
-            RoomMessage::Tick => {
-                let idle = state.core.as_ref().is_some_and(Core::is_idle);
-                if idle && state.last_used.elapsed() >= state.ctx.config.room_idle {
-                    state.ctx.directory.start_passivation(state.room, RoomMessage::Park);
-                }
-            }
+            RoomMessage::Tick => state.tick(),
             RoomMessage::Park => {
                 let idle = state.core.as_ref().is_some_and(Core::is_idle);
                 if state.ctx.directory.finish_passivation(state.room, idle) {
@@ -196,6 +210,23 @@ impl Actor for RoomActor {
 }
 
 impl State {
+    fn tick(&mut self) {
+        let Some(core) = &mut self.core else { return };
+        let mut idle_max = self.ctx.config.room_idle;
+        if let Some(age) = self.ctx.memory.age_limit() {
+            core.evict_before(self.ctx.reader.clock.wall_ms().saturating_sub(age.as_millis() as u64));
+            idle_max = idle_max.min(age);
+        }
+        if core.is_idle() && self.last_used.elapsed() >= idle_max {
+            self.ctx.directory.start_passivation(self.room, RoomMessage::Park);
+        }
+        self.usage.set(self.memory_bytes());
+    }
+
+    fn memory_bytes(&self) -> u64 {
+        (ACTOR_BYTES + self.core.as_ref().map_or(0, |core| core.state().memory_bytes())) as u64
+    }
+
     fn register(&mut self, request: Request) -> RoomRequest {
         let Request { user, order, act, answering: responder } = request;
         let token = self.next_token;

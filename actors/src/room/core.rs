@@ -195,6 +195,14 @@ impl Core {
     pub fn state(&self) -> &State {
         &self.state
     }
+    /// Drops the applied events from before `before_ms`, except the newest. It does nothing while a request waits for a fact, because
+    /// the recent events show what has changed since that was read.
+    #[doc(hidden)]
+    pub fn evict_before(&mut self, before_ms: u64) {
+        if self.undecided.is_empty() {
+            self.state.evict_before(before_ms, self.applied);
+        }
+    }
     /// The applied state for the room's next owner, if it can be handed over.
     pub fn snapshot(&self) -> Option<RoomSnapshot> {
         self.state.snapshot_at(self.applied)

@@ -18,6 +18,9 @@ impl Members {
     pub fn count(&self) -> u32 {
         self.present
     }
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.rows.capacity() * size_of::<(UserId, (Option<Role>, u64))>()
+    }
     pub fn owners(&self) -> u32 {
         self.owners
     }

@@ -18,6 +18,7 @@ pub(crate) mod forward;
 pub mod load;
 mod lookups;
 mod members;
+mod memory;
 pub mod policy;
 mod publish;
 pub(crate) mod reactions;

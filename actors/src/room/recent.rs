@@ -10,13 +10,14 @@ use schema::hash::FastMap;
 use schema::{Cmid, Event};
 
 use crate::journal::weight;
+use crate::routing::directory::shrink_if_sparse;
 
-/// This many events are retained regardless of age.
+/// This many events are retained regardless of age, if the memory budget allows it.
 const EVENTS_MIN: usize = 128;
 /// The limits on retained events. A client's head lags by a round trip, during which a busy room adds many events.
 const EVENTS_MAX: usize = 4_096;
 const BYTES_MAX: usize = 1 << 20;
-const AGE_MS: u64 = 10_000;
+pub(super) const AGE_MS: u64 = 10_000;
 /// An import would otherwise leave one room after another at the limits. It refers back no further than this.
 const IMPORTED_EVENTS_MAX: usize = 512;
 /// The limits on evicted events that stay indexed. Each takes about 80 bytes.
@@ -50,10 +51,39 @@ impl Recent {
         self.bytes += weight(&event);
         self.by_cmid.insert(event.cmid, event.seq);
         self.events.push_back(event);
-        // The newest event stays, because the seqs of `evicted` are counted from it.
-        while self.is_over_limit() && self.events.len() > 1 && self.events.front().is_some_and(|e| e.seq <= applied) {
+        while self.is_over_limit() && self.evictable(applied).is_some() {
             self.evict(indexes_evicted);
         }
+        self.expire_index(now_ms, indexes_evicted);
+    }
+
+    /// Evicts the events from before `before_ms`, and releases their space.
+    pub fn evict_before(&mut self, before_ms: u64, applied: u64, indexes_evicted: bool) {
+        while self.evictable(applied).is_some_and(|event| event.at < before_ms) {
+            self.evict(indexes_evicted);
+        }
+        if let Some(newest_ms) = self.events.back().map(|event| event.at) {
+            self.expire_index(newest_ms, indexes_evicted);
+        }
+        self.events.shrink_to(self.events.len() * 2);
+        self.evicted.shrink_to(self.evicted.len() * 2);
+        shrink_if_sparse(&mut self.by_cmid);
+    }
+
+    pub fn memory_bytes(&self) -> usize {
+        self.bytes
+            + self.events.len() * size_of::<Event>()
+            + self.events.capacity() * size_of::<Arc<Event>>()
+            + self.evicted.capacity() * size_of::<Evicted>()
+            + self.by_cmid.capacity() * size_of::<(Cmid, u64)>()
+    }
+
+    /// The oldest event, if it is applied. The newest event stays, because the seqs of `evicted` are counted from it.
+    fn evictable(&self, applied: u64) -> Option<&Arc<Event>> {
+        self.events.front().filter(|event| self.events.len() > 1 && event.seq <= applied)
+    }
+
+    fn expire_index(&mut self, now_ms: u64, indexes_evicted: bool) {
         while self
             .evicted
             .front()

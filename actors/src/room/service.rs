@@ -15,6 +15,7 @@ use crate::limits::admission::{Admission, QueueFull};
 use crate::limits::full_disk::{FullDisk, is_removal};
 use crate::limits::{OVERLOADED, RETRY_MS, RETRY_NODE_MS, may_give_way, weight};
 use crate::room::forward::Forwards;
+use crate::room::memory::RoomMemory;
 use crate::room::policy::Policy;
 use crate::room::reply::Responder;
 use crate::room::{Request, RoomMessage};
@@ -36,6 +37,7 @@ pub struct Rooms {
     pub forwards: Forwards,
     pub admission: Admission,
     pub(crate) full_disk: FullDisk,
+    pub(crate) memory: RoomMemory,
     /// Weak, because the policy holds the node.
     pub policy: OnceLock<Weak<dyn Policy>>,
 }

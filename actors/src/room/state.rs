@@ -128,6 +128,16 @@ impl State {
         self.ordinal = event.ordinal;
         self.at = event.at;
         self.recent.push(event, applied, self.has_active_viewers());
+        self.forget_evicted_deletions();
+    }
+    pub(super) fn evict_before(&mut self, before_ms: u64, applied: u64) {
+        self.recent.evict_before(before_ms, applied, self.has_active_viewers());
+        self.forget_evicted_deletions();
+    }
+    pub(super) fn memory_bytes(&self) -> usize {
+        self.recent.memory_bytes() + self.members.memory_bytes() + self.settings.name.len() + self.settings.topic.len()
+    }
+    fn forget_evicted_deletions(&mut self) {
         // A deletion follows its target, so the target has been evicted by the time the deletion is.
         let first = self.recent.first().unwrap_or(0);
         while let Some((_, target)) = self.deletions.pop_front_if(|(seq, _)| *seq < first) {

@@ -16,6 +16,7 @@ use schema::UserId;
 use schema::peer::SessionSnapshot;
 use schema::wire::{from_msgpack, to_msgpack};
 use store::locks::{SHARDS, Sharded};
+use store::memory::{Kind, Share};
 use tokio::time::Instant;
 
 pub use crate::delivery::presence::CacheGeneration;
@@ -25,7 +26,7 @@ use crate::telemetry::metrics::metrics;
 const TTL: Duration = Duration::from_secs(300);
 /// How long cached memberships stay valid while a slot owner's notifications are not being received. Its link may be just starting.
 const COVERAGE_GRACE: Duration = Duration::from_secs(1);
-/// Above this total, the shards take turns to evict their oldest entry.
+/// Above this total or the memory budget's limit, the shards take turns to evict their oldest entry.
 const BYTES_MAX: usize = 16 << 20;
 /// Longer than a session takes to activate, passivate or move here.
 const MEMBERSHIP_NOTICE_TTL: Duration = Duration::from_secs(1);
@@ -34,16 +35,29 @@ const MENTION_NOTICE_TTL: Duration = Duration::from_secs(60);
 /// Maximum users in `notices`, divided among the shards. On overflow, a shard trusts no cached memberships for `MENTION_NOTICE_TTL`.
 const NOTICES_MAX: usize = 65_536;
 
-#[derive(Default)]
 pub struct SessionCache {
     /// By user.
     shards: Sharded<Shard>,
     /// The size of all shards' entries. It changes under the lock of the shard concerned.
     bytes: AtomicUsize,
+    share: Arc<Share>,
     next_to_evict: AtomicUsize,
     generation: AtomicU32,
     /// Since when notifications from some slot owner have not been received.
     uncovered_since: ArcSwapOption<Instant>,
+}
+
+impl Default for SessionCache {
+    fn default() -> Self {
+        Self {
+            shards: Sharded::default(),
+            bytes: AtomicUsize::new(0),
+            share: Share::new(Kind::Sessions),
+            next_to_evict: AtomicUsize::new(0),
+            generation: AtomicU32::new(0),
+            uncovered_since: ArcSwapOption::empty(),
+        }
+    }
 }
 
 #[derive(Default)]
@@ -100,7 +114,12 @@ impl SessionCache {
         shard.order.insert((now, user));
         shard.users.insert(user, CacheEntry { since: now, grant, generation, snapshot });
         drop(shard);
-        while self.bytes.load(Relaxed) > BYTES_MAX {
+        self.evict_excess();
+    }
+
+    fn evict_excess(&self) {
+        let bytes_max = self.share.limit().min(BYTES_MAX as u64) as usize;
+        while self.bytes.load(Relaxed) > bytes_max {
             let mut shard = self.shards.lock_at(self.next_to_evict.fetch_add(1, Relaxed));
             if let Some((_, oldest)) = shard.order.first().copied() {
                 self.remove(&mut shard, oldest);
@@ -186,6 +205,8 @@ impl SessionCache {
             shrink_if_sparse(&mut shard.notices);
             shard.overflowed_at = shard.overflowed_at.filter(|since| now.duration_since(*since) < MENTION_NOTICE_TTL);
         }
+        self.evict_excess();
+        self.share.set_bytes(self.bytes.load(Relaxed) as u64);
         metrics().session_cache_bytes.set(self.bytes.load(Relaxed) as f64);
     }
 

@@ -391,6 +391,47 @@ fn an_imported_reply_finds_its_uncommitted_root_or_is_refused() {
 }
 
 #[test]
+fn eviction_keeps_unapplied_events_and_the_newest_one() {
+    let mut core = Core::new(ROOM, activated(1, 5));
+    core.evict_before(3);
+    assert_eq!(core.state().recent_first(), Some(3));
+    core.evict_before(u64::MAX);
+    assert_eq!(core.state().recent_first(), Some(5));
+    let mut script = Script { core, submitted: Vec::new(), printed: Vec::new() };
+    for line in ["ask 1 1 a 5 hello", "ask 2 2 b 5 hi"] {
+        let input = script.input(line);
+        script.core.handle(input, 1_000, &mut Vec::new());
+    }
+    script.core.evict_before(u64::MAX);
+    assert_eq!(script.core.state().recent_first(), Some(6));
+}
+
+#[test]
+fn retry_of_an_evicted_event_is_found_in_history() {
+    let mut state = activated(1, 5);
+    state.push_event(message(6, cmid("a"), "hello"), 6);
+    state.push_event(message(7, cmid("b"), "hi"), 7);
+    let mut core = Core::new(ROOM, state);
+    core.evict_before(u64::MAX);
+    run(
+        core,
+        "ask 1 1 a 5 hello
+         -> 1 searches 6..=6 for a
+         searched 1 6 found 6 a hello
+         -> answer 1: landed at 6",
+    );
+}
+
+#[test]
+fn nothing_is_evicted_while_a_request_waits_for_a_fact() {
+    let mut script = Script { core: Core::new(ROOM, activated(3, 5)), submitted: Vec::new(), printed: Vec::new() };
+    let input = script.input("ask 1 1 a 0 hello");
+    script.core.handle(input, 1_000, &mut Vec::new());
+    script.core.evict_before(u64::MAX);
+    assert_eq!(script.core.state().recent_first(), Some(3));
+}
+
+#[test]
 fn a_room_keeps_few_imported_events_in_memory() {
     let mut state = activated(1, 2_000);
     assert_eq!(state.recent_first(), Some(1));

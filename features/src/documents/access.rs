@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use schema::authz::Action;
 use schema::{ErrorCode, RoomId, UserId};
+use store::memory::Bounds;
 use tokio::time::Instant;
 
 use crate::platform::cache::Expiring;
@@ -11,7 +12,6 @@ use crate::{Error, Host};
 
 /// Any room event ends a grant at once. This bounds how late a sanction or a block takes effect.
 const GRANT_TTL: Duration = Duration::from_secs(2);
-const GRANTS_MAX: usize = 10_000;
 
 pub struct Access {
     host: Host,
@@ -21,7 +21,7 @@ pub struct Access {
 
 impl Access {
     pub fn new(host: Host) -> Self {
-        Self { host, grants: Expiring::new(GRANTS_MAX, GRANT_TTL) }
+        Self { host, grants: Expiring::new(Bounds::SMALL, GRANT_TTL, |_, _| 0) }
     }
 
     pub async fn check(&self, user: UserId, room: RoomId, action: Action) -> Result<(), Error> {

@@ -5,13 +5,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use quick_cache::Weighter;
-use quick_cache::sync::Cache;
 use schema::authz::Action;
 use schema::record::{DocumentEntry, DocumentLog};
 use schema::rest::{DocumentHit, DocumentHits, SnippetPart};
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use search::Expression;
+use store::memory::{Bounds, Cache};
 use tokio::time::Instant;
 
 use super::catalog;
@@ -25,23 +24,14 @@ const HITS_MAX: usize = 20;
 const TIME_SLICE: Duration = Duration::from_secs(1);
 const ROOMS_AT_ONCE: usize = 32;
 const SEARCHES_AT_ONCE: usize = 4;
-const CACHE_BYTES: u64 = 64 << 20;
+const CACHE_BOUNDS: Bounds = Bounds { shards: 8, ..Bounds::up_to(64 << 20) };
 
 /// A document's text at a revision.
 type Cached = Arc<(u64, String)>;
 
-#[derive(Clone)]
-struct BySize;
-
-impl Weighter<DocumentId, Cached> for BySize {
-    fn weight(&self, _: &DocumentId, cached: &Cached) -> u64 {
-        cached.1.len() as u64 + 128
-    }
-}
-
 pub struct Finder {
     host: Host,
-    texts: Cache<DocumentId, Cached, BySize>,
+    texts: Cache<DocumentId, Cached>,
     permits: FairSemaphore,
 }
 
@@ -49,7 +39,7 @@ impl Finder {
     pub(super) fn new(host: Host) -> Self {
         Self {
             host,
-            texts: Cache::with_weighter(1_024, CACHE_BYTES, BySize),
+            texts: Cache::new(CACHE_BOUNDS, |_, cached: &Cached| size_of::<(u64, String)>() + cached.1.len()),
             permits: FairSemaphore::new("document_searches", SEARCHES_AT_ONCE),
         }
     }

@@ -7,13 +7,13 @@ use schema::{RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use store::RecordsExt;
+use store::memory::Bounds;
 use tokio::time::Instant;
 
 use crate::platform::cache::Expiring;
 use crate::tenants::{Tenants, split_issuer};
 use crate::{Error, Host};
 
-const CACHED_USERS: usize = 20_000;
 /// Bounds how long a node misses a newly linked identity, or names an erased user.
 const LIFETIME: Duration = Duration::from_secs(60);
 
@@ -39,7 +39,8 @@ pub struct ExternalIds {
 
 impl ExternalIds {
     pub fn new(host: Host, default_issuer: String) -> Self {
-        Self { tenants: Tenants::new(host.clone()), host, default_issuer, cache: Expiring::new(CACHED_USERS, LIFETIME) }
+        let heap_bytes = |_: &UserId, id: &ExternalId| id.user_external_id.iter().chain(&id.user_issuer).map(String::len).sum::<usize>();
+        Self { tenants: Tenants::new(host.clone()), host, default_issuer, cache: Expiring::new(Bounds::LARGE, LIFETIME, heap_bytes) }
     }
 
     pub async fn get(&self, user: UserId) -> Result<ExternalId, store::Error> {

@@ -7,6 +7,7 @@ use futures_util::future::try_join_all;
 use schema::record::{RequestState, StoredRequest};
 use schema::refusal::{Reason, RequestError};
 use schema::{RoomId, RoomKind, UserId};
+use store::memory::Bounds;
 use tokio::time::Instant;
 
 use super::Blocks;
@@ -18,7 +19,8 @@ use crate::{Error, now_ms};
 
 /// How long a verdict is remembered.
 const REMEMBER_MS: u64 = 10_000;
-const CACHED: usize = 100_000;
+/// A room waits for its verdict, so the largest addition must always fit.
+const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(16 << 20) };
 const USERS_AT_ONCE: usize = 16;
 
 #[derive(Clone, PartialEq, Eq, Hash)]
@@ -45,7 +47,8 @@ pub struct Admission {
 impl Admission {
     pub fn new(blocks: Blocks, tenants: Tenants) -> Self {
         let limits = RoomLimits::new(blocks.host.clone());
-        Self { blocks, tenants, verdicts: Expiring::new(CACHED, Duration::from_millis(REMEMBER_MS)), limits }
+        let verdicts = Expiring::new(BOUNDS, Duration::from_millis(REMEMBER_MS), |addition: &Addition, _| size_of_val(&addition.users[..]));
+        Self { blocks, tenants, verdicts, limits }
     }
 
     /// The result of [`Self::screen`]. Each can be taken once.

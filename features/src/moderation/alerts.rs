@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use schema::record::{ReportWatchers, User};
 use schema::{Role, RoomId, UserId};
+use store::memory::Bounds;
 use tokio::time::Instant;
 
 use super::{Reports, SERVER};
@@ -29,7 +30,10 @@ pub struct Alerts {
 
 impl Default for Alerts {
     fn default() -> Self {
-        Self { push: OnceLock::new(), moderators: Expiring::new(1_000, PUSH_EVERY) }
+        Self {
+            push: OnceLock::new(),
+            moderators: Expiring::new(Bounds::SMALL, PUSH_EVERY, |_, users: &Arc<[UserId]>| size_of_val(&users[..])),
+        }
     }
 }
 

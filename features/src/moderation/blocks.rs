@@ -52,8 +52,11 @@ pub(super) struct ListSource;
 impl Source for ListSource {
     type Value = Lists;
     const TOPIC: &'static str = "moderation.blocks";
-    const CAPACITY: usize = 200_000;
     const RELOAD_AFTER_MS: u64 = 300_000;
+
+    fn heap_bytes(lists: &Lists) -> usize {
+        size_of_val(&lists.blocked[..]) + size_of_val(&lists.requests[..])
+    }
 
     async fn load(&self, host: &Host, user: Uuid) -> Result<Lists, Error> {
         let mut lists = Lists::default();
@@ -78,7 +81,6 @@ pub(super) struct HiddenSource;
 impl Source for HiddenSource {
     type Value = bool;
     const TOPIC: &'static str = "moderation.hidden";
-    const CAPACITY: usize = 200_000;
     const RELOAD_AFTER_MS: u64 = 300_000;
 
     async fn load(&self, host: &Host, room: Uuid) -> Result<bool, Error> {

@@ -9,7 +9,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::sync::Semaphore;
 
 use super::Moderation;
-use super::rules::{History, Post, RuleSet, run_blocking};
+use super::rules::{History, Post, RuleSet, SCOPE_BYTES_MAX, run_blocking};
 use crate::Error;
 
 const SCANNED_MAX: u64 = 2_000;
@@ -22,7 +22,7 @@ static REPLAYS: Semaphore = Semaphore::const_new(1);
 impl Moderation {
     pub async fn dry_run(&self, scope: RoomId, request: DryRunRules) -> Result<DryRunResult, Error> {
         let rules = match request.rules {
-            Some(rules) => RuleSet::compile_in_background(rules).await?,
+            Some(rules) => RuleSet::compile_in_background(rules, SCOPE_BYTES_MAX).await?,
             None => {
                 let saved = self.settings.cache.read(scope.0).await?.rules;
                 saved.ok_or_else(|| Error::new(ErrorCode::BadRequest, "this scope has no enabled rules; give `rules`"))?

@@ -3,10 +3,10 @@
 //! Direct rooms cannot be left, so they have limits of their own, towards which they count only while they are active. The rooms that count
 //! add up to what one connection receives.
 
-use quick_cache::sync::Cache;
 use schema::UserId;
 use schema::limits::CONNECTED_ROOMS_MAX;
 use schema::record::RoomRow;
+use store::memory::{Bounds, Cache};
 
 use crate::platform::rows;
 use crate::{Error, Host, now_ms};
@@ -17,7 +17,6 @@ const ACTIVE_MS: u64 = 30 * 86_400_000;
 const RECOUNT_DIVISOR: usize = 128;
 /// How long a full list is remembered.
 const REMEMBER_MS: u64 = 10_000;
-const CACHED: usize = 100_000;
 const ROWS_PER_CALL: usize = 256;
 
 #[derive(Clone, Copy, PartialEq, Eq, Hash)]
@@ -58,7 +57,7 @@ pub(super) struct RoomLimits {
 
 impl RoomLimits {
     pub fn new(host: Host) -> Self {
-        Self { host, space: Cache::new(CACHED) }
+        Self { host, space: Cache::new(Bounds::up_to(8 << 20), |_, _| 0) }
     }
 
     /// Bots are exempt, because one may talk to every user.

@@ -40,8 +40,11 @@ struct Names;
 impl Source for Names {
     type Value = Option<String>;
     const TOPIC: &'static str = "moderation.room_types";
-    const CAPACITY: usize = 100_000;
     const RELOAD_AFTER_MS: u64 = 60_000;
+
+    fn heap_bytes(name: &Option<String>) -> usize {
+        name.as_ref().map_or(0, String::len)
+    }
 
     async fn load(&self, host: &Host, room: Uuid) -> Result<Option<String>, Error> {
         Ok(stored(host, RoomId(room)).await?.room_type)

@@ -9,6 +9,7 @@ use schema::RoomId;
 use schema::authz::Denials;
 use schema::record::{ModerationItem, ModerationRow, Record};
 use schema::rest::ServerSettings;
+use store::memory::Bounds;
 use store::{Range, RecordsExt};
 use uuid::Uuid;
 
@@ -35,9 +36,8 @@ pub struct Scope {
     pub is_suspended: bool,
 }
 
+#[derive(Default)]
 pub struct Scopes {
-    /// With the version of their row, so that a reload compiles only rules that changed.
-    compiled: quick_cache::sync::Cache<Uuid, (u64, Arc<RuleSet>)>,
     /// Every copy of a scope's items, whether it is cached or still being loaded.
     copies: Mutex<HashMap<Uuid, Vec<Weak<ScopeItems>>>>,
 }
@@ -59,17 +59,17 @@ impl Scopes {
     }
 }
 
-impl Default for Scopes {
-    fn default() -> Self {
-        Self { compiled: quick_cache::sync::Cache::new(Self::CAPACITY), copies: Mutex::default() }
-    }
-}
-
 impl Source for Scopes {
     type Value = Scope;
     const TOPIC: &'static str = "moderation.scopes";
-    const CAPACITY: usize = 50_000;
+    /// One shard, because a scope can take megabytes.
+    const BOUNDS: Bounds = Bounds { bytes_min: 16 << 20, bytes_max: 256 << 20, shards: 1 };
     const RELOAD_AFTER_MS: u64 = 60_000;
+
+    fn heap_bytes(scope: &Scope) -> usize {
+        let rules = scope.rules.as_ref().map_or(0, |rules| rules.heap_bytes());
+        rules + scope.items.heap_bytes() + scope.room_types.capacity() * size_of::<(String, Denials)>()
+    }
 
     fn apply(&self, change: &str) -> bool {
         let Ok((row, version)) = serde_json::from_str::<(ModerationRow, u64)>(change) else { return false };
@@ -96,12 +96,7 @@ impl Source for Scopes {
                 match row.item {
                     ModerationItem::Rules(mut rules) if rules.iter().any(|rule| rule.enabled) => {
                         rules.retain(|rule| rule.enabled);
-                        let compiled = match self.compiled.get(&id) {
-                            Some((known, compiled)) if known == version => compiled,
-                            _ => RuleSet::compile_in_background(rules).await?,
-                        };
-                        self.compiled.insert(id, (version, compiled.clone()));
-                        scope.rules = Some(compiled);
+                        scope.rules = Some(RuleSet::compile_in_background(rules, usize::MAX).await?);
                     }
                     ModerationItem::Posting { ref limits, .. } if is_limiting(limits) => scope.items.set(row.item, version),
                     ModerationItem::Sanction(ref sanction) if ends_at(sanction) > now_ms() => scope.items.set(row.item, version),

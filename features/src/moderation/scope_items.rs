@@ -27,6 +27,13 @@ impl ScopeItems {
         }
     }
 
+    pub fn heap_bytes(&self) -> usize {
+        let sanctions = self.sanctions.read();
+        let reasons: usize = sanctions.values().map(|(_, sanction)| sanction.reason.len()).sum();
+        let limits = self.limits.read().capacity() * size_of::<(RoomId, u64, PostingLimits)>();
+        size_of::<Self>() + limits + sanctions.capacity() * size_of::<(UserId, Option<RoomId>, u64, Sanction)>() + reasons
+    }
+
     pub fn limits(&self, room: RoomId) -> Option<PostingLimits> {
         self.limits.read().get(&room).map(|(_, limits)| limits.clone()).filter(is_limiting)
     }

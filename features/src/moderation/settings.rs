@@ -15,7 +15,7 @@ use store::{Expect, RecordsExt};
 use uuid::Uuid;
 
 use super::SERVER;
-use super::rules::{RuleSet, TIMEOUT_SECONDS_MAX};
+use super::rules::{RuleSet, SCOPE_BYTES_MAX, TIMEOUT_SECONDS_MAX};
 use super::scope::Scopes;
 use super::scope_items::{ends_at, is_limiting};
 use crate::platform::cache::Cache;
@@ -74,7 +74,8 @@ impl Settings {
             rule.id.get_or_insert_with(|| RuleId(Uuid::now_v7()));
         }
         let change = |row: Option<ModerationRow>| {
-            let mut rules = rules_of(row);
+            let stored = rules_of(row);
+            let mut rules = stored.clone();
             for rule in saved.iter().cloned() {
                 match rules.iter().position(|old| old.id == rule.id) {
                     Some(index) => rules[index] = rule,
@@ -82,7 +83,9 @@ impl Settings {
                 }
             }
             async move {
-                RuleSet::compile_in_background(rules.clone()).await?;
+                // A scope that was saved before it had a limit can still be edited, but cannot grow.
+                let stored_bytes = RuleSet::compile_in_background(stored, usize::MAX).await.map_or(0, |stored| stored.compiled_bytes());
+                RuleSet::compile_in_background(rules.clone(), stored_bytes.max(SCOPE_BYTES_MAX)).await?;
                 Ok::<_, Error>((Some(ModerationRow { scope, item: ModerationItem::Rules(rules) }), ()))
             }
         };

@@ -42,6 +42,7 @@ use quick_cache::sync::Cache;
 use schema::future::boxed;
 use schema::record::{User, VapidKey};
 use schema::{ErrorCode, UserId};
+use store::memory::{self, Bounds};
 use store::{Expect, RecordsExt};
 use tokio::sync::OnceCell;
 use tokio::task::JoinSet;
@@ -61,8 +62,8 @@ pub use inbox::InboxQuery;
 /// Covers events committed, on any node's clock, just before the first node stored the VAPID key.
 const START_MARGIN_MS: u64 = 60_000;
 const CACHE_ENTRIES: usize = 100_000;
-/// A user takes about 1 KiB.
-const CACHED_USERS: usize = 50_000;
+/// Estimates what a profile owns per push device and per login, and for its preferences.
+const PROFILE_PART_BYTES: usize = 384;
 
 pub struct Config {
     pub outbound: Outbound,
@@ -86,7 +87,7 @@ pub struct Notifier {
     ready: OnceCell<(Arc<Gateway>, u64)>,
     watchers: Arc<cache::Cache<watchers::Watchers>>,
     /// The users whose rows in the index of watchers this node has checked.
-    keywords_checked: Cache<UserId, ()>,
+    keywords_checked: memory::Cache<UserId, ()>,
     /// The digests that this node has scheduled, by user and interval.
     digests: Cache<(UserId, u64), ()>,
     /// The weeks whose expiry this node has scheduled.
@@ -112,12 +113,16 @@ impl Notifier {
             config,
             blocks,
             ready: OnceCell::new(),
-            keywords_checked: Cache::new(CACHE_ENTRIES),
+            keywords_checked: memory::Cache::new(Bounds::LARGE, |_, _| 0),
             digests: Cache::new(CACHE_ENTRIES),
             expiries: Cache::new(64),
-            indexed: Expiring::new(CACHE_ENTRIES, expiry::REINDEX_AFTER),
-            profiles: Expiring::new(CACHED_USERS, profiles::LIFETIME),
-            names: Expiring::new(CACHED_USERS, preview::NAME_LIFETIME),
+            indexed: Expiring::new(Bounds::LARGE, expiry::REINDEX_AFTER, |_, _| 0),
+            profiles: Expiring::new(Bounds::up_to(64 << 20), profiles::LIFETIME, |_, profile: &Arc<profiles::Profile>| {
+                (1 + profile.account.devices.len() + profile.logins.len()) * PROFILE_PART_BYTES
+            }),
+            names: Expiring::new(Bounds::LARGE, preview::NAME_LIFETIME, |_, user: &Option<Arc<User>>| {
+                user.as_ref().map_or(0, |user| size_of::<User>() + user.name.len() + user.display.len())
+            }),
             unstored: unstored::Unstored::new(),
         });
         for result in ["sent", "failed"] {

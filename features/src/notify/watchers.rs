@@ -53,9 +53,13 @@ pub struct Watchers;
 impl Source for Watchers {
     type Value = Vec<Watcher>;
     const TOPIC: &'static str = "notify.watchers";
-    const CAPACITY: usize = super::CACHE_ENTRIES;
     const RELOAD_AFTER_MS: u64 = 60_000;
     const SERVES_OLD: bool = false;
+
+    fn heap_bytes(watchers: &Vec<Watcher>) -> usize {
+        let keywords = watchers.iter().flat_map(|watcher| &watcher.keywords);
+        size_of_val(&watchers[..]) + keywords.map(|keyword| size_of::<String>() + keyword.len()).sum::<usize>()
+    }
 
     async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, crate::Error> {
         let room = RoomId(room);

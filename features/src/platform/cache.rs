@@ -1,4 +1,5 @@
-//! Per-node caches: [`Cache`] for stored settings, and [`Expiring`] for answers that may be briefly out of date.
+//! Per-node caches: [`Cache`] for stored settings, and [`Expiring`] for answers that may be briefly out of date. Both take their
+//! capacity from the memory budget.
 
 use std::hash::Hash;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -8,6 +9,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
+use store::memory::{self, Bounds};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
 use tokio::sync::watch;
@@ -26,12 +28,18 @@ const REVALIDATION_RETRY: Duration = Duration::from_secs(5);
 pub trait Source: Send + Sync + 'static {
     type Value: Send + Sync + 'static;
     const TOPIC: &'static str;
-    const CAPACITY: usize;
+    /// The minimum is large, because a room can need the entries of many users at once.
+    const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(64 << 20) };
     const RELOAD_AFTER_MS: u64;
     /// Whether an old entry is used while it is reloaded. Otherwise it counts as missing.
     const SERVES_OLD: bool = true;
 
     fn load(&self, host: &Host, key: Uuid) -> impl Future<Output = Result<Self::Value, Error>> + Send;
+
+    /// Estimates what a value owns outside its own type.
+    fn heap_bytes(_value: &Self::Value) -> usize {
+        0
+    }
 
     /// Runs on every node after a change has evicted the key, and after [`Cache::peek_or_load`] has loaded it.
     fn changed(&self, _host: &Host, _key: Uuid) {}
@@ -52,6 +60,8 @@ pub trait Source: Send + Sync + 'static {
 
 struct Entry<V> {
     value: ArcSwap<V>,
+    /// As of the first load.
+    bytes: usize,
     /// When the read of `value` began.
     loaded_at: AtomicU64,
     /// When the latest reload began, whether or not it has succeeded.
@@ -63,13 +73,14 @@ struct Entry<V> {
 pub struct Cache<S: Source> {
     host: Host,
     source: S,
-    entries: quick_cache::sync::Cache<Uuid, Arc<Entry<S::Value>>>,
+    entries: memory::Cache<Uuid, Arc<Entry<S::Value>>>,
 }
 
 impl<S: Source> Cache<S> {
     pub fn new(host: Host, source: S) -> Arc<Self> {
         let changes = host.subscribe(S::TOPIC);
-        let cache = Arc::new(Self { host, source, entries: quick_cache::sync::Cache::new(S::CAPACITY) });
+        let entries = memory::Cache::new(S::BOUNDS, |_, entry: &Arc<Entry<S::Value>>| entry.bytes);
+        let cache = Arc::new(Self { host, source, entries });
         crate::task::spawn(Self::evict_changed(Arc::downgrade(&cache), changes));
         crate::task::spawn(Self::keep_revalidating(Arc::downgrade(&cache), cache.host.revalidations()));
         cache
@@ -116,10 +127,13 @@ impl<S: Source> Cache<S> {
         }
         let load = async {
             let started = now_ms();
-            let value = ArcSwap::from_pointee(self.read(key).await?);
-            Ok::<_, Error>(Arc::new(Entry { value, loaded_at: AtomicU64::new(started), tried_at: AtomicU64::new(started) }))
+            let value = self.read(key).await?;
+            let bytes = Self::entry_bytes(&value);
+            let value = ArcSwap::from_pointee(value);
+            Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at: AtomicU64::new(started), tried_at: AtomicU64::new(started) }))
         };
-        Ok(load_once(&self.entries, key, load).await?.value.load_full())
+        let entries = self.entries.entries();
+        Ok(load_once(&*entries, key, load).await?.value.load_full())
     }
 
     /// Bypasses the cache.
@@ -136,6 +150,12 @@ impl<S: Source> Cache<S> {
     pub fn update(&self, change: String) {
         self.source.apply(&change);
         self.host.broadcast(S::TOPIC, change);
+    }
+
+    /// An entry must always fit, because a room waits until it can read it. An oversized one is therefore counted as smaller.
+    fn entry_bytes(value: &S::Value) -> usize {
+        let bytes = size_of::<Entry<S::Value>>() + size_of::<S::Value>() + S::heap_bytes(value);
+        bytes.min(S::BOUNDS.bytes_min as usize / S::BOUNDS.shards / 2)
     }
 
     fn is_old(entry: &Entry<S::Value>, now: u64) -> bool {
@@ -166,7 +186,8 @@ impl<S: Source> Cache<S> {
     async fn revalidate(&self) {
         let now = now_ms();
         let mut recent = Vec::new();
-        for (key, entry) in self.entries.iter().collect::<Vec<_>>() {
+        let entries: Vec<_> = self.entries.entries().iter().collect();
+        for (key, entry) in entries {
             if Self::is_old(&entry, now) {
                 self.entries.remove(&key);
             } else {
@@ -178,7 +199,8 @@ impl<S: Source> Cache<S> {
 
     async fn revalidate_entry(&self, key: Uuid) {
         let step = async {
-            if let Some(entry) = self.entries.peek(&key)
+            let entry = self.entries.entries().peek(&key);
+            if let Some(entry) = entry
                 && self.reload(key, &entry, now_ms()).await.is_err()
             {
                 self.entries.remove(&key);
@@ -206,22 +228,34 @@ impl<S: Source> Cache<S> {
 
 /// Forgets each entry after a fixed time. Nothing evicts an entry on other nodes.
 pub struct Expiring<K, V> {
-    entries: quick_cache::sync::Cache<K, (V, Instant)>,
+    entries: memory::Cache<K, Timed<V>>,
     lifetime: Duration,
+    heap_bytes: fn(&K, &V) -> usize,
+}
+
+#[derive(Clone)]
+struct Timed<V> {
+    value: V,
+    read_at: Instant,
+    heap_bytes: usize,
+}
+
+impl<K: Eq + Hash + Send + Sync + 'static, V: Clone + Send + Sync + 'static> Expiring<K, V> {
+    /// `heap_bytes` estimates what an entry owns outside its key and value types.
+    pub fn new(bounds: Bounds, lifetime: Duration, heap_bytes: fn(&K, &V) -> usize) -> Self {
+        Self { entries: memory::Cache::new(bounds, |_, timed: &Timed<V>| timed.heap_bytes), lifetime, heap_bytes }
+    }
 }
 
 impl<K: Eq + Hash, V: Clone> Expiring<K, V> {
-    pub fn new(capacity: usize, lifetime: Duration) -> Self {
-        Self { entries: quick_cache::sync::Cache::new(capacity), lifetime }
-    }
-
     pub fn get(&self, key: &K) -> Option<V> {
         self.if_fresh(self.entries.get(key)?)
     }
 
     /// The lifetime counts from `read_at`, so that a slow read does not extend it.
     pub fn insert(&self, key: K, value: V, read_at: Instant) {
-        self.entries.insert(key, (value, read_at));
+        let heap_bytes = (self.heap_bytes)(&key, &value);
+        self.entries.insert(key, Timed { value, read_at, heap_bytes });
     }
 
     pub fn remove(&self, key: &K) -> Option<V> {
@@ -232,7 +266,7 @@ impl<K: Eq + Hash, V: Clone> Expiring<K, V> {
         self.entries.clear();
     }
 
-    fn if_fresh(&self, (value, read_at): (V, Instant)) -> Option<V> {
+    fn if_fresh(&self, Timed { value, read_at, .. }: Timed<V>) -> Option<V> {
         (read_at.elapsed() < self.lifetime).then_some(value)
     }
 }
@@ -243,7 +277,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn an_entry_expires_counted_from_its_read() {
-        let (cache, read_at) = (Expiring::new(8, Duration::from_secs(2)), Instant::now());
+        let (cache, read_at) = (Expiring::new(Bounds::SMALL, Duration::from_secs(2), |_, _| 0), Instant::now());
         tokio::time::advance(Duration::from_secs(1)).await;
         (1..=2).for_each(|key| cache.insert(key, "value", read_at));
         assert_eq!((cache.get(&1), cache.remove(&1), cache.get(&1)), (Some("value"), Some("value"), None));

@@ -4,9 +4,9 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use parking_lot::Mutex;
-use quick_cache::sync::Cache;
 use schema::record::{AuthorSpan, HistoryRow, Record, RoomFloor};
 use schema::{Event, RoomId, UserId};
+use store::memory::{Bounds, Cache};
 use store::{Range, RecordsExt, Write};
 
 use crate::Host;
@@ -15,7 +15,6 @@ use crate::platform::host::author_spans;
 use crate::retention::{Retention, Waker};
 
 const NAME: &str = "privacy";
-const SPANS_CACHED: usize = 100_000;
 const BUFFERED_MAX: usize = 50_000;
 const ROWS_PER_WRITE: usize = 128;
 
@@ -30,7 +29,7 @@ pub struct Indexer {
 
 impl Indexer {
     pub fn new(host: Host, retention: Retention) -> Self {
-        Self { host, waker: Waker::new(retention), known: Cache::new(SPANS_CACHED), buffered: Mutex::default() }
+        Self { host, waker: Waker::new(retention), known: Cache::new(Bounds::up_to(16 << 20), |_, _| 0), buffered: Mutex::default() }
     }
 
     /// Returns what it wrote. The spans stay buffered until they are durable.

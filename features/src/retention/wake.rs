@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use schema::record::RetentionRow;
 use schema::{Event, EventBody, RoomId};
 use store::Expect;
+use store::memory::Bounds;
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::TryRecvError;
 use tokio::sync::watch;
@@ -28,7 +29,6 @@ const CHECK_EVERY: Duration = Duration::from_secs(120);
 /// A change of policy is followed by a second sweep, which finds the messages that were judged by the cached policy. The delay must exceed
 /// `CHECK_EVERY` plus clock skew.
 pub(super) const RECHECK_MS: u64 = 300_000;
-const ROOMS_CACHED: usize = 100_000;
 
 #[derive(Clone, Copy)]
 struct Policy {
@@ -69,13 +69,13 @@ struct Changes {
 impl Waker {
     pub fn new(retention: Retention) -> Self {
         Self {
-            policies: Expiring::new(ROOMS_CACHED, CHECK_EVERY),
+            policies: Expiring::new(Bounds::LARGE, CHECK_EVERY, |_, _| 0),
             changes: Mutex::new(Changes {
                 notices: retention.host.subscribe(POLICY_CHANGES),
                 revalidations: retention.host.revalidations(),
                 count: 0,
             }),
-            backstops: Expiring::new(ROOMS_CACHED, Duration::from_millis(CLOCK_TOLERANCE_MS)),
+            backstops: Expiring::new(Bounds::LARGE, Duration::from_millis(CLOCK_TOLERANCE_MS), |_, _| 0),
             retention,
         }
     }

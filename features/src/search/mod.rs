@@ -19,6 +19,7 @@ use schema::rest::{SearchBackend, SearchStatus};
 use schema::{ErrorCode, RoomId, UserId};
 use search::{Backend, Embedded, Index, OpenSearch};
 pub use search::{Condition, Document, Expression, Filter, Has, IndexPolicy, OpenSearchConfig, Position, Query, index_terms, normalize};
+use store::memory::{Holder, Kind, register};
 use tokio::sync::Notify;
 
 use self::failure::WriteFailures;
@@ -44,6 +45,7 @@ struct Inner {
     host: Host,
     backend: SearchBackend,
     index: Option<Arc<Index>>,
+    _memory: Option<Arc<IndexMemory>>,
     commit_after: Duration,
     progress: Progress,
     check_generation: Notify,
@@ -53,6 +55,19 @@ struct Inner {
     writes: WriteFailures,
     /// Is removed from the descriptions of errors.
     password: String,
+}
+
+/// The index's part of the memory budget.
+struct IndexMemory(Arc<Index>);
+
+impl Holder for IndexMemory {
+    fn bytes(&self) -> u64 {
+        self.0.memory_bytes() as u64
+    }
+
+    fn set_limit(&self, bytes: u64) {
+        self.0.set_memory_limit(usize::try_from(bytes).unwrap_or(usize::MAX));
+    }
 }
 
 pub fn index_dir(data_dir: &Path) -> PathBuf {
@@ -85,10 +100,12 @@ impl Search {
     fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration, password: String) -> Self {
         let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), FairSemaphore::new("searches", SEARCHES_AT_ONCE));
         let progress = Progress::new(host.clone());
+        let memory = index.clone().map(|index| Arc::new(IndexMemory(index))).inspect(|memory| register(Kind::SearchIndex, memory));
         Self(Arc::new(Inner {
             host,
             backend,
             index,
+            _memory: memory,
             commit_after,
             progress,
             check_generation: Notify::new(),

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use quick_cache::sync::Cache;
 use schema::content::Custom;
 use schema::record::{RoomAppData, RoomExtra, StoredRoomData, UserAppData, ViewerSettingsRow};
 use schema::{RoomId, UserId};
 use serde_json::Value;
+use store::memory::{Bounds, Cache};
 use uuid::Version;
 
 use super::labels::normalize_labels;
@@ -16,7 +16,6 @@ use crate::{Error, Host};
 
 /// Tells a room's members that its custom data or labels have changed.
 const SIGNAL: &str = "room_data";
-const CACHED_IDS: usize = 10_000;
 /// The name-based version. Clients may only create version 7 ids, and version 8 is reserved for direct rooms.
 const EXTERNAL_VERSION: Version = Version::Sha1;
 
@@ -28,7 +27,7 @@ pub struct AppData {
 
 impl AppData {
     pub fn new(host: Host) -> Self {
-        Self { host, external_ids: Arc::new(Cache::new(CACHED_IDS)) }
+        Self { host, external_ids: Arc::new(Cache::new(Bounds::SMALL, |_, id: &String| id.len())) }
     }
 
     pub async fn user(&self, user: UserId) -> Result<Custom, Error> {

@@ -11,6 +11,7 @@ use schema::rest::FloatingReactions;
 use schema::viewer::FLOATING_REACTIONS;
 use schema::{ErrorCode, RoomId, UserId};
 use serde_json::json;
+use store::memory::Bounds;
 use tokio::time::Instant;
 
 use super::{Viewer, Viewers};
@@ -27,7 +28,6 @@ const USER_TOTAL_MAX: u64 = 10;
 const BACKEND_TOTAL_MAX: u64 = 100_000;
 /// Below a tick, so that the network's jitter does not cost a client that sends once per tick a request.
 const USER_INTERVAL: Duration = Duration::from_millis(400);
-const SENDERS_TRACKED: usize = 50_000;
 
 type Counts = BTreeMap<&'static str, u32>;
 
@@ -41,7 +41,7 @@ pub struct ReactionRelay {
 
 impl ReactionRelay {
     pub fn start(viewers: Arc<Viewers>, moderation: Moderation) -> Arc<Self> {
-        let recent_senders = Expiring::new(SENDERS_TRACKED, USER_INTERVAL);
+        let recent_senders = Expiring::new(Bounds::SMALL, USER_INTERVAL, |_, _| 0);
         let relay = Arc::new(Self { viewers, moderation, recent_senders, pending: Mutex::default() });
         relay.viewers.host.serve(&relay);
         relay

@@ -9,11 +9,11 @@ mod waiting;
 
 use std::sync::Arc;
 
-use quick_cache::sync::Cache;
 use schema::access::{RoomAccess, ViewerPolicy};
 use schema::authz::Action;
 use schema::record::FileRecord;
 use schema::{ErrorCode, FileId, RoomId, UserId};
+use store::memory::{Bounds, Cache};
 
 pub use floating::ReactionRelay;
 pub use tokens::TokenHolders;
@@ -25,7 +25,8 @@ use crate::server_api::ApiKeys;
 use crate::tenants::Tenants;
 use crate::{Caller, Error, Host, RoomService, now_ms};
 
-const CACHED_MAX: usize = 4_096;
+/// Estimates a cached room or file record, with its name.
+const ENTRY_BYTES: usize = 1_024;
 
 /// The credentials of a caller who need not be a member.
 #[derive(Clone, Copy, Debug, Default)]
@@ -63,8 +64,8 @@ impl Viewers {
             tenants: Tenants::new(host.clone()),
             host,
             files,
-            rooms: Cache::new(CACHED_MAX),
-            attachments: Cache::new(CACHED_MAX),
+            rooms: Cache::new(Bounds::SMALL, |_, _| ENTRY_BYTES),
+            attachments: Cache::new(Bounds::SMALL, |_, _| ENTRY_BYTES),
         });
         viewers.host.serve(&viewers);
         viewers

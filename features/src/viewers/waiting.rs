@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use schema::RoomId;
+use store::memory::Bounds;
 use tokio::time::Instant;
 
 use super::Viewer;
@@ -13,7 +14,6 @@ use crate::platform::cache::Expiring;
 
 const RELEASE_INTERVAL_MS: u64 = 250;
 const REMEMBERED_FOR: Duration = Duration::from_secs(1);
-const REMEMBERED_MAX: usize = 4_096;
 
 /// The subscriptions that were recently refused with `not_found`.
 pub struct Refusals {
@@ -23,7 +23,7 @@ pub struct Refusals {
 
 impl Default for Refusals {
     fn default() -> Self {
-        Self { recent: Expiring::new(REMEMBERED_MAX, REMEMBERED_FOR), started: Instant::now() }
+        Self { recent: Expiring::new(Bounds::SMALL, REMEMBERED_FOR, |_, _| 0), started: Instant::now() }
     }
 }
 

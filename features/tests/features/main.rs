@@ -24,6 +24,7 @@ mod retention_budget;
 mod room_list;
 mod room_types;
 mod rows;
+mod rule_memory;
 mod scheduled;
 mod search;
 mod server_api;

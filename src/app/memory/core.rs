@@ -31,17 +31,33 @@ pub struct Measures {
 /// How far usage must fall below a threshold to end its measure, in percent of the limit.
 const HYSTERESIS_PERCENT: u64 = 5;
 
+/// New sockets are still accepted for this many samples while caches shrink.
+const GRACE_SAMPLES: u8 = 5;
+
 const LEVELS: [Level; 4] = [Level::NoSockets, Level::ShedPresence, Level::ShedHistory, Level::ShedSends];
 
 #[derive(Debug)]
 pub struct Core {
     thresholds: Thresholds,
     level: Level,
+    /// Consecutive samples above the soft threshold at which no measure began.
+    grace_samples: u8,
 }
 
 impl Core {
     pub fn new(thresholds: Thresholds) -> Self {
-        Self { thresholds, level: Level::Calm }
+        Self { thresholds, level: Level::Calm, grace_samples: 0 }
+    }
+
+    /// Like `update`, but below the hard threshold it first gives shrinking caches a few samples to free memory.
+    pub(super) fn update_shrinking(&mut self, used_bytes: u64, is_shrinking: bool) -> Measures {
+        let soft_range = self.threshold_bytes(Level::NoSockets, 0)..self.threshold_bytes(Level::ShedPresence, 0);
+        if is_shrinking && self.level == Level::Calm && soft_range.contains(&used_bytes) && self.grace_samples < GRACE_SAMPLES {
+            self.grace_samples += 1;
+            return Measures::default();
+        }
+        self.grace_samples = 0;
+        self.update(used_bytes)
     }
 
     pub fn update(&mut self, used_bytes: u64) -> Measures {
@@ -111,6 +127,18 @@ mod tests {
     fn measure_ends_only_well_below_its_threshold() {
         check(&[(71, Level::NoSockets), (69, Level::NoSockets), (65, Level::NoSockets), (64, Level::Calm), (69, Level::Calm)]);
         check(&[(96, Level::ShedSends), (91, Level::ShedSends), (89, Level::ShedHistory), (80, Level::ShedPresence), (10, Level::Calm)]);
+    }
+
+    #[test]
+    fn caches_shrink_before_sockets_are_rejected() {
+        let levels = |percents: &[u64], is_shrinking: bool| {
+            let mut core = Core::new(Thresholds { limit_bytes: 100, soft_percent: 70, hard_percent: 85 });
+            percents.iter().map(|used| core.update_shrinking(*used, is_shrinking).level as u8).collect::<Vec<_>>()
+        };
+        assert_eq!(levels(&[80, 75, 63], true), [0, 0, 0]);
+        assert_eq!(levels(&[80, 80, 80, 80, 80, 80, 80, 63], true), [0, 0, 0, 0, 0, 1, 1, 0]);
+        assert_eq!(levels(&[85], true), [2]);
+        assert_eq!(levels(&[80], false), [1]);
     }
 
     #[test]

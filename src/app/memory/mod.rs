@@ -1,5 +1,7 @@
-//! Samples the node's memory usage against the container's or machine's limit. `core` decides on measures, which the caller applies.
+//! Samples the node's memory usage against the container's or machine's limit. `budget` first shrinks what can be reloaded.
+//! `core` then decides on measures, which the caller applies.
 
+mod budget;
 mod core;
 
 use std::sync::Arc;
@@ -7,6 +9,7 @@ use std::sync::Arc;
 use metrics::{Gauge, gauge};
 use parking_lot::Mutex;
 
+use self::budget::Budget;
 use crate::config::limits::Limits;
 use crate::telemetry::memory as system;
 
@@ -31,6 +34,7 @@ pub struct Memory(Arc<Inner>);
 
 struct Inner {
     thresholds: Thresholds,
+    budget: Budget,
     state: Mutex<State>,
     metrics: [Gauge; 4],
     used_ratio: Gauge,
@@ -54,21 +58,22 @@ impl Memory {
                 "hubbub_memory_level"
             ),
             gauge!(
-                description: "Live heap bytes. The rest of used memory is allocator overhead and program code.",
+                description: "Live heap bytes. The rest of used memory is allocator overhead and thread stacks.",
                 "hubbub_memory_allocated_bytes"
             ),
         ];
         metrics[1].set(limit_bytes as f64);
         let state = Mutex::new(State { core: Core::new(thresholds), used_bytes: 0, level: Level::Calm });
         let used_ratio = gauge!("hubbub_queue_used_ratio", "queue" => "memory");
-        Self(Arc::new(Inner { thresholds, state, metrics, used_ratio }))
+        Self(Arc::new(Inner { thresholds, budget: Budget::new(thresholds), state, metrics, used_ratio }))
     }
 
-    /// Samples the usage and returns the measures that apply until the next sample.
+    /// Samples the usage, divides the budget, and returns the measures that apply until the next sample.
     pub fn sample(&self) -> Measures {
         let Some(used_bytes) = system::used_bytes() else { return Measures::default() };
+        let is_shrinking = self.0.budget.apply(used_bytes);
         let mut state = self.0.state.lock();
-        let measures = state.core.update(used_bytes);
+        let measures = state.core.update_shrinking(used_bytes, is_shrinking);
         if measures.level != state.level {
             tracing::warn!(used_bytes, limit_bytes = self.0.thresholds.limit_bytes, from = ?state.level, to = ?measures.level, "memory pressure changed");
         }

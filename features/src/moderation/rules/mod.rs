@@ -3,6 +3,7 @@
 //! Matchers report *hits*: indexes into the rule list. All words and pattern prefixes share one automaton, and all domains one map,
 //! so the cost of a message hardly depends on the number of rules.
 
+mod compiled;
 mod defaults;
 mod floods;
 mod links;
@@ -12,14 +13,16 @@ mod tests;
 mod text;
 mod validate;
 
-use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, LazyLock};
 
-use quick_cache::sync::Cache;
 use schema::ErrorCode;
-use schema::rest::ModerationRule;
+use schema::rest::{ModerationRule, RuleKind};
 use sha2::{Digest, Sha256};
+use store::memory::{Bounds, Cache};
 use tokio::sync::Semaphore;
 
+pub(super) use self::compiled::SCOPE_BYTES_MAX;
 pub use self::defaults::defaults;
 use self::floods::Floods;
 pub(super) use self::floods::{History, Post};
@@ -31,33 +34,56 @@ use crate::Error;
 
 /// The most work that a room does inline, as bytes of text times pattern complexity: a few milliseconds in the worst case.
 const INLINE_WORK_MAX: usize = 400_000;
-const BACKGROUND_RESULTS: usize = 4_096;
+/// Estimates a listed domain or permitted word, with its place in a map.
+const LISTED_VALUE_BYTES: usize = 200;
 
 static COMPILATIONS: Semaphore = Semaphore::const_new(2);
 static SCANS: Semaphore = Semaphore::const_new(2);
+static NEXT_ID: AtomicU64 = AtomicU64::new(0);
+/// The hits of texts that were scanned in the background, by rule set and SHA-256.
+static SCANNED: LazyLock<Cache<(u64, [u8; 32]), Vec<usize>>> =
+    LazyLock::new(|| Cache::new(Bounds::SMALL, |_, hits: &Vec<usize>| size_of_val(&hits[..])));
 
 pub struct RuleSet {
+    id: u64,
+    /// Without their values, which the matchers have.
     rules: Vec<ModerationRule>,
     text: TextMatcher,
     links: Links,
     profanity: Profanity,
     pub(super) floods: Floods,
-    /// The hits of expensive texts, by their SHA-256.
-    scanned: Cache<[u8; 32], Vec<usize>>,
+    heap_bytes: usize,
 }
 
 impl RuleSet {
     /// Errors: a sentence that names the invalid rule.
     pub fn compile(rules: Vec<ModerationRule>) -> Result<Self, String> {
-        validate::check(&rules)?;
-        let (text, links) = (TextMatcher::new(&rules)?, Links::new(&rules)?);
-        let (profanity, floods) = (Profanity::new(&rules), Floods::new(&rules));
-        Ok(Self { rules, text, links, profanity, floods, scanned: Cache::new(BACKGROUND_RESULTS) })
+        Self::compile_within(rules, usize::MAX)
     }
 
-    pub(super) async fn compile_in_background(rules: Vec<ModerationRule>) -> Result<Arc<Self>, Error> {
-        let compiled = run_blocking(&COMPILATIONS, move || Self::compile(rules)).await?;
+    fn compile_within(mut rules: Vec<ModerationRule>, bytes_max: usize) -> Result<Self, String> {
+        validate::check(&rules)?;
+        let (text, links) = (TextMatcher::new(&rules, bytes_max)?, Links::new(&rules)?);
+        let (profanity, floods) = (Profanity::new(&rules), Floods::new(&rules));
+        let heap_bytes = text.heap_bytes() + rules.iter().map(rule_bytes).sum::<usize>();
+        rules.iter_mut().for_each(|rule| rule.values = Vec::new());
+        Ok(Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), rules, text, links, profanity, floods, heap_bytes })
+    }
+
+    /// `bytes_max` limits [`Self::compiled_bytes`].
+    pub(super) async fn compile_in_background(rules: Vec<ModerationRule>, bytes_max: usize) -> Result<Arc<Self>, Error> {
+        let compiled = run_blocking(&COMPILATIONS, move || Self::compile_within(rules, bytes_max)).await?;
         compiled.map(Arc::new).map_err(|detail| Error::new(ErrorCode::BadRequest, detail))
+    }
+
+    /// The size of the compiled patterns and word lists, which other scopes may share.
+    pub(super) fn compiled_bytes(&self) -> usize {
+        self.text.compiled_bytes()
+    }
+
+    /// The size of what it does not share.
+    pub(super) fn heap_bytes(&self) -> usize {
+        size_of::<Self>() + self.heap_bytes
     }
 
     /// The hits of every rule except the flood rules.
@@ -67,11 +93,11 @@ impl RuleSet {
 
     /// Like `scan`, but `None` if the text must go through `scan_in_background` first.
     pub(super) fn try_scan(&self, text: &str) -> Option<Vec<usize>> {
-        self.scan_within(text, INLINE_WORK_MAX).or_else(|| self.scanned.get(&digest(text)))
+        self.scan_within(text, INLINE_WORK_MAX).or_else(|| SCANNED.get(&(self.id, digest(text))))
     }
 
     pub(super) async fn scan_in_background(self: Arc<Self>, text: String) -> Result<(), Error> {
-        run_blocking(&SCANS, move || self.scanned.insert(digest(&text), self.scan(&text))).await
+        run_blocking(&SCANS, move || SCANNED.insert((self.id, digest(&text)), self.scan(&text))).await
     }
 
     /// The rules behind the hits, in list order, without those that exempt the sender or the room.
@@ -84,15 +110,22 @@ impl RuleSet {
 
     fn scan_within(&self, text: &str, work_max: usize) -> Option<Vec<usize>> {
         let (normalized, mut hits) = (normalize(&without_ids(text)), Vec::new());
+        let may_block = work_max == usize::MAX;
         let remaining = work_max.checked_sub(self.profanity.complexity() * normalized.len())?;
-        self.text.scan(&normalized, remaining / 2, &mut hits)?;
+        self.text.scan(&normalized, remaining / 2, may_block, &mut hits)?;
         if let Some(plain) = without_formatting(&normalized) {
-            self.text.scan(&plain, remaining / 2, &mut hits)?;
+            self.text.scan(&plain, remaining / 2, may_block, &mut hits)?;
         }
         self.profanity.scan(&normalized, &mut hits);
         self.links.scan(text, &mut hits);
         Some(hits)
     }
+}
+
+fn rule_bytes(rule: &ModerationRule) -> usize {
+    let listed = if matches!(rule.kind, RuleKind::Words | RuleKind::Patterns) { 0 } else { validate::values(rule).count() };
+    let exemptions = size_of_val(&rule.exempt_users[..]) + size_of_val(&rule.exempt_rooms[..]);
+    size_of::<ModerationRule>() + rule.name.len() + rule.reason.len() + exemptions + listed * LISTED_VALUE_BYTES
 }
 
 fn digest(text: &str) -> [u8; 32] {

@@ -2,20 +2,19 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeSet;
-use std::sync::LazyLock;
+use std::sync::{Arc, LazyLock};
 
-use aho_corasick::AhoCorasick;
-use regex::{Regex, RegexBuilder};
+use regex::Regex;
 use regex_syntax::hir::literal::Extractor;
 use regex_syntax::hir::{Class, Hir, HirKind};
 use schema::rest::{ModerationRule, RuleKind};
 use unicode_normalization::UnicodeNormalization;
 
+use super::compiled::{Compiled, SCOPE_BYTES_MAX, Source};
 use super::validate::{invalid, values};
 
-/// Bounds the memory of a scope's patterns and their worst-case time.
+/// Bounds the worst-case time of a scope's patterns.
 const COMPLEXITY_MAX: usize = 100_000;
-const DFA_BYTES_MAX: usize = 256 << 10;
 const FORMATTING: [char; 5] = ['*', '_', '~', '`', '|'];
 
 static REFERENCE: LazyLock<Regex> =
@@ -58,12 +57,12 @@ enum Needle {
 
 struct Pattern {
     rule: usize,
-    regex: Regex,
+    compiled: Arc<Compiled>,
     complexity: usize,
 }
 
 pub struct TextMatcher {
-    automaton: AhoCorasick,
+    literals: Arc<Compiled>,
     needles: Vec<Needle>,
     patterns: Vec<Pattern>,
     /// Patterns without a literal prefix run on every message.
@@ -71,7 +70,9 @@ pub struct TextMatcher {
 }
 
 impl TextMatcher {
-    pub fn new(rules: &[ModerationRule]) -> Result<Self, String> {
+    /// `bytes_max` limits [`Self::compiled_bytes`].
+    pub fn new(rules: &[ModerationRule], bytes_max: usize) -> Result<Self, String> {
+        let mut bytes = 0;
         let (mut entries, mut patterns, mut unprefixed, mut total) = (Vec::new(), Vec::new(), Vec::new(), 0);
         for (index, rule) in rules.iter().enumerate() {
             for value in values(rule).filter(|_| rule.kind == RuleKind::Words) {
@@ -83,6 +84,10 @@ impl TextMatcher {
                 if total > COMPLEXITY_MAX {
                     return Err(invalid(rule, "the scope's patterns are too complex in total; use word lists or fewer repetitions"));
                 }
+                bytes += pattern.compiled.bytes();
+                if bytes > bytes_max {
+                    return Err(invalid(rule, &too_large()));
+                }
                 match prefixes(&hir) {
                     Some(found) => entries.extend(found.into_iter().map(|prefix| (prefix, Needle::Prefix { pattern: patterns.len() }))),
                     None => unprefixed.push(patterns.len()),
@@ -91,14 +96,31 @@ impl TextMatcher {
             }
         }
         let (literals, needles): (Vec<String>, Vec<Needle>) = entries.into_iter().unzip();
-        let automaton = AhoCorasick::new(literals).map_err(|error| format!("the word lists are too large: {error}"))?;
-        Ok(Self { automaton, needles, patterns, unprefixed })
+        // A normalised literal has no line break.
+        let literals =
+            Compiled::of(Source::Literals(literals.join("\n"))).map_err(|error| format!("the word lists are too large: {error}"))?;
+        if bytes + literals.bytes() > bytes_max {
+            return Err(too_large());
+        }
+        Ok(Self { literals, needles, patterns, unprefixed })
     }
 
-    /// `text` must be normalised. `None` if the scan could take more than `budget` steps.
-    pub fn scan(&self, text: &str, mut budget: usize, hits: &mut Vec<usize>) -> Option<()> {
+    /// The size of its programs, which other scopes may share.
+    pub fn compiled_bytes(&self) -> usize {
+        self.literals.bytes() + self.patterns.iter().map(|pattern| pattern.compiled.bytes()).sum::<usize>()
+    }
+
+    /// The size of what it does not share.
+    pub fn heap_bytes(&self) -> usize {
+        size_of_val(&self.needles[..]) + size_of_val(&self.patterns[..])
+    }
+
+    /// `text` must be normalised. `None` if the scan could take more than `budget` steps, or would have to compile an evicted program
+    /// although it may not block.
+    pub fn scan(&self, text: &str, mut budget: usize, may_block: bool, hits: &mut Vec<usize>) -> Option<()> {
         let (mut words, mut prefixed) = (BTreeSet::new(), BTreeSet::new());
-        for found in self.automaton.find_overlapping_iter(text) {
+        let literals = self.literals.program(may_block)?;
+        for found in literals.literals_in(text) {
             budget = budget.checked_sub(1)?;
             match self.needles[found.pattern().as_usize()] {
                 Needle::Word { starts_word: true, .. } if text[..found.start()].ends_with(continues_word) => {}
@@ -111,12 +133,19 @@ impl TextMatcher {
         for index in self.unprefixed.iter().chain(&prefixed) {
             let pattern = &self.patterns[*index];
             budget = budget.checked_sub(pattern.complexity.saturating_mul(text.len()))?;
-            if pattern.regex.is_match(text) {
+            if pattern.compiled.program(may_block)?.is_match(text) {
                 hits.push(pattern.rule);
             }
         }
         Some(())
     }
+}
+
+fn too_large() -> String {
+    let mebibytes = SCOPE_BYTES_MAX >> 20;
+    format!(
+        "the scope's patterns and word lists take more than {mebibytes} MiB when compiled; use fewer repetitions, or `[a-z0-9_]` for `\\w`"
+    )
 }
 
 /// A `*` at either end lets the word continue there.
@@ -131,12 +160,8 @@ fn pattern(rule: usize, source: &str) -> Result<(Pattern, Hir), String> {
     // The library's message quotes the pattern over several lines, and ends with the cause.
     let cause = |message: String| message.lines().last().unwrap_or_default().trim_start_matches("error: ").to_owned();
     let hir = regex_syntax::parse(source).map_err(|error| cause(error.to_string()))?;
-    let regex =
-        RegexBuilder::new(source).case_insensitive(true).dfa_size_limit(DFA_BYTES_MAX).build().map_err(|error| cause(error.to_string()))?;
-    if regex.is_match("") {
-        return Err("it matches empty text, and so possibly every message".to_owned());
-    }
-    Ok((Pattern { rule, regex, complexity: complexity(&hir) }, hir))
+    let compiled = Compiled::of(Source::Pattern(source.to_owned())).map_err(cause)?;
+    Ok((Pattern { rule, compiled, complexity: complexity(&hir) }, hir))
 }
 
 /// Strings of which every match contains one. `None` if there is no such list.

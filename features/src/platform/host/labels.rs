@@ -10,6 +10,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::record::{Key, ManagedAccount, Record, RoomAppData, StoredRoomData, Table, User};
 use schema::{RoomId, UserId};
+use store::memory::Bounds;
 use store::records::decode;
 use store::{Error, Range, Row};
 use tokio::sync::broadcast::Receiver;
@@ -23,7 +24,8 @@ use crate::platform::cache::Expiring;
 use crate::platform::rows;
 
 pub(super) const TOPIC: &str = "labels";
-const ROWS_MAX: usize = 50_000;
+/// An estimate, because an entry is cached before its row is read.
+const ENTRY_BYTES: usize = 384;
 /// A larger row is read every time.
 const ROW_BYTES_MAX: usize = 1_024;
 /// For the changes of offline commands, which send no notice.
@@ -45,8 +47,8 @@ pub(super) struct Labels {
 impl Labels {
     pub fn new(changes: Receiver<String>, revalidations: watch::Receiver<()>) -> Self {
         Self {
-            rows: Expiring::new(ROWS_MAX, LIFETIME),
-            room_labels: Expiring::new(ROWS_MAX, LIFETIME),
+            rows: Expiring::new(Bounds::LARGE, LIFETIME, |_, _| ENTRY_BYTES),
+            room_labels: Expiring::new(Bounds::LARGE, LIFETIME, |_, _| ENTRY_BYTES),
             changes: Mutex::new(changes),
             revalidations: Mutex::new(revalidations),
         }

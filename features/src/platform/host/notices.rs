@@ -116,7 +116,6 @@ mod tests {
     impl Source for Counting {
         type Value = u32;
         const TOPIC: &'static str = "test";
-        const CAPACITY: usize = 64;
         const RELOAD_AFTER_MS: u64 = 60_000;
 
         async fn load(&self, _host: &Host, _key: Uuid) -> Result<u32, Error> {

@@ -3,15 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use quick_cache::sync::Cache;
 use schema::record::TenancyKind;
 use schema::{RoomId, UserId};
+use store::memory::{Bounds, Cache};
 use tokio::sync::Semaphore;
 use uuid::Uuid;
 
 use crate::platform::cache::Expiring;
 
-const CACHED: usize = 100_000;
 const BACKGROUND_LOADS_MAX: usize = 8;
 /// Linking or unlinking an identity can change what a user is denied.
 const CUSTOMER_LIFETIME: Duration = Duration::from_secs(300);
@@ -27,10 +26,10 @@ pub(crate) struct Tenancies {
 impl Default for Tenancies {
     fn default() -> Self {
         Self {
-            assigned: Cache::new(CACHED),
-            workspaces: Cache::new(CACHED),
-            is_workspace: Cache::new(CACHED),
-            is_customer: Expiring::new(CACHED, CUSTOMER_LIFETIME),
+            assigned: Cache::new(Bounds::LARGE, |_, _| 0),
+            workspaces: Cache::new(Bounds::LARGE, |_, _| 0),
+            is_workspace: Cache::new(Bounds::LARGE, |_, _| 0),
+            is_customer: Expiring::new(Bounds::LARGE, CUSTOMER_LIFETIME, |_, _| 0),
             background_loads: Arc::new(Semaphore::new(BACKGROUND_LOADS_MAX)),
         }
     }

@@ -4,14 +4,13 @@ use std::time::Duration;
 
 use schema::record::RoomHead;
 use schema::{RoomId, UserId};
+use store::memory::Bounds;
 use store::{Error, RecordsExt};
 use tokio::time::Instant;
 
 use super::{Host, View};
 use crate::platform::cache::Expiring;
 
-const VIEWS_MAX: usize = 20_000;
-const MEMBERS_MAX: usize = 100_000;
 /// Bounds the effect of changes that append no event, such as the purge of a deleted room.
 const LIFETIME: Duration = Duration::from_secs(300);
 const ROLES_AT_ONCE: usize = 100;
@@ -25,7 +24,10 @@ pub(super) struct Views {
 
 impl Views {
     pub fn new() -> Self {
-        Self { rooms: Expiring::new(VIEWS_MAX, LIFETIME), members: Expiring::new(MEMBERS_MAX, LIFETIME) }
+        Self {
+            rooms: Expiring::new(Bounds::LARGE, LIFETIME, |_, (view, _): &(View, Instant)| view.heap_bytes()),
+            members: Expiring::new(Bounds::LARGE, LIFETIME, |_, _| 0),
+        }
     }
 }
 

@@ -29,6 +29,9 @@ async fn get(server: &TestServer, path: &str, headers: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn memory_pressure_rejects_new_sockets_and_reports_the_reason() {
+    if crate::ran_in_subprocess() {
+        return;
+    }
     // The limit is below any process's memory usage.
     let limits = Limits { memory_bytes: 1 << 20, ..Limits::default() };
     let server = TestServer::with(|config| config.limits = limits).await;
@@ -51,7 +54,15 @@ async fn memory_pressure_rejects_new_sockets_and_reports_the_reason() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn node_without_memory_pressure_accepts_sockets() {
+    if crate::ran_in_subprocess() {
+        return;
+    }
+    let metrics = hubbub::admin::metrics::install().unwrap();
     let server = TestServer::new().await;
     assert!(get(&server, "/v1/ws", UPGRADE).await.starts_with("http/1.1 101 "));
     assert!(server.node.health.ready().ok);
+    let page = metrics.render();
+    for holder in ["rooms", "sessions", "caches", "patterns", "search_index", "memtables", "store_cache", "other"] {
+        assert!(page.contains(&format!("hubbub_memory_held_bytes{{holder=\"{holder}\"}}")), "{holder}");
+    }
 }
