@@ -195,8 +195,7 @@ impl Core {
     pub fn state(&self) -> &State {
         &self.state
     }
-    /// Drops the applied events from before `before_ms`, except the newest. It does nothing while a request waits for a fact, because
-    /// the recent events show what has changed since that was read.
+    /// Drops older applied events, except the newest. While a request waits for a fact they stay, to show what changed since its read.
     #[doc(hidden)]
     pub fn evict_before(&mut self, before_ms: u64) {
         if self.undecided.is_empty() {
