@@ -91,16 +91,18 @@ impl Comparison {
         late.iter().any(|pair| pair.is_severed) || is_late && 2 * self.serving.iter().filter(is_troubled).count() < peers
     }
 
-    /// Whether a node that is down still has late work with a peer that works well with the others.
-    pub fn must_stay_down(&self, node: NodeId) -> bool {
-        self.pairs_of(node)
-            .any(|(peer, pair)| pair.is_severed || pair.is_late(LATE_ROUNDS_HELD) && !self.is_comparable(peer, node, pair.weight()))
+    /// The peers that keep a node down: their work with it is still late, although they work well with the others.
+    pub fn keepers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        let is_kept = move |(peer, pair): &(NodeId, Evidence)| {
+            pair.is_severed || pair.is_late(LATE_ROUNDS_HELD) && !self.is_comparable(*peer, node, pair.weight())
+        };
+        self.pairs_of(node).filter(is_kept).map(|(peer, _)| peer)
     }
 
-    /// A network fault also delays the node's own requests, and load does not.
+    /// A network fault also delays the node's own requests. Load does so only if it delays the node's runtime.
     pub fn may_be_load(&self, node: NodeId) -> bool {
-        self.pairs_of(node)
-            .all(|(peer, pair)| !pair.is_severed && pair.unanswered_ms < STUCK_MS && !self.complaints.contains(&(node, peer)))
+        let is_explained = |peer| self.loaded.contains(&node) || !self.complaints.contains(&(node, peer));
+        self.pairs_of(node).all(|(peer, pair)| !pair.is_severed && pair.unanswered_ms < STUCK_MS && is_explained(peer))
     }
 
     /// Whether most of the peer's work with nodes other than `suspect` is not much better than `weight`.

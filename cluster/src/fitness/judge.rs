@@ -30,7 +30,11 @@ pub struct Judge {
     heard: BTreeMap<NodeId, Heard>,
     /// When each node that was just down was first and last seen down.
     absences: BTreeMap<NodeId, (u64, u64)>,
+    /// The last node that gave way for what may have been load.
+    overloaded: Option<NodeId>,
     excused_until_ms: u64,
+    /// The nodes that this one's cluster lane reaches.
+    connected: Vec<NodeId>,
     /// Heartbeats are expected from this time on.
     leading_since_ms: u64,
     pauses: PauseDetector<CHECK_GAP_MAX_MS>,
@@ -63,6 +67,17 @@ impl Judge {
         self.heard.get(&node).is_some_and(|heard| now_ms.saturating_sub(heard.at_ms) <= within_ms)
     }
 
+    /// Call it for each new state, because a node can return between two checks.
+    pub fn on_state(&mut self, state: &State, now_ms: u64) {
+        for (id, _) in state.nodes.iter().filter(|(_, node)| node.status == Status::Down) {
+            self.absences.entry(*id).or_insert((now_ms, now_ms)).1 = now_ms;
+        }
+    }
+
+    pub fn set_connected(&mut self, nodes: Vec<NodeId>) {
+        self.connected = nodes;
+    }
+
     pub fn was_just_down(&self, node: NodeId) -> bool {
         self.absences.contains_key(&node)
     }
@@ -72,9 +87,7 @@ impl Judge {
         if self.pauses.check(now_ms).is_some() || leading.is_none() {
             self.leading_since_ms = now_ms;
         }
-        for (id, _) in state.nodes.iter().filter(|(_, node)| node.status == Status::Down) {
-            self.absences.entry(*id).or_insert((now_ms, now_ms)).1 = now_ms;
-        }
+        self.on_state(state, now_ms);
         self.absences.retain(|_, (_, last_ms)| now_ms - *last_ms < JUST_DOWN_MS);
         self.heard.retain(|node, _| state.nodes.contains_key(node));
         let leader = leading.filter(|_| self.pauses.running_ms() > REPORT_LIFETIME_MS)?;
@@ -89,24 +102,40 @@ impl Judge {
         let running = state.nodes.len() - comparison.stopped.len();
         let mut worse = Vec::new();
         for node in comparison.suspects(|node| (node != leader, state.nodes[&node].incarnation)) {
-            let remaining = comparison.serving.len() - 1;
-            let is_minority = 2 * remaining > running || running == 2 && remaining == 1;
-            let has_heir = comparison.serving.iter().any(|other| *other != node && self.can_take_over(state, *other));
-            let follows_another = self.absences.iter().any(|(other, (first_ms, _))| *other != node && now_ms - first_ms < JUST_DOWN_MS);
-            if !is_minority || !has_heir || !comparison.must_give_way(node, &worse) {
+            let has_heir = || comparison.serving.iter().any(|other| *other != node && self.can_take_over(state, *other));
+            let is_minority = || {
+                // Nodes that are down only because of this one will return.
+                let down = self.absences.keys().filter(|down| state.has_status(**down, Status::Down) && !faults.contains_key(*down));
+                let returning = down.filter(|down| !comparison.stopped.contains(*down) && comparison.keepers(**down).eq([node]));
+                let remaining = comparison.serving.len() - 1 + returning.count();
+                2 * remaining > running || running == 2 && remaining == 1
+            };
+            let may_be_load = comparison.may_be_load(node);
+            if !comparison.must_give_way(node, &worse) || !has_heir() || !is_minority() {
                 worse.push(node);
-            } else if comparison.may_be_load(node) && (follows_another || now_ms < self.excused_until_ms) {
+            } else if may_be_load && (self.follows_overloaded(state, node, now_ms) || now_ms < self.excused_until_ms) {
                 // The load came with the rooms, and would go on to their next owner.
                 self.excused_until_ms = now_ms + EXCUSE_MS;
                 worse.push(node);
             } else {
+                self.overloaded = may_be_load.then_some(node);
                 comparison.serving.remove(&node);
                 faults.insert(node, Fault::Links);
             }
         }
-        for node in self.absences.keys().filter(|node| state.has_status(**node, Status::Down) && comparison.must_stay_down(**node)) {
+        for node in
+            self.absences.keys().filter(|node| state.has_status(**node, Status::Down) && comparison.keepers(**node).next().is_some())
+        {
             faults.entry(*node).or_insert(Fault::Links);
         }
+    }
+
+    /// Whether another node has just given way under load. That is assumed of a running node that an earlier leader marked down.
+    fn follows_overloaded(&self, state: &State, node: NodeId, now_ms: u64) -> bool {
+        let mut recent = self.absences.iter().filter(|(other, (first_ms, _))| **other != node && now_ms - first_ms < JUST_DOWN_MS);
+        recent.any(|(other, (first_ms, _))| {
+            self.overloaded == Some(*other) || *first_ms <= self.leading_since_ms && self.is_running(state, *other, now_ms)
+        })
     }
 
     fn compare(&self, state: &State, leader: NodeId, now_ms: u64) -> Comparison {
@@ -138,8 +167,11 @@ impl Judge {
     }
 
     fn is_running(&self, state: &State, node: NodeId, now_ms: u64) -> bool {
-        let status = state.nodes[&node].status;
-        status != Status::Joining && (status != Status::Down || self.has_heard(node, UNANSWERED_MS_MAX, now_ms))
+        match state.nodes.get(&node).map(|node| node.status) {
+            None | Some(Status::Joining) => false,
+            Some(Status::Down) => self.has_heard(node, UNANSWERED_MS_MAX, now_ms) || self.connected.contains(&node),
+            Some(_) => true,
+        }
     }
 
     /// Goes by the last report, however old, because a sick leader receives none.

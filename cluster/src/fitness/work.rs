@@ -61,6 +61,8 @@ struct Record {
     /// When the last late work started.
     late_since_ms: u64,
     answered_ms: u64,
+    /// Whether the last real request was late, and when it ended.
+    last_request: Option<(bool, u64)>,
     unanswered_since_ms: Option<u64>,
     probed_ms: u64,
     /// Real work replaces probes until then.
@@ -102,18 +104,27 @@ impl Record {
 impl WorkLog {
     /// Records a real request that was answered or has timed out.
     pub fn on_request(&mut self, node: NodeId, is_answered: bool, started_ms: u64, now_ms: u64) {
+        let delay_ms = now_ms - started_ms;
+        let is_late = delay_ms >= WORK_LATE_MS;
+        let is_conclusive = delay_ms < PROBE_LATE_MS || is_late && self.are_others_prompt(node, now_ms);
         let Some(record) = self.records.get_mut(&node) else { return };
+        record.last_request = Some((is_late, now_ms));
         if is_answered {
             record.answered_ms = now_ms;
         }
-        let delay_ms = now_ms - started_ms;
-        if record.answered_ms < started_ms || (PROBE_LATE_MS..WORK_LATE_MS).contains(&delay_ms) {
+        if record.answered_ms < started_ms || !is_conclusive {
             // Only a probe can tell whether the peer has stalled, or whether the request just took its time.
             record.is_doubted = true;
         } else {
-            record.count(delay_ms >= WORK_LATE_MS, started_ms);
+            record.count(is_late, started_ms);
             record.busy_until_ms = now_ms + WORK_LATE_MS;
         }
+    }
+
+    /// Requests wait for the shared store and probes do not, so a late request counts only beside prompt requests to other peers.
+    fn are_others_prompt(&self, node: NodeId, now_ms: u64) -> bool {
+        let others = self.records.iter().filter(|(other, _)| **other != node).filter_map(|(_, record)| record.last_request);
+        others.filter(|(_, at_ms)| now_ms - at_ms <= WORK_LATE_MS).map(|(is_late, _)| is_late).max() == Some(false)
     }
 
     /// Records that a connection has failed, or that the messages on it are unconfirmed for too long.

@@ -2,10 +2,11 @@
 
 use std::sync::Arc;
 
+use bytes::Bytes;
 use tokio::runtime::Handle;
 
 use super::bootstrap::BootstrapRequest;
-use super::frame::{Lane, PROBE, Refusal};
+use super::frame::{Lane, PROBE};
 use super::listener::{LinkHandler, ReceivedMessage, ReceivedRequest, SenderInfo};
 use super::quiet::QuietLinks;
 
@@ -34,9 +35,9 @@ impl LinkHandler for Lanes {
         if request.body[..] != PROBE {
             return self.handler(request.from).asked(request);
         }
-        // A probe waits for the runtime as a request does. `Busy` says that load may have delayed it.
-        let echo = if self.quiet_links().is_loaded() { Err(Refusal::Busy) } else { Ok(request.body.clone()) };
-        tokio::spawn(async move { request.respond(echo, 0) });
+        // A probe waits for the runtime as a request does. An empty echo says that load may have delayed it.
+        let echo = if self.quiet_links().is_loaded() { Bytes::new() } else { request.body.clone() };
+        tokio::spawn(async move { request.respond(Ok(echo), 0) });
     }
     fn gone(&self, from: SenderInfo) {
         self.handler(from).gone(from);

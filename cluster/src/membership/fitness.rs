@@ -92,6 +92,10 @@ impl Fitness {
         self.core.lock().judge.has_heard(node, within_ms, self.now_ms())
     }
 
+    pub fn on_state(&self, state: &State) {
+        self.core.lock().judge.on_state(state, self.now_ms());
+    }
+
     pub fn was_just_down(&self, node: NodeId) -> bool {
         self.core.lock().judge.was_just_down(node)
     }
@@ -170,7 +174,9 @@ impl Membership {
 
     fn update_findings(&self, state: &State) {
         let (local, fitness) = (self.node(), &self.inner.fitness);
-        let (late, unreachable) = self.check_work(state);
+        let mut connected = self.inner.mesh.connected_nodes();
+        connected.sort_unstable();
+        let (late, unreachable) = self.check_work(state, &connected);
         let is_loaded = self.inner.mesh.quiet_links().is_loaded();
         let leading = (self.is_leader() && self.no_quorum_since().is_none()).then_some(local);
 
@@ -179,6 +185,7 @@ impl Membership {
         let (reaches_store, wall_ms) = (core.reaches_store(), core.wall_ms());
         core.report = Report { late, unreachable, is_loaded, ..core.monitor.check(reaches_store, wall_ms, now_ms) };
         core.judge.on_heartbeat(local, self.incarnation(), Some(core.report.clone()), now_ms);
+        core.judge.set_connected(connected);
         match core.judge.check(state, leading, now_ms) {
             Some(findings) => {
                 core.findings = findings;

@@ -36,6 +36,7 @@ impl Membership {
                 seen = Some((version, configured));
                 self.inner.mesh.set_peers(&self.addresses());
                 self.inner.mesh.set_table_version(version);
+                self.inner.fitness.on_state(&self.state());
             }
             let inputs = (version, configured, has_quorum);
             if quiet_inputs.replace(inputs) != Some(inputs) {

@@ -11,7 +11,7 @@ use tokio::time::timeout;
 use super::Membership;
 use super::frame::{RequestBody, Response};
 use crate::fitness::{Lateness, Peer, UNANSWERED_MS_MAX};
-use crate::link::{CallError, Mesh, PROBE, Refusal};
+use crate::link::{Mesh, PROBE};
 use crate::ring::NodeId;
 use crate::state::{State, Status};
 
@@ -31,9 +31,7 @@ impl Membership {
     }
 
     /// Starts the probes that are due. Returns the late peers, and those of them that even the cluster lane does not reach.
-    pub(super) fn check_work(&self, state: &State) -> (Vec<Lateness>, Vec<NodeId>) {
-        let mut connected = self.inner.mesh.connected_nodes();
-        connected.sort_unstable();
+    pub(super) fn check_work(&self, state: &State, connected: &[NodeId]) -> (Vec<Lateness>, Vec<NodeId>) {
         let is_connected = |node: NodeId| connected.binary_search(&node).is_ok();
         let successors: Vec<_> = self.peers_in_turn(state).take(SUCCESSORS).collect();
         let learners = self.inner.quiet.learners.lock().clone();
@@ -71,36 +69,40 @@ impl Membership {
         let links = self.inner.mesh.quiet_links().clone();
         self.inner.runtime.spawn(async move {
             let response = response.await;
-            let is_busy = response == Err(CallError::Refused(Refusal::Busy));
-            let is_loaded = is_busy || links.is_loaded();
-            links.work(|work, now_ms| work.on_probe(node, response.is_ok() || is_busy, is_loaded, now_ms));
+            let is_loaded = response.as_ref().is_ok_and(Bytes::is_empty) || links.is_loaded();
+            links.work(|work, now_ms| work.on_probe(node, response.is_ok(), is_loaded, now_ms));
         });
     }
 
     /// Whether another node also finds the suspect silent. A witness whose connection to it has closed confirms that at once.
     pub(super) async fn confirm_silence(self, suspect: NodeId) -> bool {
         let is_heard = |node: NodeId| self.inner.fitness.has_heard(node, WITNESS_WAIT_MS);
-        // A suspect that is heard has restarted, and its new process would answer a witness.
-        if is_heard(suspect) || self.peers_in_turn(&self.state()).all(|node| node == suspect) {
-            return true;
-        }
+        let up: Vec<_> = self.peers_in_turn(&self.state()).filter(|node| *node != suspect).collect();
         let mut witnesses = self.inner.mesh.connected_nodes();
         witnesses.retain(|node| *node != suspect);
+        // A suspect that is heard has restarted, and its new process would answer a witness.
+        if is_heard(suspect) || up.is_empty() && witnesses.is_empty() {
+            return true;
+        }
+        if witnesses.iter().any(|node| up.contains(node)) {
+            witnesses.retain(|node| up.contains(node));
+        }
         witnesses.sort_by_cached_key(|node| (!is_heard(*node), *node));
         let mut answers = JoinSet::new();
         for witness in witnesses.into_iter().take(WITNESSES) {
             let membership = self.clone();
             answers.spawn(async move { (witness, membership.ask_node(witness, RequestBody::Witness(suspect)).await) });
         }
+        let mut can_hear = false;
         while let Some(Ok((witness, answer))) = answers.join_next().await {
             match answer {
                 Some(Response::Witnessed { is_silent }) => return is_silent,
                 // 0.4.0 cannot testify, but its heartbeats show that this leader can hear.
-                Some(Response::Stranger) if is_heard(witness) => return true,
+                Some(Response::Stranger) => can_hear |= is_heard(witness),
                 _ => {}
             }
         }
-        false
+        can_hear
     }
 
     /// Every release answers an empty request, with `Stranger`.

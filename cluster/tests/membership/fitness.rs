@@ -191,6 +191,17 @@ async fn broken_pair_of_two_nodes_costs_one_of_them() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn leader_that_loses_its_inbound_links_one_by_one_costs_only_itself_in_the_end() {
+    let fleet = Fleet::of(3).await;
+    for follower in [1, 2] {
+        fleet.cluster.net.block_dialling(fleet.node(follower).node(), fleet.node(0).node());
+        fleet.cluster.advance(6_000).await;
+    }
+    fleet.cluster.wait_until("only the first leader is down", |_| fleet.is_only_loss(2, 0)).await;
+    fleet.assert_costs_only(0).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn silence_needs_a_second_witness() {
     let fleet = Fleet::of(3).await;
     let version = fleet.node(0).state().version;

@@ -154,6 +154,42 @@ fn hot_room_costs_only_its_first_owner_and_hides_no_network_fault() {
 }
 
 #[test]
+fn loaded_heir_of_a_hot_room_is_excused_although_its_own_requests_are_late() {
+    let mut leader = Leader::of(3);
+    leader.all_complain_about(2, LATE);
+    assert_eq!(leader.run(1), [2]);
+    leader.clear();
+    leader.run(5);
+    leader.all_complain_about(3, LATE);
+    leader.complain(3, 1, LATE);
+    leader.reports.get_mut(&3).unwrap().is_loaded = true;
+    assert!(leader.run(5).is_empty());
+}
+
+#[test]
+fn brief_absence_is_remembered_but_excuses_no_other_node() {
+    let mut leader = Leader::of(3);
+    leader.run(1);
+    let incarnation = leader.state.nodes[&NodeId(2)].incarnation;
+    leader.state.apply(leader.state.version + 1, &Command::Down { node: NodeId(2), incarnation });
+    leader.judge.on_state(&leader.state, leader.now_ms);
+    leader.activate(2);
+    leader.all_complain_about(3, LATE);
+    assert_eq!(leader.run(1), [3]);
+    assert!(leader.judge.was_just_down(NodeId(2)));
+}
+
+#[test]
+fn sick_node_gives_way_to_the_node_that_it_keeps_down() {
+    let mut leader = Leader::of(3);
+    leader.all_complain_about(2, LATE);
+    assert_eq!(leader.run(1), [2]);
+    leader.clear();
+    leader.reports.values_mut().for_each(|report| report.unreachable = vec![NodeId(3)]);
+    assert_eq!(leader.run(1), [3]);
+}
+
+#[test]
 fn silence_of_an_earlier_process_is_not_held_against_the_next() {
     let mut leader = Leader::of(3);
     leader.all_complain_about(3, CUT);

@@ -6,10 +6,12 @@ use std::time::Duration;
 use bytes::Bytes;
 use cluster::link::{Lane, Lanes, Limits, LinkHandler, Listener, Mesh, ReceivedMessage, ReceivedRequest, SenderInfo};
 use cluster::membership::{Config, Identity, RaftStorage};
+use cluster::recovery::Recovery;
 use cluster::{Command, Membership, Outcome, Spec, Status};
 use schema::level::FeatureLevel;
 use tempfile::TempDir;
 use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep};
 
 use crate::membership::fixture::{FOUNDER, TestCluster, spec, temp_dir};
 use crate::membership::sick_network::{SharedSickness, SickTransport, Sickness};
@@ -65,6 +67,17 @@ async fn start(cluster: &mut TestCluster, name: &str, sickness: &SharedSickness)
     Server { membership, chat, _listener: listener, _dir: dir }
 }
 
+/// Lets the node notice its own slowness.
+async fn sample_delay(membership: Membership, delay: Duration) {
+    let recovery = Arc::<Recovery>::default();
+    membership.quiet_links().set_recovery(recovery.clone());
+    loop {
+        let due = Instant::now() + Duration::from_millis(STEP_MS);
+        sleep(Duration::from_millis(STEP_MS) + delay).await; // poll: the delay under test
+        recovery.sample(due).await;
+    }
+}
+
 /// An idle cluster must find the fault by its probes alone.
 async fn simulate(count: usize, seed: u64, is_idle: bool) {
     let mut cluster = TestCluster::empty();
@@ -73,7 +86,7 @@ async fn simulate(count: usize, seed: u64, is_idle: bool) {
     for number in 1..=count {
         servers.push(start(&mut cluster, &format!("n{number}"), &sickness).await);
     }
-    cluster.wait_until("all vote", |cluster| cluster.all_agree(|status| status.voters.len() == count)).await;
+    cluster.wait_until("the voter set is complete", |cluster| cluster.all_agree(|status| status.voters.len() == count.min(5))).await;
     cluster.settle().await;
     for server in &servers {
         server.chat.set_peers(&server.membership.addresses());
@@ -82,7 +95,12 @@ async fn simulate(count: usize, seed: u64, is_idle: bool) {
     cluster.advance(2_000).await;
 
     let before = servers[0].membership.state();
-    let fault = Sickness::draw(seed, &before.nodes.keys().copied().collect::<Vec<_>>());
+    let status = servers[0].membership.status();
+    let candidates = if status.learners.is_empty() { status.voters } else { status.learners };
+    let fault = Sickness::draw(seed, &Vec::from_iter(candidates));
+    let sick = servers.iter().find(|server| server.membership.node() == fault.node).unwrap();
+    let mut sampler = JoinSet::new();
+    sampler.spawn(sample_delay(sick.membership.clone(), Duration::from_millis(fault.slowness_ms)));
     let scenario = format!("{count} nodes, seed {seed}, idle: {is_idle}, {fault:?}");
     let healthy: Vec<_> = servers.iter().filter(|server| server.membership.node() != fault.node).collect();
     *sickness.lock() = Some(fault);
@@ -128,6 +146,11 @@ async fn simulate_seeds(count: usize) {
 #[tokio::test(start_paused = true)]
 async fn one_sick_node_of_three_costs_only_itself() {
     simulate_seeds(3).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn quiet_learner_with_packet_loss_costs_only_itself() {
+    simulate(7, 0, false).await;
 }
 
 #[tokio::test(start_paused = true)]

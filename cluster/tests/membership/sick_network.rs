@@ -25,7 +25,7 @@ pub struct Sickness {
     delay_ms: u64,
     packet_bytes_max: usize,
     /// Delays the chat lane only, like a starved main runtime.
-    slowness_ms: u64,
+    pub slowness_ms: u64,
     random: StdRng,
 }
 

@@ -58,11 +58,14 @@ fn idle_node_probes_only_its_sample_and_real_work_replaces_that() {
 }
 
 #[test]
-fn late_requests_are_reported_unless_most_work_is_prompt() {
-    for (prompt, is_late) in [(0, true), (2, false)] {
-        let mut observer = Observer::with_peers(1);
+fn late_requests_are_reported_unless_most_work_is_prompt_or_the_store_may_be_slow_for_all() {
+    for (prompt, elsewhere_ms, is_late) in [(0, Some(5), true), (2, Some(5), false), (0, Some(1_200), false), (0, None, false)] {
+        let mut observer = Observer::with_peers(2);
         observer.run(2_000, 0);
         for _ in 0..40 {
+            if let Some(delay_ms) = elsewhere_ms {
+                observer.log.on_request(NodeId(3), true, observer.now_ms - delay_ms, observer.now_ms);
+            }
             observer.log.on_request(PEER, true, observer.now_ms - 1_200, observer.now_ms);
             (0..prompt).for_each(|_| observer.log.on_request(PEER, true, observer.now_ms - 5, observer.now_ms));
             observer.run(250, 0);
