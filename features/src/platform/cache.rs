@@ -9,6 +9,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
+use schema::timing::Backoff;
 use store::memory::{self, Bounds};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
@@ -23,7 +24,9 @@ use crate::{Error, Host, now_ms};
 const RETRIES_PER_PERIOD: u64 = 6;
 /// Per cache, within what the recovery window admits.
 const REVALIDATIONS_AT_ONCE: usize = 8;
-const REVALIDATION_RETRY: Duration = Duration::from_secs(5);
+const REVALIDATION_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(30));
+/// Spares most uses a write to memory that all threads share.
+const USED_AT_RESOLUTION_MS: u64 = 1_000;
 
 pub trait Source: Send + Sync + 'static {
     type Value: Send + Sync + 'static;
@@ -41,7 +44,7 @@ pub trait Source: Send + Sync + 'static {
         0
     }
 
-    /// Runs on every node after a change has evicted the key, and after [`Cache::peek_or_load`] has loaded it.
+    /// Runs on every node after a change has evicted the key, and after [`Cache::peek_or_load`] or a revalidation has loaded it.
     fn changed(&self, _host: &Host, _key: Uuid) {}
 
     /// Applies a change from [`Cache::update`] to the cached values. Returns false if it cannot, which evicts all of them.
@@ -66,6 +69,7 @@ struct Entry<V> {
     loaded_at: AtomicU64,
     /// When the latest reload began, whether or not it has succeeded.
     tried_at: AtomicU64,
+    used_at: AtomicU64,
 }
 
 /// A room can read it without waiting. A change evicts its key on every node, and a node that may have missed that notice revalidates all
@@ -94,6 +98,9 @@ impl<S: Source> Cache<S> {
         if is_old && !S::SERVES_OLD {
             self.entries.remove(&key);
             return None;
+        }
+        if now.abs_diff(entry.used_at.load(Ordering::Relaxed)) > USED_AT_RESOLUTION_MS {
+            entry.used_at.store(now, Ordering::Relaxed);
         }
         let take_turn = |tried_at: u64| (now.abs_diff(tried_at) > S::RELOAD_AFTER_MS / RETRIES_PER_PERIOD).then_some(now);
         if is_old && entry.tried_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_turn).is_ok() {
@@ -130,7 +137,8 @@ impl<S: Source> Cache<S> {
             let value = self.read(key).await?;
             let bytes = Self::entry_bytes(&value);
             let value = ArcSwap::from_pointee(value);
-            Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at: AtomicU64::new(started), tried_at: AtomicU64::new(started) }))
+            let [loaded_at, tried_at, used_at] = [started; 3].map(AtomicU64::new);
+            Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at, tried_at, used_at }))
         };
         let entries = self.entries.entries();
         Ok(load_once(&*entries, key, load).await?.value.load_full())
@@ -171,10 +179,16 @@ impl<S: Source> Cache<S> {
     async fn keep_revalidating(cache: Weak<Self>, mut revalidations: watch::Receiver<()>) {
         while revalidations.changed().await.is_ok() {
             let Some(cache) = cache.upgrade() else { return };
-            cache.revalidate().await;
-            while let Err(error) = S::revalidated(cache.clone(), cache.host.clone()).await {
-                tracing::warn!(%error, cache = S::TOPIC, "cannot apply missed changes; retrying");
-                tokio::time::sleep(REVALIDATION_RETRY).await;
+            let mut pending: Vec<Uuid> = cache.entries.entries().iter().map(|(key, _)| key).collect();
+            let mut backoff = REVALIDATION_BACKOFF;
+            loop {
+                pending = cache.revalidate(pending).await;
+                let is_applied = S::revalidated(cache.clone(), cache.host.clone()).await.is_ok();
+                if is_applied && pending.is_empty() {
+                    break;
+                }
+                tracing::warn!(cache = S::TOPIC, remaining = pending.len(), "cannot revalidate a cache; retrying");
+                tokio::time::sleep(backoff.next_jittered(rand::random())).await;
                 if revalidations.has_changed().unwrap_or(true) {
                     break;
                 }
@@ -182,31 +196,32 @@ impl<S: Source> Cache<S> {
         }
     }
 
-    /// Drops the old entries at once. The others are in use, so they are reloaded in turn, and no request waits for that.
-    async fn revalidate(&self) {
+    /// Drops the unused entries at once, and reloads the others in turn, so that no request waits. Returns the keys that failed.
+    async fn revalidate(&self, mut keys: Vec<Uuid>) -> Vec<Uuid> {
         let now = now_ms();
-        let mut recent = Vec::new();
-        let entries: Vec<_> = self.entries.entries().iter().collect();
-        for (key, entry) in entries {
-            if Self::is_old(&entry, now) {
-                self.entries.remove(&key);
-            } else {
-                recent.push(key);
+        keys.retain(|key| {
+            let entry = self.entries.entries().peek(key);
+            let is_used = entry.is_some_and(|entry| now.abs_diff(entry.used_at.load(Ordering::Relaxed)) <= S::RELOAD_AFTER_MS);
+            if !is_used {
+                self.entries.remove(key);
             }
-        }
-        futures_util::stream::iter(recent).for_each_concurrent(REVALIDATIONS_AT_ONCE, |key| self.revalidate_entry(key)).await;
+            is_used
+        });
+        let reloads = futures_util::stream::iter(keys).map(|key| self.revalidate_entry(key));
+        reloads.buffer_unordered(REVALIDATIONS_AT_ONCE).filter_map(std::future::ready).collect().await
     }
 
-    async fn revalidate_entry(&self, key: Uuid) {
+    /// Returns the key if its read failed.
+    async fn revalidate_entry(&self, key: Uuid) -> Option<Uuid> {
         let step = async {
-            let entry = self.entries.entries().peek(&key);
-            if let Some(entry) = entry
-                && self.reload(key, &entry, now_ms()).await.is_err()
-            {
-                self.entries.remove(&key);
+            let entry = self.entries.entries().peek(&key)?;
+            if self.reload(key, &entry, now_ms()).await.is_err() {
+                return Some(key);
             }
+            self.source.changed(&self.host, key);
+            None
         };
-        self.host.revalidate(step).await;
+        self.host.revalidate(step).await
     }
 
     async fn evict_changed(cache: Weak<Self>, mut changes: Receiver<String>) {

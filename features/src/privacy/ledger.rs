@@ -18,6 +18,8 @@ use super::Erasures;
 use crate::Host;
 
 const TOPIC: &str = "privacy.erased";
+/// Reconciling lists every erasure, so revalidations within this time share one.
+const REVALIDATE_AFTER: Duration = Duration::from_secs(60);
 /// For the erasures of offline commands, and to retry a failure.
 const RECONCILE_EVERY: Duration = Duration::from_secs(600);
 
@@ -73,15 +75,23 @@ impl Ledger {
     pub async fn follow(self, erasures: Erasures) {
         let (mut notices, mut ticks) = (erasures.host.subscribe(TOPIC), tokio::time::interval(RECONCILE_EVERY));
         let mut revalidations = erasures.host.revalidations();
+        let mut is_revalidating = false;
         loop {
             let entry = tokio::select! {
-                _ = ticks.tick() => None,
-                Ok(()) = revalidations.changed() => None,
+                _ = ticks.tick() => {
+                    is_revalidating = false;
+                    None
+                }
+                Ok(()) = revalidations.changed(), if !is_revalidating => {
+                    is_revalidating = true;
+                    ticks.reset_after(REVALIDATE_AFTER);
+                    continue;
+                }
                 notice = notices.recv() => notice.ok().and_then(|line| serde_json::from_str::<LedgerEntry>(&line).ok()),
             };
             let updated = match entry {
                 Some(entry) => self.add(vec![entry]).await,
-                None => self.reconcile(&erasures).await.map(drop),
+                None => erasures.host.revalidate(self.reconcile(&erasures)).await.map(drop),
             };
             if let Err(error) = updated {
                 tracing::warn!(error = format!("{error:#}"), "cannot update the erasure ledger; retrying within 10 minutes");

@@ -43,13 +43,15 @@ impl Auth {
             if let Some(links) = &mut links {
                 links.mark_unchanged();
             }
-            interval = match self.maintain().await {
-                Ok(()) => RELOAD_INTERVAL,
-                Err(error) => {
-                    tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
-                    RETRY_INTERVAL
+            let loaded_before = self.0.checkpoint.lock().at;
+            interval = RELOAD_INTERVAL;
+            if let Err(error) = self.maintain().await {
+                tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
+                // Otherwise only the deletion of expired revocations has failed.
+                if self.0.checkpoint.lock().at == loaded_before {
+                    interval = RETRY_INTERVAL;
                 }
-            };
+            }
         }
     }
 
@@ -82,7 +84,7 @@ impl Auth {
         }
     }
 
-    /// A login that cannot be read stays connected, and is read again later.
+    /// A login that cannot be read stays connected, and is read again after the others.
     async fn revalidate_logins(&self, host: &Host) {
         let mut logins = VecDeque::from(host.local_logins());
         let mut backoff = LOGINS_BACKOFF;
@@ -90,6 +92,7 @@ impl Auth {
             let batch: Vec<_> = logins.drain(..logins.len().min(LOGINS_AT_ONCE)).collect();
             let checks: Vec<_> = batch.iter().map(|(user, login)| host.revalidate(self.has_ended(*user, *login))).collect();
             let results = join_all(checks).await;
+            let is_store_failing = results.iter().all(Result::is_err);
             let mut failure = None;
             for ((user, login), result) in batch.into_iter().zip(results) {
                 match result {
@@ -101,7 +104,7 @@ impl Auth {
                     }
                 }
             }
-            if let Some(error) = failure {
+            if let Some(error) = failure.filter(|_| is_store_failing) {
                 tracing::warn!(%error, remaining = logins.len(), "failed to check the logins of open sockets; retrying");
                 sleep(backoff.next_jittered(rand::random())).await;
             } else {

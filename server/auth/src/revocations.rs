@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use schema::record::{Key, Record, Revocation, Table};
+use schema::{LoginId, UserId};
 use serde::{Deserialize, Serialize};
 use store::records::decode;
 use store::{Expect, Put, Range, Row};
@@ -111,10 +112,18 @@ impl Auth {
         let now = self.expiry_time();
         self.0.revoked.lock().compact(now);
         let started = self.checkpoint();
-        self.load_revocations(&|revocation| self.notify_revoked(revocation.user, revocation.login)).await?;
+        self.load_revocations(&|revocation| self.close_revoked(revocation.user, revocation.login)).await?;
         self.0.revocations_loaded_at.store(started.at, Ordering::Release);
         self.revalidate_after_gap(started);
         tokio::time::timeout(SWEEP_TIME_MAX, self.sweep_revocations(now)).await.unwrap_or(Ok(()))
+    }
+
+    /// Every node reloads for itself, so it does not pass on what it finds.
+    fn close_revoked(&self, user: UserId, login: LoginId) {
+        match self.serving().and(self.host()) {
+            Some(host) => host.close_local_login(user, login),
+            None => self.notify_revoked(user, login),
+        }
     }
 
     async fn sweep_revocations(&self, now: u64) -> Result<(), Error> {

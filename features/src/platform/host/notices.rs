@@ -150,9 +150,21 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn an_entry_that_cannot_be_revalidated_is_dropped() {
+    async fn an_entry_in_use_is_served_until_its_revalidation_succeeds() {
         let (host, cache) = loaded_cache().await;
         host.start_revalidation();
-        assert_eq!(value_after_use(&cache, now_ms()).await, None);
+        tokio::time::sleep(Duration::from_millis(500)).await; // poll: paused time
+        assert_eq!(cache.peek(Uuid::nil(), now_ms()).as_deref(), Some(&1));
+        tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time
+        assert_eq!(cache.peek(Uuid::nil(), now_ms()).as_deref(), Some(&3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_revalidation_drops_an_unused_entry() {
+        let (host, cache) = loaded_cache().await;
+        cache.peek(Uuid::nil(), now_ms() - 120_000);
+        host.start_revalidation();
+        tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
+        assert_eq!(cache.peek(Uuid::nil(), now_ms()), None);
     }
 }
