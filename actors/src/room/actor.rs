@@ -12,7 +12,7 @@ use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::time::Instant;
 
 use super::core::{Core, Effect, Fact, Input, Need, RoomRequest};
-use super::memory::RoomUsage;
+use super::memory::{IDLE_MIN, RoomUsage};
 use super::policy::{ReviewContext, Ruling};
 use super::{facts, load};
 use crate::error::code_of;
@@ -215,7 +215,7 @@ impl State {
         let mut idle_max = self.ctx.config.room_idle;
         if let Some(age) = self.ctx.memory.age_limit() {
             core.evict_before(self.ctx.reader.clock.wall_ms().saturating_sub(age.as_millis() as u64));
-            idle_max = idle_max.min(age);
+            idle_max = idle_max.min(age.max(IDLE_MIN));
         }
         if core.is_idle() && self.last_used.elapsed() >= idle_max {
             self.ctx.directory.start_passivation(self.room, RoomMessage::Park);

@@ -14,6 +14,8 @@ use super::recent::AGE_MS;
 use super::{RoomMessage, Rooms};
 
 const AGE_MIN: Duration = Duration::from_millis(AGE_MS);
+/// Loading a room costs more than keeping it for this long.
+pub(super) const IDLE_MIN: Duration = Duration::from_secs(30);
 /// The first reduction starts from here.
 const AGE_MAX: Duration = Duration::from_secs(600);
 /// A smaller reduction is not worth waking every room.

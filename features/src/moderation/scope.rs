@@ -8,7 +8,7 @@ use parking_lot::Mutex;
 use schema::RoomId;
 use schema::authz::Denials;
 use schema::record::{ModerationItem, ModerationRow, Record};
-use schema::rest::ServerSettings;
+use schema::rest::{ModerationRule, ServerSettings};
 use store::memory::Bounds;
 use store::{Range, RecordsExt};
 use uuid::Uuid;
@@ -40,12 +40,28 @@ pub struct Scope {
 pub struct Scopes {
     /// Every copy of a scope's items, whether it is cached or still being loaded.
     copies: Mutex<HashMap<Uuid, Vec<Weak<ScopeItems>>>>,
+    /// The rules of the cached scopes with the version of their row, so that a reload builds only rules that changed.
+    rules: Mutex<HashMap<Uuid, (u64, Weak<RuleSet>)>>,
 }
 
 impl Scopes {
     /// The argument of `Cache::update` for a stored sanction or posting limit.
     pub fn change(row: &ModerationRow, version: u64) -> Option<String> {
         serde_json::to_string(&(row, version)).ok()
+    }
+
+    async fn rule_set(&self, id: Uuid, version: u64, rules: Vec<ModerationRule>) -> Result<Arc<RuleSet>, Error> {
+        let known = self.rules.lock().get(&id).filter(|(known, _)| *known == version).and_then(|(_, set)| set.upgrade());
+        if let Some(known) = known {
+            return Ok(known);
+        }
+        let set = RuleSet::compile_in_background(rules, usize::MAX).await?;
+        let mut sets = self.rules.lock();
+        if sets.len() >= sets.capacity() {
+            sets.retain(|_, (_, set)| set.strong_count() > 0);
+        }
+        sets.insert(id, (version, Arc::downgrade(&set)));
+        Ok(set)
     }
 
     fn track(&self, id: Uuid, items: &Arc<ScopeItems>) {
@@ -96,7 +112,7 @@ impl Source for Scopes {
                 match row.item {
                     ModerationItem::Rules(mut rules) if rules.iter().any(|rule| rule.enabled) => {
                         rules.retain(|rule| rule.enabled);
-                        scope.rules = Some(RuleSet::compile_in_background(rules, usize::MAX).await?);
+                        scope.rules = Some(self.rule_set(id, version, rules).await?);
                     }
                     ModerationItem::Posting { ref limits, .. } if is_limiting(limits) => scope.items.set(row.item, version),
                     ModerationItem::Sanction(ref sanction) if ends_at(sanction) > now_ms() => scope.items.set(row.item, version),

@@ -3,8 +3,6 @@
 use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
-use tikv_jemalloc_ctl::{Access, AsName};
-
 /// Returns the minimum of the machine's memory and the limits of the process's cgroups, or `None` if they cannot be read.
 pub fn limit_bytes() -> Option<u64> {
     if cfg!(target_os = "macos") {
@@ -30,19 +28,6 @@ pub fn used_bytes() -> Option<u64> {
 pub fn allocated_bytes() -> Option<u64> {
     tikv_jemalloc_ctl::epoch::advance().ok()?;
     Some(tikv_jemalloc_ctl::stats::allocated::read().ok()? as u64).filter(|bytes| *bytes > 0)
-}
-
-/// Returns jemalloc's unused pages to the system now. Otherwise an arena keeps them until one of its threads allocates again.
-#[doc(hidden)]
-pub fn release_unused_pages() {
-    for arena in 0..tikv_jemalloc_ctl::arenas::narenas::read().unwrap_or(0) {
-        let key = format!("arena.{arena}.dirty_decay_ms\0");
-        let name = key.as_str().name();
-        // A decay time of 0 purges at once. An arena that no thread has used yet cannot be read.
-        if let Ok(decay_ms) = Access::<isize>::read(name) {
-            let _ = name.write(0_isize).and_then(|()| name.write(decay_ms));
-        }
-    }
 }
 
 /// Returns the files that may hold a limit, for every cgroup from the process's own up to the root.

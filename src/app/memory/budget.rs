@@ -4,7 +4,6 @@ use metrics::{Gauge, gauge};
 use store::memory::{Holdings, Kind, budget_bytes};
 
 use super::Thresholds;
-use crate::telemetry::memory as system;
 
 /// The budget shrinks to keep usage this far below the soft threshold. It exceeds the hysteresis, so shrinking also ends every measure.
 const MARGIN_PERCENT: u64 = 7;
@@ -45,9 +44,6 @@ impl Budget {
         let fixed = holdings.bytes_of(Kind::StoreCache);
         let available = available_bytes(self.bytes, self.target_bytes, Usage { used: used_bytes, shrinkable, fixed });
         holdings.divide(available);
-        if used_bytes > self.target_bytes {
-            system::release_unused_pages();
-        }
         for (kind, gauge) in Kind::ALL.into_iter().zip(&self.held) {
             gauge.set(holdings.bytes_of(kind) as f64);
         }

@@ -27,6 +27,8 @@ const ENTRY_BYTES: usize = 256;
 const PATTERN_OVERHEAD_BYTES: usize = 4 << 10;
 /// An entry that no rule set uses stays this long, because a scope is loaded soon after it is saved. A tick is about a second.
 const UNUSED_TICKS_MAX: u64 = 60;
+/// Evicting a program that was used this recently would only cause its compilation, so that happens only if no memory is left.
+const BUSY_TICKS: u64 = 5;
 
 static CACHE: LazyLock<Arc<ProgramCache>> = LazyLock::new(|| {
     let cache = Arc::new(ProgramCache::default());
@@ -190,16 +192,18 @@ impl ProgramCache {
         Ok(self.entries.lock().entry(source).or_insert_with(|| Arc::new(compiled)).clone())
     }
 
-    fn evict_down_to(&self, bytes_max: u64) {
+    /// Evicts the programs of no rule set first, and then those that were last used before the tick `busy_since`.
+    fn evict_down_to(&self, bytes_max: u64, busy_since: u64) {
         let mut entries: Vec<Arc<Compiled>> = self.entries.lock().values().cloned().collect();
         let mut bytes: u64 = entries.iter().map(|entry| entry.program_bytes()).sum();
         if bytes <= bytes_max {
             return;
         }
-        // The keys are read once, because scans change them meanwhile.
-        entries.sort_by_cached_key(|entry| entry.used_at.load(Relaxed));
+        // The map and `entries` hold one reference each. The keys are read once, because scans change them meanwhile.
+        let order = |entry: &Arc<Compiled>| (Arc::strong_count(entry) > 2, entry.used_at.load(Relaxed));
+        entries.sort_by_cached_key(order);
         for entry in entries {
-            if bytes <= bytes_max {
+            if bytes <= bytes_max || order(&entry) >= (true, busy_since) {
                 return;
             }
             bytes = bytes.saturating_sub(entry.program_bytes());
@@ -216,7 +220,8 @@ impl Holder for ProgramCache {
     fn set_limit(&self, bytes: u64) {
         let now = self.clock.fetch_add(1, Relaxed);
         self.entries.lock().retain(|_, entry| Arc::strong_count(entry) > 1 || now < entry.used_at.load(Relaxed) + UNUSED_TICKS_MAX);
-        self.evict_down_to(bytes.max(CACHE_BYTES_MIN));
+        let busy_since = if bytes == 0 { u64::MAX } else { now.saturating_sub(BUSY_TICKS) };
+        self.evict_down_to(bytes.max(CACHE_BYTES_MIN), busy_since);
     }
 }
 
@@ -242,12 +247,22 @@ mod tests {
     }
 
     #[test]
+    fn an_unused_program_is_evicted_and_a_busy_one_stays() {
+        let cache = ProgramCache::default();
+        let busy = pattern(&cache, "a+b");
+        cache.set_limit(u64::MAX);
+        let unused = Arc::downgrade(&pattern(&cache, "c+d"));
+        cache.evict_down_to(0, 0);
+        assert!(busy.program(false).is_some() && unused.upgrade().unwrap().program(false).is_none());
+    }
+
+    #[test]
     fn the_least_recently_used_program_is_evicted_and_compiled_again() {
         let cache = ProgramCache::default();
         let old = pattern(&cache, "a+b");
         cache.set_limit(u64::MAX);
         let new = pattern(&cache, "c+d");
-        cache.evict_down_to(new.program_bytes());
+        cache.evict_down_to(new.program_bytes(), u64::MAX);
         assert!(old.program(false).is_none() && new.program(false).is_some());
         assert!(old.program(true).unwrap().is_match("xAAB"));
         assert!(old.program(false).is_some());
