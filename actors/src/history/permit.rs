@@ -101,8 +101,10 @@ impl Reader {
         let (_, denials) = load(self.restrictions.get().as_deref(), &subject).await?;
         let role = self.role(room, user).await.map_err(failure)?;
         let mut context = Context::room(view.kind, &view.settings, role.or(Some(Role::Moderator)));
-        if let Some(workspace) = view.settings.workspace.filter(|_| role.is_some() && denials.needs_workspace(action, &context)) {
-            context.workspace = Some(self.workspace(workspace, user).await.map_err(failure)?.0);
+        if let Some(workspace) = view.settings.workspace {
+            let (access, _) = self.workspace(workspace, user).await.map_err(failure)?;
+            // A server administrator need not be in the workspace.
+            context.workspace = (role.is_some() || access.role >= Some(Role::Moderator)).then_some(access);
         }
         denials.apply(Principal::User, action, &context, Ok(())).map_err(|_| RequestError::denied_by_type(right))
     }

@@ -74,7 +74,13 @@ impl Scheduled {
         }
         outcome?;
         let Some(since) = held_since else { return Ok(()) };
-        timer::postpone(&self.queue, user, until, hold::recheck_after_ms(now_ms().saturating_sub(since))).await
+        let now = now_ms();
+        // The job of a later message sends the earlier ones too, so only the last job repeats.
+        let is_later = |message: &ScheduledMessage| until < message.at && message.at <= now && message.state != ScheduledState::Failed;
+        if self.list(user).await?.messages.iter().any(is_later) {
+            return Ok(());
+        }
+        timer::postpone(&self.queue, user, until, hold::recheck_after_ms(now.saturating_sub(since))).await
     }
 
     async fn next_due(&self, user: UserId, until: u64, stalled: &[RoomId]) -> Result<Option<ScheduledMessage>, Error> {
@@ -114,10 +120,10 @@ impl Scheduled {
         if recovery.epoch > 0 && recovery.suspends(rows::load(&self.host, empty(user)).await?.extra.grant(message.id)) {
             return Err(Error::new(ErrorCode::Forbidden, schema::record::ScheduledExtra::SUSPENDED));
         }
+        self.hold_files(user, message).await?;
         if hold::is_held(&self.host, user, message.room).await? {
             return Ok(Attempt::Held);
         }
-        self.hold_files(user, message).await?;
         let (room, cmid, original) = (message.room, cmid(user, message), command(message));
         // The hook precedes the claim, so that the author can still cancel while the hook is down.
         let act = match self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &original).await {

@@ -24,8 +24,9 @@ pub(super) const SIGNAL: &str = "scheduled";
 const MESSAGES_MAX: usize = 100;
 const LOCKS_MAX: usize = 1_024;
 const ROW_BYTES_MAX: usize = 256 * 1024;
+const DAY_MS: u64 = 86_400_000;
 /// How long attachments outlast the scheduled time, so that a failed message can be sent again.
-const FILE_GRACE_MS: u64 = 30 * 86_400_000;
+const FILE_GRACE_MS: u64 = 30 * DAY_MS;
 
 #[derive(Clone)]
 pub struct Scheduled {
@@ -124,7 +125,9 @@ impl Scheduled {
     }
 
     pub(super) async fn hold_files(&self, user: UserId, message: &ScheduledMessage) -> Result<(), Error> {
-        self.files.hold(user, message.room, &message.attachments, message.at + FILE_GRACE_MS).await
+        // A message that a suspension holds is overdue. Whole days save a write for each check.
+        let overdue_ms = now_ms().saturating_sub(message.at) / DAY_MS * DAY_MS;
+        self.files.hold(user, message.room, &message.attachments, message.at + overdue_ms + FILE_GRACE_MS).await
     }
 
     pub async fn cancel(&self, user: UserId, id: ScheduledId) -> Result<(), Error> {

@@ -79,7 +79,8 @@ impl Notifier {
         let former_owners: Vec<UserId> = others.chain([user]).filter(|claimant| Some(*claimant) != owner).collect();
         for former in former_owners {
             self.edit(former, |account| account.devices.retain(|device| digest_of(device) != *digest)).await?;
-            // An interrupted request can leave a claim without a subscription.
+            // An interrupted request can have removed the subscription, but left the cached profiles and the claim.
+            self.revise(former).await?;
             self.host.records().delete(PushClaim::key_of(digest, former)).await?;
         }
         Ok(())
@@ -87,9 +88,10 @@ impl Notifier {
 
     /// Returns once some node has claimed the addresses that were stored before the cluster had claims.
     pub(super) async fn claim_earlier_devices(&self) {
+        let mut after = Key::new(Table::NotifyAccounts, &[], &[]);
         for attempt in 0.. {
             let moved = self.host.slots_moved();
-            match self.try_backfill().await {
+            match self.try_backfill(&mut after).await {
                 Ok(true) => return,
                 Ok(false) => {}
                 Err(error) => tracing::warn!(%error, "cannot index the stored push subscriptions; retrying"),
@@ -98,7 +100,8 @@ impl Notifier {
         }
     }
 
-    async fn try_backfill(&self) -> Result<bool, Error> {
+    /// Advances `after`, so that a retry repeats only the page that failed.
+    async fn try_backfill(&self, after: &mut Key) -> Result<bool, Error> {
         let records = self.host.records();
         if !self.host.may_store_push_claims() {
             return Ok(false);
@@ -110,13 +113,12 @@ impl Notifier {
         if !self.host.owns(SERVER) {
             return Ok(false);
         }
-        let mut after = Key::new(Table::NotifyAccounts, &[], &[]);
         loop {
-            let page = records.partitions(after, ACCOUNTS_PAGE).await?;
-            let Some(last) = page.last() else { break };
-            after = last.clone();
+            let page = records.partitions(after.clone(), ACCOUNTS_PAGE).await?;
+            let Some(last) = page.last().cloned() else { break };
             let accounts: Vec<_> = page.into_iter().map(|key| self.claim_stored_devices(key)).collect();
             in_batches(ACCOUNTS_AT_ONCE, accounts).await?;
+            *after = last;
         }
         records.store(&PushBackfill { finished_at: now_ms() }, Expect::Any).await?;
         Ok(true)

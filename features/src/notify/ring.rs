@@ -48,7 +48,7 @@ impl Notifier {
     /// `seq` is the message that records the call's start, or 0. A call notifies like a mention, but also while the user is active.
     pub(crate) async fn push_call(&self, kind: PayloadKind, room: RoomId, seq: u64, caller: UserId, users: &[UserId]) -> Result<(), Error> {
         let Some(mut subject) = self.call(room, seq, caller).await? else { return Ok(()) };
-        let hidden = Payload::new(kind, room, subject.seq);
+        let hidden = Payload::new(kind, room, seq);
         let named = hidden.clone().with_preview(&self.preview(&subject).await?.title, "");
         subject.mentioned = users.to_vec();
         let (gateway, recipients) = (self.gateway().await?, self.recipients(&subject, users).await?);

@@ -62,7 +62,7 @@ impl Notifier {
         Ok(Some((subject, message.and_then(|message| message.reply))))
     }
 
-    /// The message that records a call's start, as the caller's. A call without one has the `seq` 0, and takes the room's head.
+    /// The message that records a call's start, as the caller's. A call without one has the `seq` 0.
     pub(super) async fn call(&self, room: RoomId, seq: u64, caller: UserId) -> Result<Option<Subject>, store::Error> {
         if seq > 0 {
             return Ok(self.message(room, seq).await?.map(|(subject, _)| Subject { author: caller, ..subject }));
@@ -72,7 +72,7 @@ impl Notifier {
             kind: view.kind,
             workspace: view.settings.workspace,
             room_name: view.settings.name.clone(),
-            seq: view.head,
+            seq,
             at: crate::now_ms(),
             author: caller,
             text: Some(String::new()),

@@ -50,15 +50,21 @@ pub async fn report(
 
 /// Declines a reported request for its reporters, and removes the room's name, topic and picture.
 pub(super) async fn clear(http: &Http, moderator: UserId, report: &MessageReport) -> Result<(), Problem> {
-    let (blocks, room) = (http.service::<Blocks>()?, report.room);
+    // The room's type can refuse this, so it comes first.
+    clear_room(http, moderator, report.room).await?;
+    let blocks = http.service::<Blocks>()?;
     for reporter in &report.reporters {
         // `NotFound` means that the reporter has accepted the request since.
-        if let Err(error) = blocks.decline(reporter.user, room).await
+        if let Err(error) = blocks.decline(reporter.user, report.room).await
             && error.code != ErrorCode::NotFound
         {
             return Err(error.into());
         }
     }
+    Ok(())
+}
+
+async fn clear_room(http: &Http, moderator: UserId, room: RoomId) -> Result<(), Problem> {
     let host = Host::new(http.0.node.clone());
     if room.is_direct() || host.is_deleted(room).await? {
         return Ok(());
