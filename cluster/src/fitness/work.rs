@@ -53,6 +53,8 @@ pub struct WorkLog {
 #[derive(Debug, Default)]
 struct Record {
     incarnation: u64,
+    /// The cluster lane has closed during this incarnation, so the next one may be a new process.
+    was_disconnected: bool,
     /// One bit per round, set if it was late.
     history: u16,
     /// Late minus prompt work in this round. `None` without any.
@@ -151,10 +153,12 @@ impl WorkLog {
         let mut has_suspect = false;
         for peer in peers {
             let record = self.records.entry(peer.node).or_default();
-            // The history outlasts an incarnation, because a sick node activates again and again.
+            // A new incarnation alone clears nothing, because a sick node activates again and again.
             let is_new = std::mem::replace(&mut record.incarnation, peer.incarnation) != peer.incarnation;
+            let has_restarted = is_new && std::mem::take(&mut record.was_disconnected);
+            record.was_disconnected |= !peer.is_connected;
             let is_own_delay = was_paused || has_stalled && peer.is_connected;
-            if is_new || is_own_delay && record.unanswered_ms(previous_ms) < UNANSWERED_MS_MAX {
+            if has_restarted || is_own_delay && record.unanswered_ms(previous_ms) < UNANSWERED_MS_MAX {
                 record.unanswered_since_ms = record.unanswered_since_ms.map(|_| now_ms);
                 record.balance = None;
             }

@@ -154,6 +154,11 @@ async fn quiet_learner_with_packet_loss_costs_only_itself() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn distant_leader_that_keeps_activating_costs_only_itself() {
+    simulate(3, 57, false).await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn one_sick_node_of_five_costs_only_itself() {
     simulate_seeds(5).await;
 }
