@@ -1,6 +1,7 @@
 //! What a message can carry besides text.
 
 mod bounded;
+mod transcode;
 
 use std::fmt;
 use std::sync::{Arc, OnceLock};
@@ -82,6 +83,7 @@ impl Custom {
         Ok(Self::pack(&fields))
     }
 
+    /// The tree stays in memory, shared by all clones.
     pub fn fields(&self) -> &Map<String, Value> {
         self.0.tree.get_or_init(|| self.unpack())
     }
@@ -126,7 +128,7 @@ impl fmt::Debug for Custom {
 
 impl Serialize for Custom {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        self.unpack().serialize(serializer)
+        transcode::Encoded::new(&self.0.msgpack).serialize(serializer)
     }
 }
 

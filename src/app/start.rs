@@ -88,6 +88,8 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let Actors { node, active, engagement, .. } = actors;
 
     let work = hubbub_http::WorkLimits::new(config.limits.user_events_per_minute);
+    let document_work = work.clone();
+    services.documents.set_meters(move |user| document_work.document_meter(user));
     let (sink, hellos) =
         dispatch::event_sink(node.clone(), &services, auth.clone(), work.clone(), active.clone(), prepared.queues(), Handle::current());
     let workers = Arc::new(prepared.start(sink)?);

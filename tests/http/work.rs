@@ -88,6 +88,18 @@ async fn the_parts_of_a_batch_run_in_its_turn() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn work_in_a_pool_delays_only_further_work_there() {
+    let limits = limits();
+    let decode = async || Meter::exclusive().await.charge(Duration::from_secs(3_600));
+    start_at_once(&limits, ADA, "uploadFile").unwrap().run(pin!(decode())).await;
+    assert!(["post", "ticket", "room", "signalCall"].map(|operation| start_at_once(&limits, ADA, operation)).iter().all(Option::is_some));
+    assert!(limits.document_meter(ADA).into_exclusive().now_or_never().is_some());
+    let started = Instant::now();
+    start_at_once(&limits, ADA, "uploadFile").unwrap().run(pin!(decode())).await;
+    assert_eq!(started.elapsed().as_secs(), 5);
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_user_takes_one_place_in_a_blocking_pool() {
     let limits = limits();
     let hold = pin!(async {

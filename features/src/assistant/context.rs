@@ -165,7 +165,7 @@ fn current_messages(events: Vec<&Event>) -> Vec<CurrentMessage> {
 fn answer_length(event: &Event) -> Option<usize> {
     let EventBody::Message(message) = &event.body else { return None };
     let custom = message.custom.as_ref().filter(|_| event.user == UserId::ASSISTANT)?;
-    Some(custom.fields().get("assistant")?["length"].as_u64()? as usize)
+    Some(custom.field("assistant")?["length"].as_u64()? as usize)
 }
 
 pub struct Names(HashMap<UserId, String>);

@@ -50,6 +50,7 @@ fn event_custom<'a>(events: impl Iterator<Item = &'a schema::Event>) -> Option<&
 }
 
 fn has_button(custom: &Custom, id: &str) -> bool {
-    let mut buttons = custom.fields().get(BUTTONS).and_then(Value::as_array).into_iter().flatten();
+    let list = custom.field(BUTTONS);
+    let mut buttons = list.as_ref().and_then(Value::as_array).into_iter().flatten();
     buttons.any(|button| button["id"] == id && button["label"].is_string() && button["disabled"] != true)
 }

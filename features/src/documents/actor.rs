@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::work::Meter;
 use schema::{DocumentId, ErrorCode, RoomId};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -33,6 +34,7 @@ pub struct Job {
     pub session: SessionId,
     pub op: Operation,
     pub reply: Reply,
+    pub meter: Meter,
 }
 
 struct Actor {
@@ -91,8 +93,8 @@ impl Actor {
             }
             let (edits, others): (Vec<Job>, Vec<Job>) = batch.into_iter().partition(|job| matches!(job.op, Operation::Edit(_)));
             self.edit(edits).await?;
-            for job in others {
-                self.handle(job).await?;
+            for Job { session, op, reply, meter } in others {
+                meter.scope(self.handle(session, op, reply)).await?;
             }
             self.sessions.expire();
             self.publish().await?;
@@ -103,7 +105,7 @@ impl Actor {
 
     async fn edit(&mut self, jobs: Vec<Job>) -> Result<(), Error> {
         let (mut edits, mut replies) = (Vec::new(), Vec::<(usize, Reply)>::new());
-        for Job { session, op, reply } in jobs {
+        for Job { session, op, reply, .. } in jobs {
             let Operation::Edit(edit) = op else { continue };
             match self.sessions.receive(session, &edit) {
                 Ok(Some(bytes)) => match TextUpdate::parse(&bytes) {
@@ -137,9 +139,9 @@ impl Actor {
         }
     }
 
-    async fn handle(&mut self, Job { session, op, reply }: Job) -> Result<(), Error> {
+    async fn handle(&mut self, session: SessionId, op: Operation, reply: Reply) -> Result<(), Error> {
         let (user, is_deletion) = (session.0, matches!(op, Operation::Internal(Command::Delete)));
-        if matches!(op, Operation::Internal(Command::Replace(_) | Command::Restore(_) | Command::SaveVersion))
+        if op.adds_version()
             && let Err(error) = self.writer.usage.admit_change(user).await
         {
             self.respond(reply, Err(error));

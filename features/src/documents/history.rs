@@ -18,7 +18,7 @@ fn cmid(id: DocumentId) -> Cmid {
 /// The cmid tells an announcement from an application's system message with the same custom key.
 pub(crate) fn is_announcement(event: &Event) -> bool {
     let EventBody::Message(Message { custom: Some(custom), .. }) = &event.body else { return false };
-    let id = || custom.fields().get("document")?["id"].as_str()?.parse::<DocumentId>().ok();
+    let id = || custom.field("document")?["id"].as_str()?.parse::<DocumentId>().ok();
     event.user == UserId::SYSTEM && id().map(cmid) == Some(event.cmid)
 }
 

@@ -17,8 +17,10 @@ mod versions;
 mod writer;
 
 use std::collections::HashMap;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
+use std::time::Duration;
 
+use actors::work::Meter;
 use parking_lot::Mutex;
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use serde_json::Value;
@@ -37,6 +39,8 @@ use crate::{Caller, Error, Host, RoomService};
 
 /// The encoded size of all documents that are open on a node.
 const OPEN_KIB_MAX: usize = 128 << 10;
+/// Shorter than the timeout of a room request, whose handler is never cancelled.
+const TURN_WAIT_MAX: Duration = Duration::from_secs(8);
 
 pub struct Documents {
     host: Host,
@@ -45,6 +49,7 @@ pub struct Documents {
     mailboxes: Mutex<HashMap<(RoomId, DocumentId), mpsc::Sender<Job>>>,
     budget: Arc<Semaphore>,
     user_bytes_max: u64,
+    meters: OnceLock<Box<dyn Fn(UserId) -> Meter + Send + Sync>>,
 }
 
 impl Documents {
@@ -63,9 +68,24 @@ impl Documents {
             mailboxes: Mutex::default(),
             budget: Arc::new(Semaphore::new(OPEN_KIB_MAX)),
             user_bytes_max,
+            meters: OnceLock::new(),
         });
         host.serve(&documents);
         documents
+    }
+
+    /// Charges users for operations on a whole document. Only the first call has an effect.
+    #[doc(hidden)]
+    pub fn set_meters(&self, meter_of: impl Fn(UserId) -> Meter + Send + Sync + 'static) {
+        let _ = self.meters.set(Box::new(meter_of));
+    }
+
+    /// A user runs one operation on a whole document at a time.
+    async fn wait_for_turn(&self, user: UserId, op: &Operation) -> Result<Meter, Error> {
+        let is_costly = op.adds_version() || matches!(op, Operation::Sync { .. });
+        let Some(meter_of) = self.meters.get().filter(|_| is_costly) else { return Ok(Meter::default()) };
+        let turn = tokio::time::timeout(TURN_WAIT_MAX, meter_of(user).into_exclusive()).await;
+        turn.map_err(|_| Error::new(ErrorCode::Busy, "your earlier document requests are still running; retry later"))
     }
 
     async fn command(&self, user: UserId, room: RoomId, document: DocumentId, command: Command) -> Result<(), Error> {
@@ -99,8 +119,9 @@ impl RoomService for Documents {
             (Operation::Edit(edit), Some(denial)) if !edit.update.is_empty() || edit.offset > 0 => return Err(denial.clone()),
             _ => {}
         }
+        let meter = self.wait_for_turn(caller.user, &request.op).await?;
         let (reply, response) = oneshot::channel();
-        self.enqueue(caller.room, request.document, Job { session: (caller.user, request.session), op: request.op, reply })?;
+        self.enqueue(caller.room, request.document, Job { session: (caller.user, request.session), op: request.op, reply, meter })?;
         let mut response = response.await.map_err(|_| ErrorCode::Unavailable)??;
         response["can_edit"] = Value::Bool(denial.is_none());
         Ok(response)

@@ -29,6 +29,12 @@ pub enum Operation {
     Internal(Command),
 }
 
+impl Operation {
+    pub fn adds_version(&self) -> bool {
+        matches!(self, Self::Internal(Command::Replace(_) | Command::Restore(_) | Command::SaveVersion))
+    }
+}
+
 /// Without an update, it only moves the cursor and keeps the session alive.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]

@@ -14,8 +14,9 @@ use super::{storage, versions};
 use crate::platform::storage_quota::{self, ITEMS_MAX};
 use crate::{Error, Host};
 
-/// A user who had space is checked again after this long, or after the document's next charge.
+/// A user who had space is checked again after this long, or after the document next charges them.
 const RECHECK_AFTER: Duration = Duration::from_secs(60);
+const RECHECK_REFUSED_AFTER: Duration = Duration::from_secs(3);
 /// A version's item has the document's id, with the revision in place of the timestamp. All items of a document thus share a shard.
 const REVISION_BYTES: usize = 6;
 
@@ -25,8 +26,8 @@ pub struct Usage {
     user_bytes_max: u64,
     id: DocumentId,
     creator: UserId,
-    /// When each user was found to have space. It saves a read for every keystroke.
-    checked: HashMap<UserId, Instant>,
+    /// Each user's last check, and when it expires. It saves a read for every keystroke.
+    checked: HashMap<UserId, (Instant, Result<(), Error>)>,
 }
 
 impl Usage {
@@ -50,12 +51,15 @@ impl Usage {
 
     /// A change is allowed while any space is left, because its stored size is known only later.
     pub async fn admit_change(&mut self, user: UserId) -> Result<(), Error> {
-        if self.checked.get(&user).is_none_or(|at| at.elapsed() >= RECHECK_AFTER) {
-            self.require_space(user, 1).await?;
-            self.checked.retain(|_, at| at.elapsed() < RECHECK_AFTER);
-            self.checked.insert(user, Instant::now());
+        let now = Instant::now();
+        if let Some((_, outcome)) = self.checked.get(&user).filter(|(expiry, _)| *expiry > now) {
+            return outcome.clone();
         }
-        Ok(())
+        let outcome = self.require_space(user, 1).await;
+        let lifetime = if outcome.is_ok() { RECHECK_AFTER } else { RECHECK_REFUSED_AFTER };
+        self.checked.retain(|_, (expiry, _)| *expiry > now);
+        self.checked.insert(user, (now + lifetime, outcome.clone()));
+        outcome
     }
 
     pub async fn charge_state(&mut self, bytes: usize) {
@@ -87,17 +91,19 @@ impl Usage {
 
     /// The change is already durable, so a failure here must not fail it.
     async fn charge(&mut self, payers: &[UserId], item: FileId, bytes: usize) {
-        self.checked.clear();
+        self.checked.retain(|user, _| !payers.contains(user));
         if self.host.may_charge_documents()
             && let Err(error) = self.try_charge(payers, item, bytes).await
         {
-            tracing::debug!(document = %self.id, %error, "storage usage was not updated");
+            tracing::debug!(document = %self.id, code = error.code.text(), "storage usage was not updated");
         }
     }
 
-    async fn try_charge(&self, payers: &[UserId], item: FileId, bytes: usize) -> Result<(), store::Error> {
+    async fn try_charge(&self, payers: &[UserId], item: FileId, bytes: usize) -> Result<(), Error> {
         for user in payers {
-            storage_quota::set(&self.host, *user, item, Some(bytes.div_ceil(payers.len()) as u64)).await?;
+            if !self.host.is_erased(*user).await? {
+                storage_quota::set(&self.host, *user, item, Some(bytes.div_ceil(payers.len()) as u64)).await?;
+            }
         }
         if self.host.records().get(DocumentLog::key_of(self.id)).await?.is_none() {
             for user in payers {

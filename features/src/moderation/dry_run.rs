@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use actors::work::Meter;
 use schema::rest::{DryRunMatch, DryRunResult, DryRunRules, RuleAction};
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::sync::Semaphore;
@@ -29,7 +30,7 @@ impl Moderation {
             }
         };
         let (events, before) = self.events_before(request.room, request.before, SCANNED_MAX).await?;
-        run_blocking(&REPLAYS, move || replay(&rules, &events, before)).await?
+        run_blocking(&REPLAYS, Meter::exclusive().await, move || replay(&rules, &events, before)).await?
     }
 }
 

@@ -47,7 +47,7 @@ impl Consumer for Events {
         let is_relevant = match &event.body {
             // Calls send their own pushes.
             EventBody::Message(message)
-                if event.user == UserId::SYSTEM && message.custom.as_ref().is_some_and(|custom| custom.fields().contains_key("call")) =>
+                if event.user == UserId::SYSTEM && message.custom.as_ref().is_some_and(|custom| custom.field("call").is_some()) =>
             {
                 false
             }

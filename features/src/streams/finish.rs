@@ -95,7 +95,7 @@ impl Streams {
         let seq = self.host.submit(user, room, cmid, probe).await?.seq;
         let events = self.host.events_unchecked(room, seq, seq).await?;
         let (length, marker) = match events.first().map(|event| &event.body) {
-            Some(EventBody::Message(message)) => (message.text.len(), message.custom.as_ref().and_then(|data| data.fields().get(MARKER))),
+            Some(EventBody::Message(message)) => (message.text.len(), message.custom.as_ref().and_then(|data| data.field(MARKER))),
             _ => (0, None),
         };
         let is_interrupted = marker.is_some_and(|marker| marker["outcome"] == json!(StreamOutcome::Interrupted));

@@ -16,6 +16,7 @@ mod validate;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 
+use actors::work::Meter;
 use schema::ErrorCode;
 use schema::rest::{ModerationRule, RuleKind};
 use sha2::{Digest, Sha256};
@@ -72,7 +73,9 @@ impl RuleSet {
 
     /// `bytes_max` limits [`Self::compiled_bytes`].
     pub(super) async fn compile_in_background(rules: Vec<ModerationRule>, bytes_max: usize) -> Result<Arc<Self>, Error> {
-        let compiled = run_blocking(&COMPILATIONS, move || Self::compile_within(rules, bytes_max)).await?;
+        // Stored rules have no limit. They are compiled for everyone, and must not wait for the turn of the user who needs them first.
+        let meter = if bytes_max == usize::MAX { Meter::default() } else { Meter::exclusive().await };
+        let compiled = run_blocking(&COMPILATIONS, meter, move || Self::compile_within(rules, bytes_max)).await?;
         compiled.map(Arc::new).map_err(|detail| Error::new(ErrorCode::BadRequest, detail))
     }
 
@@ -97,7 +100,7 @@ impl RuleSet {
     }
 
     pub(super) async fn scan_in_background(self: Arc<Self>, text: String) -> Result<(), Error> {
-        run_blocking(&SCANS, move || SCANNED.insert((self.id, digest(&text)), self.scan(&text))).await
+        run_blocking(&SCANS, Meter::default(), move || SCANNED.insert((self.id, digest(&text)), self.scan(&text))).await
     }
 
     /// The rules behind the hits, in list order, without those that exempt the sender or the room.
@@ -135,12 +138,13 @@ fn digest(text: &str) -> [u8; 32] {
 /// Runs CPU-bound work off the runtime. The work holds its permit even if the caller stops waiting.
 pub(super) async fn run_blocking<T: Send + 'static>(
     permits: &'static Semaphore,
+    meter: Meter,
     work: impl FnOnce() -> T + Send + 'static,
 ) -> Result<T, Error> {
     let permit = permits.acquire().await;
     let task = tokio::task::spawn_blocking(move || {
         let _permit = permit;
-        work()
+        meter.measure(work)
     });
     task.await.map_err(|_| ErrorCode::Internal.into())
 }

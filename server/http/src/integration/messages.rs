@@ -42,7 +42,7 @@ pub async fn post_system(
 ) -> Result<Json<Committed>, Problem> {
     let SystemMessage { text, reply, thread, custom } = body;
     // Such a message would pass for the record of a call, which even an encrypted room accepts.
-    if custom.as_ref().is_some_and(|custom| custom.fields().contains_key("call")) {
+    if custom.as_ref().is_some_and(|custom| custom.field("call").is_some()) {
         return Err(Problem::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
     }
     let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() });

@@ -13,10 +13,10 @@ use schema::timing::RateLimiter;
 use tokio::sync::{Mutex as Queue, OwnedMutexGuard, Semaphore};
 use tokio::time::sleep;
 
-use super::{Budget, WorkLimits};
+use super::{BUDGETS, Budget, WorkLimits};
 
 /// The CPU time that one token pays for, by `Budget`. At the default rates, each budget sustains a fifth of a core.
-const TOKEN_MS: [u64; 2] = [1, 2];
+const TOKEN_MS: [u64; BUDGETS] = [1, 2, 2, 2];
 /// How much slower this build does the same work.
 const SLOWDOWN: u64 = if cfg!(debug_assertions) { 25 } else { 1 };
 /// One request delays the next ones by at most this long, however much it has cost.
@@ -30,11 +30,11 @@ const COSTLY_FROM_MS: u64 = 100 * RECENT_WEIGHT;
 
 pub struct Account {
     pub slots: Arc<Semaphore>,
-    /// By `Budget`, so that reads do not queue behind an overdrawn write budget. The holder is the next request to start.
-    pub queues: [Queue<()>; 2],
+    /// By `Budget`, so that reads do not queue behind an overdrawn write budget. The holder is the next request to start,
+    /// or the one that is using a pool.
+    pub queues: [Arc<Queue<()>>; BUDGETS],
     queued: AtomicUsize,
-    exclusive: Arc<Queue<()>>,
-    /// The work beyond each request's first token.
+    /// The work of `Read` and `Write` beyond each request's first token.
     recent: Mutex<RateLimiter>,
 }
 
@@ -52,7 +52,6 @@ impl Account {
             slots: Arc::new(Semaphore::new(slots as usize)),
             queues: Default::default(),
             queued: AtomicUsize::new(0),
-            exclusive: Arc::default(),
             recent: Mutex::default(),
         }
     }
@@ -74,12 +73,19 @@ pub struct Bill {
     pub account: Arc<Account>,
     user: UserId,
     budget: Budget,
-    used_us: Arc<AtomicU64>,
+    totals: Arc<Totals>,
+}
+
+#[derive(Default)]
+struct Totals {
+    used_us: AtomicU64,
+    /// Without the token that the request paid to start.
+    paid_tokens: AtomicU64,
 }
 
 impl Bill {
     pub(super) fn new(limits: WorkLimits, user: UserId, budget: Budget) -> Self {
-        Self { account: limits.account(user), limits, user, budget, used_us: Arc::default() }
+        Self { account: limits.account(user), limits, user, budget, totals: Arc::default() }
     }
 
     /// Errors: the milliseconds until the budget allows the request.
@@ -109,25 +115,34 @@ impl Payer for Bill {
         let token_ms = TOKEN_MS[self.budget as usize];
         let token_us = token_ms * 1_000 * SLOWDOWN;
         let work_us = work.as_micros() as u64;
-        let before_us = self.used_us.fetch_add(work_us, Ordering::Relaxed);
-        let tokens = (before_us + work_us) / token_us - before_us / token_us;
+        let due = (self.totals.used_us.fetch_add(work_us, Ordering::Relaxed) + work_us) / token_us;
+        let tokens = due.saturating_sub(self.totals.paid_tokens.fetch_max(due, Ordering::Relaxed));
         if tokens == 0 {
             return;
         }
         let now_ms = self.limits.now_ms();
-        let mut recent = self.account.recent.lock();
-        recent.charge(tokens * token_ms * RECENT_WEIGHT / u64::from(self.limits.0.scale), now_ms);
-        recent.cap(RECENT_MAX_MS, now_ms);
+        // Work in a pool already runs one at a time and off the runtime, so it does not make its user costly.
+        if matches!(self.budget, Budget::Read | Budget::Write) {
+            let mut recent = self.account.recent.lock();
+            recent.charge(tokens * token_ms * RECENT_WEIGHT / u64::from(self.limits.0.scale), now_ms);
+            recent.cap(RECENT_MAX_MS, now_ms);
+        }
         self.budget().charge(self.user, tokens, OVERDRAFT_MAX_MS, now_ms);
     }
 
-    fn exclusive(&self) -> BoxFuture<'_, OwnedMutexGuard<()>> {
+    fn credit_token(&self) {
+        self.totals.paid_tokens.fetch_add(1, Ordering::Relaxed);
+    }
+
+    fn exclusive(&self) -> BoxFuture<'_, (Arc<dyn Payer>, OwnedMutexGuard<()>)> {
         Box::pin(async move {
-            let guard = self.account.exclusive.clone().lock_owned().await;
-            if let Err(delay_ms) = self.try_start(false) {
+            let budget = if self.budget == Budget::Documents { Budget::Documents } else { Budget::Pools };
+            let bill = Self { budget, totals: Arc::default(), ..self.clone() };
+            let guard = self.account.queues[budget as usize].clone().lock_owned().await;
+            if let Err(delay_ms) = bill.try_start(false) {
                 sleep(Duration::from_millis(delay_ms.into())).await;
             }
-            guard
+            (Arc::new(bill) as Arc<dyn Payer>, guard)
         })
     }
 }

@@ -8,6 +8,7 @@ mod turn;
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::work::Meter;
 use hubbub_edge::Users;
 use parking_lot::Mutex;
 use schema::UserId;
@@ -29,12 +30,18 @@ const WAIT_MAX: Duration = Duration::from_secs(20);
 const SLOT_WAIT_MAX: Duration = Duration::from_secs(5);
 const RETRY_MS: u32 = 1_000;
 
-/// The two rate classes that pay for work. Event budgets do not, so that no upload can make a post fail.
-#[derive(Clone, Copy)]
+/// What pays for work. The event budget does not, so that no work can make a post on a socket fail.
+#[derive(Clone, Copy, PartialEq, Eq)]
 enum Budget {
     Read,
     Write,
+    /// Images, passwords and patterns. It is separate, so that an album delays only its own photos.
+    Pools,
+    /// Whole-document operations, on the node that has the document open.
+    Documents,
 }
+
+const BUDGETS: usize = 4;
 
 /// What a request needs before it can start.
 #[derive(Clone, Copy)]
@@ -68,7 +75,7 @@ pub struct WorkLimits(Arc<Shared>);
 
 struct Shared {
     /// By `Budget`.
-    budgets: [Users; 2],
+    budgets: [Users; BUDGETS],
     accounts: Mutex<Accounts>,
     /// The factor by which the configuration has raised all rates.
     scale: u32,
@@ -85,7 +92,8 @@ struct Accounts {
 impl WorkLimits {
     pub fn new(events_per_minute: u32) -> Self {
         let scale = scale_of(events_per_minute);
-        let budgets = [Rate::Read, Rate::Write].map(|rate| budget_of(rate.limit().expect("the class has a fixed limit"), scale));
+        let rates = [Rate::Read, Rate::Write, Rate::Write, Rate::Write];
+        let budgets = rates.map(|rate| budget_of(rate.limit().expect("the class has a fixed limit"), scale));
         Self(Arc::new(Shared { budgets, accounts: Mutex::default(), scale, started: Instant::now() }))
     }
 
@@ -99,7 +107,8 @@ impl WorkLimits {
         let bill = Bill::new(self.clone(), user, demand.budget);
         let _queued = bill.account.enqueue(QUEUED_MAX).ok_or(RETRY_MS)?;
         // The parts of a batch run in the batch's turn, and would deadlock behind the requests that wait for it.
-        if actors::work::is_metered() {
+        if let Some(batch) = Meter::current().payer() {
+            batch.credit_token();
             let part = Demand { takes_slot: false, ..demand };
             return timeout(WAIT_MAX, wait(&bill, part, Instant::now())).await.unwrap_or(Err(RETRY_MS)).map(|_| Turn::unmetered());
         }
@@ -110,6 +119,11 @@ impl WorkLimits {
         };
         let slots = timeout(WAIT_MAX, in_order).await.unwrap_or(Err(RETRY_MS))?;
         Ok(Turn::new(bill.clone(), slots))
+    }
+
+    /// Charges the user for the work of an open document.
+    pub fn document_meter(&self, user: UserId) -> Meter {
+        Meter::new(Arc::new(Bill::new(self.clone(), user, Budget::Documents)))
     }
 
     fn account(&self, user: UserId) -> Arc<Account> {

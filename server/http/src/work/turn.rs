@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::work::{self, Payer};
+use actors::work::{self, Meter, Payer};
 use futures_util::future::poll_fn;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::OwnedSemaphorePermit;
@@ -36,7 +36,7 @@ impl Turn {
         let Some(bill) = bill else { return request.await };
         // An upload has no slot. Its polls are many and short, so moving them would cost more than it saves.
         let may_move = slots.is_some() && Handle::current().runtime_flavor() == RuntimeFlavor::MultiThread;
-        let mut request = pin!(work::scope(Arc::new(bill.clone()), request));
+        let mut request = pin!(Meter::new(Arc::new(bill.clone())).scope(request));
         let mut idle = pin!(sleep(IDLE_MAX));
         poll_fn(|context| {
             let started = Instant::now();
