@@ -21,6 +21,9 @@ use world::World;
 
 const CUSTOMERS: &str = r#"[{ issuer = "customers", secret = "a shared secret of at least 32 bytes", deny = ["search_directory"] }]"#;
 
+const SIGN_UP: &str =
+    r#"anonymous POST /v1/auth/signup {"name": "first", "password": "a long password", "device": "{new}"} => admin.token=/access"#;
+
 fn read(name: &str) -> String {
     std::fs::read_to_string(format!("tests/access/leaks/{name}")).unwrap_or_else(|error| panic!("{name}: {error}"))
 }
@@ -50,6 +53,10 @@ impl Suite {
         ]);
         let node = Process::start(env!("CARGO_BIN_EXE_hubbub").as_ref(), folder.path(), &keys, None).await.unwrap();
         let mut world = World::new(node.target().node);
+        world.run(SIGN_UP).await;
+        // With an issuer, the first user is no administrator.
+        let promoted = node.command(&["user", "promote", "first"]).output().unwrap();
+        assert!(promoted.status.success(), "{promoted:?}");
         for script in ["server.txt", "tenant.txt", "callers.txt"] {
             world.run(&read(script)).await;
         }
