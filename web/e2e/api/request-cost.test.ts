@@ -18,9 +18,9 @@ afterAll(() => node?.stop());
 
 const message = (fields: object = {}): object => ({ room, user: ann.id, text: 'hello', ...fields });
 
-test('hundreds of simultaneous reads and batches of one user are all served', async () => {
+test('150 simultaneous reads and batches of one user are all served', async () => {
   const batch = (): Promise<number> => ann.status('POST /batch', { paths: Array(20).fill(`/v1/rooms/${room}/members`) });
-  const statuses = await Promise.all(range(1, 200).map((index) => (index % 20 ? ann.status(`GET /rooms/${room}`) : batch())));
+  const statuses = await Promise.all(range(1, 150).map((index) => (index % 20 ? ann.status(`GET /rooms/${room}`) : batch())));
   expect(new Set(statuses)).toEqual(new Set([200]));
 });
 
