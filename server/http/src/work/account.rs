@@ -27,6 +27,10 @@ const RECENT_WEIGHT: u64 = 50;
 const RECENT_MAX_MS: u64 = 60_000;
 /// Reached by 100 ms of work at once.
 const COSTLY_FROM_MS: u64 = 100 * RECENT_WEIGHT;
+/// A poll this long holds up other users' requests, in any build.
+const STALL_FROM: Duration = Duration::from_millis(10);
+/// Long enough that a user who pauses in between stalls far less than 1% of other requests.
+const STALL_REMEMBERED_MS: u64 = 300_000;
 
 pub struct Account {
     pub slots: Arc<Semaphore>,
@@ -36,6 +40,7 @@ pub struct Account {
     queued: AtomicUsize,
     /// The work of `Read` and `Write` beyond each request's first token.
     recent: Mutex<RateLimiter>,
+    stall_forgotten_at_ms: AtomicU64,
 }
 
 pub struct Queued<'a>(&'a AtomicUsize);
@@ -53,6 +58,7 @@ impl Account {
             queues: Default::default(),
             queued: AtomicUsize::new(0),
             recent: Mutex::default(),
+            stall_forgotten_at_ms: AtomicU64::new(0),
         }
     }
 
@@ -60,6 +66,10 @@ impl Account {
         let ahead = self.queued.fetch_add(1, Ordering::Relaxed);
         let queued = Queued(&self.queued);
         (ahead < queued_max).then_some(queued)
+    }
+
+    pub fn has_stalled(&self, now_ms: u64) -> bool {
+        self.stall_forgotten_at_ms.load(Ordering::Relaxed) > now_ms
     }
 
     pub fn has_recent_work(&self, now_ms: u64) -> bool {
@@ -102,6 +112,18 @@ impl Bill {
 
     pub fn is_costly(&self) -> bool {
         self.account.recent.lock().wait(COSTLY_FROM_MS, self.limits.now_ms()) > 0
+    }
+
+    /// Whether the user's next poll is likely to be long.
+    pub fn may_stall(&self) -> bool {
+        self.account.has_stalled(self.limits.now_ms()) || self.is_costly()
+    }
+
+    pub fn charge_poll(&self, work: Duration) {
+        if work >= STALL_FROM {
+            self.account.stall_forgotten_at_ms.store(self.limits.now_ms() + STALL_REMEMBERED_MS, Ordering::Relaxed);
+        }
+        self.charge(work);
     }
 
     fn budget(&self) -> &Users {

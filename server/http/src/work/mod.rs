@@ -130,7 +130,9 @@ impl WorkLimits {
         let mut accounts = self.0.accounts.lock();
         if accounts.by_user.len() > accounts.sweep_at {
             let now_ms = self.now_ms();
-            accounts.by_user.retain(|_, account| Arc::strong_count(account) > 1 || account.has_recent_work(now_ms));
+            accounts
+                .by_user
+                .retain(|_, account| Arc::strong_count(account) > 1 || account.has_recent_work(now_ms) || account.has_stalled(now_ms));
             let sweep_at = accounts.by_user.len() * 2 + 64;
             accounts.by_user.shrink_to(sweep_at);
             accounts.sweep_at = sweep_at;

@@ -4,7 +4,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::work::{self, Meter, Payer};
+use actors::work::{self, Meter};
 use futures_util::future::poll_fn;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::sync::OwnedSemaphorePermit;
@@ -42,8 +42,8 @@ impl Turn {
             let started = Instant::now();
             let mut step = || work::timed(|| request.as_mut().poll(context));
             // A long poll of a future would stall the other tasks of its worker, and can stall the runtime's I/O.
-            let (poll, used) = if may_move && bill.is_costly() { block_in_place(step) } else { step() };
-            bill.charge(used);
+            let (poll, used) = if may_move && bill.may_stall() { block_in_place(step) } else { step() };
+            bill.charge_poll(used);
             if poll.is_pending() && slots.is_some() {
                 let deadline = idle.deadline() + started.elapsed();
                 idle.as_mut().reset(deadline);
