@@ -152,7 +152,7 @@ async fn a_customer_is_a_guest_outside_their_channels() {
     let customer = user(host).await;
     let identity = LinkedIdentity { issuer: "shop".into(), subject: customer.to_string() };
     host.records().store(&ManagedAccount { user: customer, identities: vec![identity] }, Expect::Absent).await.unwrap();
-    submit(host, shop.agent, shop.workspace, RoomCommand::Invite { user: customer }).await.unwrap();
+    submit(host, UserId::SYSTEM, shop.workspace, RoomCommand::Invite { user: customer }).await.unwrap();
     let settings = RoomSettings { name: "staff".into(), workspace: Some(shop.workspace), public: true, ..RoomSettings::default() };
     let creation = RoomCommand::Create { kind: RoomKind::Channel, settings, members: Vec::new() };
     let channel = RoomId(Uuid::now_v7());
@@ -161,7 +161,7 @@ async fn a_customer_is_a_guest_outside_their_channels() {
     assert_eq!(refusal(creation.clone()).await, ErrorCode::Forbidden);
     submit(host, shop.agent, channel, creation).await.unwrap();
     assert_eq!(refusal(RoomCommand::Join).await, ErrorCode::NotFound);
-    submit(host, shop.agent, channel, RoomCommand::Invite { user: customer }).await.unwrap();
+    submit(host, UserId::SYSTEM, channel, RoomCommand::Invite { user: customer }).await.unwrap();
     assert_eq!(host.authorize(customer, channel, Action::Pin).await, Ok(()));
     submit(host, shop.agent, channel, RoomCommand::Kick { user: customer }).await.unwrap();
     assert_eq!(refusal(RoomCommand::Join).await, ErrorCode::NotFound);
