@@ -178,6 +178,8 @@ tests:
       - {"series":"hubbub_logs_reports_total{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_mail_messages_total{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_allocated_bytes{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
+      - {"series":"hubbub_memory_budget_bytes{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
+      - {"series":"hubbub_memory_held_bytes{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_level{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_limit_bytes{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_used_bytes{installation=\"present\", instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
@@ -424,6 +426,8 @@ tests:
       - {"series":"hubbub_logs_reports_total{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_mail_messages_total{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_allocated_bytes{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
+      - {"series":"hubbub_memory_budget_bytes{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
+      - {"series":"hubbub_memory_held_bytes{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_level{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_limit_bytes{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
       - {"series":"hubbub_memory_used_bytes{instance=\"a\", job=\"hubbub\"}","values":"1+60x5"}
@@ -592,6 +596,8 @@ tests:
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_health_failing{installation=\"present\", instance=~\".*\", check=\"search\"}) and group(hubbub_health_failing{installation=\"\", instance=~\".*\", check=\"search\"}) unless group(hubbub_health_failing{installation=\"absent\", instance=~\".*\", check=\"search\"})"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_health_failing{installation=\"present\", instance=~\".*\"}) and group(hubbub_health_failing{installation=\"\", instance=~\".*\"}) unless group(hubbub_health_failing{installation=\"absent\", instance=~\".*\"})"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_memory_allocated_bytes{installation=\"present\", instance=~\".*\"}) and group(hubbub_memory_allocated_bytes{installation=\"\", instance=~\".*\"}) unless group(hubbub_memory_allocated_bytes{installation=\"absent\", instance=~\".*\"})"}
+      - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_memory_budget_bytes{installation=\"present\", instance=~\".*\"}) and group(hubbub_memory_budget_bytes{installation=\"\", instance=~\".*\"}) unless group(hubbub_memory_budget_bytes{installation=\"absent\", instance=~\".*\"})"}
+      - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_memory_held_bytes{installation=\"present\", instance=~\".*\"}) and group(hubbub_memory_held_bytes{installation=\"\", instance=~\".*\"}) unless group(hubbub_memory_held_bytes{installation=\"absent\", instance=~\".*\"})"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_memory_level{installation=\"present\", instance=~\".*\"}) and group(hubbub_memory_level{installation=\"\", instance=~\".*\"}) unless group(hubbub_memory_level{installation=\"absent\", instance=~\".*\"})"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_memory_used_bytes{installation=\"present\", instance=~\".*\"}) and group(hubbub_memory_used_bytes{installation=\"\", instance=~\".*\"}) unless group(hubbub_memory_used_bytes{installation=\"absent\", instance=~\".*\"})"}
       - {"eval_time":"5m","exp_samples":[{"labels":"{}","value":1}],"expr":"group(hubbub_memory_used_bytes{installation=\"present\", instance=~\".*\"} / hubbub_memory_limit_bytes{installation=\"present\", instance=~\".*\"}) and group(hubbub_memory_used_bytes{installation=\"\", instance=~\".*\"} / hubbub_memory_limit_bytes{installation=\"\", instance=~\".*\"}) unless group(hubbub_memory_used_bytes{installation=\"absent\", instance=~\".*\"} / hubbub_memory_limit_bytes{installation=\"absent\", instance=~\".*\"})"}

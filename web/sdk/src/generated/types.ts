@@ -1744,6 +1744,8 @@ export interface Invites {
 /** A request for a user's or bot's tokens. */
 export interface IssueToken {
   device?: DeviceId;
+  /** Keep the device's pushes on for this many days without a new token, if that is longer than `auth.refresh_days`. Not with `refresh`. */
+  push_days?: number;
   /** Also return a refresh token. Each such call adds a signed-in device. */
   refresh?: boolean;
 }
