@@ -64,7 +64,7 @@ async fn memtables_are_flushed_under_pressure() {
     let folder = tempfile::tempdir().unwrap();
     let config = EmbeddedConfig { cache_bytes: 8 << 20, reserve_bytes: 0, ballast_bytes: 0, ..EmbeddedConfig::default() };
     let store = Embedded::open(folder.path(), config).unwrap();
-    let key = |number: u64| Key::new(Table::Users, &[&Uuid::from_u64_pair(0, number).into_bytes()], &[]);
+    let key = |number: u64| Key::new(Table::Markers, &[&Uuid::from_u64_pair(0, number).into_bytes()], &[]);
     let mut rows = 0;
     // The writer measures only after a write.
     let mut write_until = async |value_bytes: usize, is_done: fn(u64) -> bool| {
