@@ -31,7 +31,7 @@ impl Files {
             return Ok(());
         };
         self.release(user, id).await?;
-        Err(Error::new(ErrorCode::QuotaExceeded, format!("{reason}; delete messages with files, or earlier file versions, to free space")))
+        Err(Error::new(ErrorCode::QuotaExceeded, format!("{reason}; delete documents, file versions or messages with files")))
     }
 
     pub(super) async fn release(&self, user: UserId, id: FileId) -> Result<(), Error> {

@@ -11,6 +11,7 @@ use schema::rest::PushProvider;
 use schema::timing::Backoff;
 use sha2::{Digest, Sha256};
 use store::{Expect, RecordsExt};
+use url::{Position, Url};
 
 use super::Notifier;
 use crate::platform::batches::in_batches;
@@ -24,11 +25,15 @@ const BACKFILL_BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration:
 
 type AddressDigest = [u8; 32];
 
-/// APNs reads a token as a hexadecimal number, so its case does not matter.
+/// All spellings of an address have one digest. APNs reads a token as a hexadecimal number, and a URL's fragment is never sent.
 fn digest_of(device: &PushDevice) -> AddressDigest {
     match device.provider {
         PushProvider::Apns => Sha256::digest(device.address.to_ascii_lowercase()).into(),
-        PushProvider::Web | PushProvider::Fcm => Sha256::digest(&device.address).into(),
+        PushProvider::Web => match Url::parse(&device.address) {
+            Ok(url) => Sha256::digest(&url[..Position::AfterQuery]).into(),
+            Err(_) => Sha256::digest(&device.address).into(),
+        },
+        PushProvider::Fcm => Sha256::digest(&device.address).into(),
     }
 }
 

@@ -43,6 +43,10 @@ impl World {
     }
 
     async fn subscribe(&self, node: usize, user: UserId) -> String {
+        self.subscribe_to(ADDRESS, node, user).await
+    }
+
+    async fn subscribe_to(&self, address: &str, node: usize, user: UserId) -> String {
         let login = Login {
             user,
             id: LoginId(user.0),
@@ -61,7 +65,7 @@ impl World {
         let key = PrivateKey::generate(&ECDH_P256).unwrap().compute_public_key().unwrap();
         let point: &[u8] = key.as_ref();
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
-        let request = serde_json::from_value(json!({ "endpoint": ADDRESS, "keys": keys })).unwrap();
+        let request = serde_json::from_value(json!({ "endpoint": address, "keys": keys })).unwrap();
         self.notifiers[node].subscribe(user, login.id, request).await.unwrap().id
     }
 
@@ -83,6 +87,15 @@ fn subscribing_takes_the_address_from_its_owner_on_any_node() {
         assert_eq!(world.subscribers(), [user(number)]);
         assert_eq!(world.claimants(), [user(number)]);
     }
+}
+
+#[test]
+fn another_spelling_of_an_address_has_the_same_owner() {
+    let world = World::start(FeatureLevel::CURRENT);
+    world.run(world.subscribe(0, user(1)));
+    world.run(world.subscribe_to("HTTP://127.0.0.1:9/phone#again", 1, user(2)));
+    assert_eq!(world.subscribers(), [user(2)]);
+    assert_eq!(world.claimants(), [user(2)]);
 }
 
 #[test]
