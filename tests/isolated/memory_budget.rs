@@ -43,7 +43,7 @@ async fn idle_rooms_unload_under_pressure_and_still_recognise_a_retry() {
         for _ in 0..30 {
             Holdings::measure().divide(bytes);
             node.apply_memory_limit();
-            tokio::time::sleep(Duration::from_secs(1)).await;
+            tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
         }
     };
 

@@ -12,9 +12,9 @@ const BACKLOG_MAX: usize = 256;
 pub struct Topics {
     senders: Mutex<HashMap<&'static str, broadcast::Sender<String>>>,
     /// Counts the starts and ends of inbound links. A notice may have been lost at each.
-    pub link_changes: watch::Sender<u64>,
+    pub(crate) link_changes: watch::Sender<u64>,
     /// Changes when subscribers must revalidate what notices keep current.
-    pub revalidations: watch::Sender<()>,
+    pub(crate) revalidations: watch::Sender<()>,
 }
 
 impl Topics {
@@ -28,7 +28,7 @@ impl Topics {
         }
     }
 
-    pub fn record_link_change(&self) {
+    pub(crate) fn record_link_change(&self) {
         self.link_changes.send_modify(|count| *count += 1);
     }
 }

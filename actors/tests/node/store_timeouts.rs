@@ -64,7 +64,7 @@ async fn slow_calls_that_others_overtake_do_not_use_up_the_limit() {
     for _ in 0..20 {
         let scanned = records.clone();
         slow_calls.spawn(async move { scanned.scan(store::Range::all(key(), 1)).await });
-        tokio::time::sleep(Duration::from_millis(50)).await;
+        tokio::time::sleep(Duration::from_millis(50)).await; // poll: paused time
         assert_eq!(poll_once(records.get(key())), Poll::Ready(Ok(None)));
     }
     assert!(slow_calls.join_all().await.iter().all(is_unknown), "the slow calls still time out");

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::work::Meter;
 use schema::{DocumentId, ErrorCode, RoomId};
 use serde_json::{Value, json};
 use tokio::sync::{Semaphore, mpsc, oneshot};
@@ -15,6 +14,7 @@ use super::update::{TextUpdate, parse_state_vector};
 use super::usage::Usage;
 use super::writer::Writer;
 use super::{catalog, versions};
+use crate::platform::host::Meter;
 use crate::{Error, Host};
 
 const QUEUE_MAX: usize = 512;

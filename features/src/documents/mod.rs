@@ -20,7 +20,6 @@ use std::collections::HashMap;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use actors::work::Meter;
 use parking_lot::Mutex;
 use schema::{DocumentId, ErrorCode, RoomId, UserId};
 use serde_json::Value;
@@ -35,6 +34,7 @@ pub use self::replica::Replica;
 pub use self::update::{TextUpdate, parse_state_vector};
 use self::usage::Usage;
 use crate::moderation::Moderation;
+use crate::platform::host::Meter;
 use crate::{Caller, Error, Host, RoomService};
 
 /// The encoded size of all documents that are open on a node.

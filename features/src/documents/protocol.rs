@@ -30,7 +30,7 @@ pub enum Operation {
 }
 
 impl Operation {
-    pub fn adds_version(&self) -> bool {
+    pub(super) fn adds_version(&self) -> bool {
         matches!(self, Self::Internal(Command::Replace(_) | Command::Restore(_) | Command::SaveVersion))
     }
 }

@@ -2,7 +2,6 @@
 
 use std::io::{Read, Write};
 
-use actors::work::Meter;
 use bytes::Bytes;
 use flate2::Compression;
 use flate2::read::DeflateDecoder;
@@ -14,6 +13,7 @@ use tokio::sync::Semaphore;
 
 use super::replica::{Authors, Replica, internal};
 use super::update::Clocks;
+use crate::platform::host::Meter;
 use crate::{Error, Host};
 
 /// Version texts per read.

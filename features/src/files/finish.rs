@@ -1,7 +1,6 @@
 //! Makes a complete upload ready: detects its type, removes its location and gives an image its preview.
 //! Nothing is served before this step.
 
-use actors::work::Meter;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use media::picture::{self, Fit, Header, Picture, Preview};
@@ -12,6 +11,7 @@ use schema::record::{AssetScope, FileRecord, FileRendition, FileState};
 use super::rows::all_parts;
 use super::{Files, conversion};
 use crate::Error;
+use crate::platform::host::Meter;
 
 pub(super) const PLAIN_TYPE: &str = "application/octet-stream";
 /// A larger animated emoji or sticker is reduced to its first frame.

@@ -4,7 +4,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::work::Meter;
 use schema::rest::{DryRunMatch, DryRunResult, DryRunRules, RuleAction};
 use schema::{ErrorCode, Event, RoomId, UserId};
 use tokio::sync::Semaphore;
@@ -12,6 +11,7 @@ use tokio::sync::Semaphore;
 use super::Moderation;
 use super::rules::{History, Post, RuleSet, SCOPE_BYTES_MAX, run_blocking};
 use crate::Error;
+use crate::platform::host::Meter;
 
 const SCANNED_MAX: u64 = 2_000;
 const EXAMPLES_MAX: usize = 20;

@@ -16,7 +16,6 @@ mod validate;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, LazyLock};
 
-use actors::work::Meter;
 use schema::ErrorCode;
 use schema::rest::{ModerationRule, RuleKind};
 use sha2::{Digest, Sha256};
@@ -32,6 +31,7 @@ use self::profanity::Profanity;
 use self::text::{TextMatcher, normalize, without_formatting, without_ids};
 pub(super) use self::validate::TIMEOUT_SECONDS_MAX;
 use crate::Error;
+use crate::platform::host::Meter;
 
 /// The most work that a room does inline, as bytes of text times pattern complexity: a few milliseconds in the worst case.
 const INLINE_WORK_MAX: usize = 400_000;

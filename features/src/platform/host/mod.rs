@@ -27,6 +27,7 @@ pub(crate) use actors::history::empty_if_damaged;
 pub(crate) use actors::history::project::author_spans;
 pub(crate) use actors::node::RoomSelection;
 pub(crate) use actors::room::{reference_to, resolve_references};
+pub(crate) use actors::work::Meter;
 pub(crate) use actors::{BatchListener, CommitListener, Submission, View, canonical_emoji};
 pub use actors::{now_ms, tick};
 pub(crate) use commands::validate_content;
