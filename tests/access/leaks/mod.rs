@@ -63,6 +63,12 @@ impl Suite {
         Self { samples: Samples::load(), world, _node: node, _model: model, _folder: folder }
     }
 
+    async fn prepare(&mut self, route: &Route) {
+        if let Some(script) = self.samples.of(route).before {
+            self.world.run(&script).await;
+        }
+    }
+
     /// Returns each leak, and each request that was not refused although it had to be.
     async fn try_callers(&self, route: &Route) -> Vec<String> {
         self.try_some_callers(route, |_| true).await
@@ -144,6 +150,7 @@ async fn no_route_serves_a_caller_who_is_not_entitled() {
     let (reads, writes): (Vec<&Route>, Vec<&Route>) = ROUTES.iter().partition(|route| is_read(route));
     let mut failures = Vec::new();
     for route in reads.iter().chain(&writes) {
+        suite.prepare(route).await;
         failures.extend(suite.try_callers(route).await);
     }
     for caller in CALLERS.iter().filter(|caller| caller.is_user()) {
@@ -151,6 +158,7 @@ async fn no_route_serves_a_caller_who_is_not_entitled() {
         suite.world.run(&format!("{} GET /v1/me", caller.name)).await;
     }
     for route in reads.iter().chain(&writes).filter(|route| needs_control(route)) {
+        suite.prepare(route).await;
         let mut outcome = suite.control(route).await;
         if outcome.is_err() && !is_read(route) {
             // An earlier control may have used up or deleted what this one needs.

@@ -27,6 +27,8 @@ pub fn is_in_workspace(route: &Route) -> bool {
 pub struct Sample {
     path: Option<String>,
     body: Option<String>,
+    /// A script that creates what the route shows, if that expires during a run.
+    pub before: Option<String>,
     /// A marker that an entitled caller must see.
     pub shows: Option<String>,
     /// The route concerns only the caller's own data about a room, so it need not refuse a non-member.
