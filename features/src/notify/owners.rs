@@ -1,7 +1,7 @@
 //! Gives each push address one owner: the user who subscribed it last, in any tenant.
 //!
-//! A subscription is stored after its [`PushClaim`], and the claim is deleted after it. Whoever stores either then removes all but the
-//! latest claim's subscription, so at least one of two concurrent subscribers sees the other.
+//! A [`PushClaim`] is written before its subscription and deleted after it. Each of the two writes is followed by a read of the claims,
+//! which removes the subscriptions of all earlier claimants. At least one of two concurrent subscribers therefore sees the other's claim.
 
 use std::time::Duration;
 

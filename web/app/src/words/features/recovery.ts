@@ -23,7 +23,7 @@ export const t = defineWords(
     'keys.revokeHint': 'Otherwise they keep working. Backends that use a revoked key lose access at once.',
     'keys.unknown': 'Keys from the command line or from earlier releases name no creator. Review them under API keys.',
     'lock.action': 'Sign out and lock now',
-    'lock.text': 'Until the link is used, the old password works and {name} stays signed in. If somebody else has access, end it now.',
+    'lock.text': 'Until the link is used, the old password works and {name} stays signed in. If the account is compromised, lock it now.',
     'lock.done': '{name} is signed out everywhere, and the old password no longer works. Send this new link; earlier ones are invalid.',
     'changes.title': 'Recent changes',
     'change.api_key_created': 'API key created',
