@@ -69,7 +69,28 @@ pub struct WebhookCoverage {
     pub dead_letter_after: Option<u32>,
 }
 
+/// The row as release 0.4.0 reads it. Writing it back drops the later fields of [`FullWebhookRecord`].
 pub type StoredWebhook = Extended<WebhookRecord, WebhookCoverage>;
+
+/// All later fields of [`WebhookRecord`], including those of [`WebhookCoverage`].
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct WebhookExtra {
+    /// When the webhook starts in each of these rooms, in Unix milliseconds.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub room_starts: Vec<(RoomId, u64)>,
+    #[serde(default)]
+    pub others_start: u64,
+    /// The number of refusals after which an event becomes a dead letter.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dead_letter_after: Option<u32>,
+    /// Whether room events are sent in batches.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub batch: bool,
+}
+
+#[doc(hidden)]
+pub type FullWebhookRecord = Extended<WebhookRecord, WebhookExtra>;
 
 /// Marks an account as a bot.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

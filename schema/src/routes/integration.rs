@@ -161,13 +161,13 @@ macro_rules! with_integration_routes {
 
         get "/v1/webhooks" => integration::webhooks::list,
             operation("webhooks", "webhooks", Rate::Read, Access::Operator(ApiScope::Webhooks), "List webhooks and the before-send hook")
-            .response::<WebhooksWithStatus>().errors(&[Forbidden]);
+            .response::<FullWebhooks>().errors(&[Forbidden]);
         post "/v1/webhooks" => integration::webhooks::create,
             operation("createWebhook", "webhooks", Rate::Admin, Access::Operator(ApiScope::Webhooks), "Create a webhook")
-            .sensitive().audited().request::<CreateWebhook>().response::<CreatedWebhook>().errors(&[Forbidden, ReadOnly]);
+            .sensitive().audited().request::<FullCreateWebhook>().response::<FullCreatedWebhook>().errors(&[Forbidden, ReadOnly]);
         patch "/v1/webhooks/{webhook}" => integration::webhooks::update,
             operation("updateWebhook", "webhooks", Rate::Admin, Access::Operator(ApiScope::Webhooks), "Change, pause or resume a webhook")
-            .sensitive().audited().request::<UpdateWebhook>().response::<Webhook>().errors(&[Forbidden, NotFound, ReadOnly]);
+            .sensitive().audited().request::<FullUpdateWebhook>().response::<FullWebhook>().errors(&[Forbidden, NotFound, ReadOnly]);
         delete "/v1/webhooks/{webhook}" => integration::webhooks::delete,
             operation("deleteWebhook", "webhooks", Rate::Admin, Access::Operator(ApiScope::Webhooks), "Delete a webhook")
             .audited().errors(&[Forbidden, NotFound, ReadOnly]);

@@ -27,11 +27,8 @@ impl Config {
         reject_if(!self.node.public_url.is_empty() && !is_http, "node.public_url", "expected a URL such as https://chat.example.org")?;
         self.encryption.master_key().map_err(|error| ("encryption.key".to_owned(), error.to_string()))?;
         self.cluster.check()?;
-        for (key, origins) in [("edge.origins", &self.edge.origins), ("edge.nodes", &self.edge.nodes)] {
-            origins
-                .iter()
-                .try_for_each(|origin| check_origin(origin, key == "edge.origins").map_err(|problem| (key.to_owned(), problem)))?;
-        }
+        self.edge.origins.iter().try_for_each(|entry| check_allowed_origin(entry))?;
+        self.edge.nodes.iter().try_for_each(|entry| check_node_origin(entry))?;
         reject_if(self.edge.nodes.len() > NODES_MAX, "edge.nodes", "at most 64 entries are allowed")?;
         self.check_auth()?;
         self.jwt.check()?;
@@ -133,14 +130,25 @@ impl Config {
     }
 }
 
+fn check_allowed_origin(entry: &str) -> Result<(), Problem> {
+    let is_valid = match entry.split_once("://*.") {
+        Some((scheme, domain)) => !domain.starts_with(['.', ':', '[']) && is_origin(&format!("{scheme}://{domain}")),
+        None => entry == "*" || is_origin(entry),
+    };
+    let expected = r#""https://chat.example.org", "https://*.example.org" or "*", in lower case and without a path"#;
+    reject_if(!is_valid, "edge.origins", &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
+}
+
+fn check_node_origin(entry: &str) -> Result<(), Problem> {
+    let is_http = entry.starts_with("http://") || entry.starts_with("https://");
+    let expected = r#""https://chat.example.org", without a path or wildcard"#;
+    reject_if(!is_http || !is_origin(entry), "edge.nodes", &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
+}
+
 /// Accepts an origin only as a browser sends it: scheme, host and any non-default port.
-fn check_origin(origin: &str, allows_apps: bool) -> Result<(), String> {
-    let host = origin.split_once("://").filter(|(scheme, _)| allows_apps || matches!(*scheme, "http" | "https")).map(|(_, host)| host);
-    let is_exact = host.is_some_and(|host| !host.is_empty() && !host.contains(['/', '*', '?', '#', '@', ' ']));
-    if is_exact && *origin == origin.to_lowercase() {
-        return Ok(());
-    }
-    Err(format!("\"{origin}\" is not an origin; expected a form such as \"https://chat.example.org\", without a path or wildcard"))
+fn is_origin(origin: &str) -> bool {
+    let is_host = |host: &str| !host.is_empty() && !host.contains(['/', '?', '#', '@', ' ']);
+    origin.split_once("://").is_some_and(|(_, host)| is_host(host)) && !origin.contains('*') && origin == origin.to_lowercase()
 }
 
 fn reject_if(is_invalid: bool, key: &str, problem: &str) -> Result<(), Problem> {
@@ -205,20 +213,24 @@ mod tests {
     }
 
     #[test]
-    fn an_app_origin_can_be_allowed_but_is_not_a_node() {
-        let mut config = Config::default();
-        config.edge.origins = vec!["tauri://localhost".into()];
-        assert_eq!(config.check(), Ok(()));
-        config.edge.nodes = config.edge.origins.clone();
-        assert_eq!(config.check().unwrap_err().0, "edge.nodes");
+    fn an_app_origin_or_a_wildcard_can_be_allowed_but_is_not_a_node() {
+        for origin in ["tauri://localhost", "*", "https://*.example.org", "http://*.localhost:3000"] {
+            let mut config = Config::default();
+            config.edge.origins = vec![origin.into()];
+            assert_eq!(config.check(), Ok(()), "{origin}");
+            config.edge.nodes = config.edge.origins.clone();
+            assert_eq!(config.check().unwrap_err().0, "edge.nodes", "{origin}");
+        }
     }
 
     #[test]
-    fn an_incomplete_tls_pair_and_origin_patterns_are_rejected() {
+    fn an_incomplete_tls_pair_and_malformed_origins_are_rejected() {
         let mut config = Config::default();
         config.listen.tls_cert = "cert.pem".into();
         assert_eq!(config.check().unwrap_err().0, "listen.tls_cert");
-        for origin in ["*", "https://*.example.org", "https://example.org/", "example.org", "null", "https://Example.org", "https://"] {
+        let origins = ["https://example.org/", "example.org", "null", "https://Example.org", "https://"];
+        let wildcards = ["*.example.org", "https://*", "https://*.", "https://*.:80", "https://*a.org", "https://a.*.org", "*://a.org"];
+        for origin in origins.into_iter().chain(wildcards) {
             let mut config = Config::default();
             config.edge.origins = vec![origin.into()];
             assert_eq!(config.check().unwrap_err().0, "edge.origins", "{origin}");

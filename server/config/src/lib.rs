@@ -184,7 +184,10 @@ pub struct Auth {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(default, deny_unknown_fields)]
 pub struct Edge {
-    /// Additional allowed origins, exactly as browsers send them (`https://chat.example.org`, `capacitor://localhost`).
+    /// Additional allowed origins, as browsers send them (`https://chat.example.org`, `capacitor://localhost`), or wildcards.
+    ///
+    /// `https://*.example.org` allows every subdomain, and `*` allows every origin. A page that only a wildcard allows cannot use the
+    /// refresh cookie, and does not count as local for sign-up.
     pub origins: Vec<String>,
     /// Public origins of all nodes, for client failover. At most 64; the same on every node.
     ///

@@ -20,6 +20,12 @@ pub fn records() {
     check("webhook", &record);
     let extra = WebhookCoverage { dead_letter_after: Some(5), ..WebhookCoverage::default() };
     check_extended("webhook_dead_letter_policy", &StoredWebhook { record: record.clone(), extra });
+    let extra = WebhookExtra { room_starts: vec![(room(), AT)], others_start: AT + 1, dead_letter_after: Some(5), batch: true };
+    let batching = FullWebhookRecord { record: record.clone(), extra };
+    check_extended("webhook_batch", &batching);
+    let released = StoredWebhook::decode_row(&batching.encode_row()).unwrap();
+    let upgraded = FullWebhookRecord::decode_row(&released.encode_row()).unwrap();
+    assert_eq!(upgraded.extra, WebhookExtra { batch: false, ..batching.extra });
     check_extended(
         "webhook_coverage",
         &StoredWebhook {
