@@ -1,5 +1,6 @@
 //! Pure. Every virtual user's actions in time order. A scenario gives the same plan on any machine, and the workers' shares add up to it.
 
+mod headcount;
 mod load;
 mod population;
 mod random;
@@ -7,6 +8,7 @@ mod random;
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 
+pub(crate) use headcount::Headcount;
 pub use population::{Population, Room};
 pub use random::Random;
 
