@@ -45,7 +45,9 @@ pub async fn capacity(options: &Options) -> Result<u8> {
     ensure!(factor > 1.0 && factor.is_finite(), "--step-factor must be a number greater than 1");
     let steps = options.steps.unwrap_or(if options.find_users { 32 } else { 16 });
     ensure!(steps > 0, "--steps must be greater than 0");
-    let mut scenario = options.change.apply(load(options.scenario.as_deref().unwrap_or(default_scenario))?)?;
+    let file = load(options.scenario.as_deref().unwrap_or(default_scenario))?;
+    ensure!(file.additions.is_empty(), "`capacity` does not support `viewers` in rooms or `users` in phases; use `run`");
+    let mut scenario = options.change.apply(file.scenario)?;
     ensure!(!scenario.threshold.is_empty(), "{} has no threshold; a capacity run needs at least one", scenario.name);
     scenario.fault.clear();
     if options.find_users {

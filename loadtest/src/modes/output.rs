@@ -44,6 +44,7 @@ pub fn schema(document: Document) -> String {
     let schema = match document {
         Document::Scenario => {
             let mut schema = schemars::schema_for!(Scenario);
+            schema.pointer_mut("").into_iter().for_each(crate::scenario::Additions::add_to_schema);
             schema.pointer_mut("").into_iter().for_each(crate::compat::spelling::add_to_schema);
             schema
         }

@@ -11,7 +11,7 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::{Figure, RunReport};
 use crate::run::{self, RunEvent};
-use crate::scenario::{BUILT_IN, Scenario, Span, built_in};
+use crate::scenario::{FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
 use crate::view::View;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -99,38 +99,37 @@ impl ScenarioOverrides {
     }
 }
 
-pub fn load(name: &str) -> Result<Scenario> {
+pub fn load(name: &str) -> Result<FullScenario> {
     let path = Path::new(name);
-    // A standard spelling must not hide a file that earlier releases would have read.
-    if let Some(scenario) = built_in(name).filter(|scenario| scenario.name == name || !path.is_file()) {
-        return Ok(scenario);
-    }
-    if !path.exists() {
-        let names: Vec<_> = BUILT_IN.iter().map(|(name, _)| crate::compat::spelling::SCENARIOS.standard(name)).collect();
-        bail!("{name} is neither a file nor a built-in scenario; available: {}", names.join(", "));
-    }
-    let text = std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?;
-    Scenario::read(&text).map_err(|errors| {
+    // A newer name must not hide a file that earlier releases would have read.
+    let is_released = built_in(name).is_some_and(|scenario| scenario.name == name);
+    let text = match built_in_text(name).filter(|_| is_released || !path.is_file()) {
+        Some(text) => text.to_owned(),
+        None if path.exists() => std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?,
+        None => bail!("{name} is neither a file nor a built-in scenario; available: {}", built_in_names().join(", ")),
+    };
+    FullScenario::read(&text).map_err(|errors| {
         let lines: Vec<_> = errors.iter().map(|error| format!("{name}, {error}")).collect();
         anyhow::anyhow!("{}", lines.join("\n"))
     })
 }
 
 pub async fn run(options: &Options) -> Result<u8> {
-    let scenario = options.change.apply(load(&options.scenario)?)?;
-    execute(&scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await
+    let FullScenario { scenario, additions } = load(&options.scenario)?;
+    let scenario = FullScenario { scenario: options.change.apply(scenario)?, additions };
+    execute(scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await
 }
 
 /// Runs a scenario, shows its progress and writes its report. `configure` adjusts the run options; `conclude` adds the headline results.
 pub async fn execute(
-    scenario: &Scenario,
+    scenario: impl Into<FullScenario>,
     mode: &str,
     node: &node::Options,
     output: &output::Options,
     configure: impl FnOnce(&mut run::Options),
     conclude: impl FnOnce(&mut RunReport),
 ) -> Result<u8> {
-    let (mut session, view) = Session::open(scenario, mode, node, output, configure).await?;
+    let (mut session, view) = Session::open(scenario.into(), mode, node, output, configure).await?;
     let stop = session.targets.options.stop.clone();
     let report = tokio::select! {
         report = measure(&mut session, view) => report,

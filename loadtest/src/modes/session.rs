@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
 use super::node::TargetNodes;
 use super::{node, output};
@@ -11,7 +11,7 @@ use crate::measure::ActionKind;
 use crate::process;
 use crate::report::diagnosis::NodeMetrics;
 use crate::run::{self, StopSignal, scrape};
-use crate::scenario::Scenario;
+use crate::scenario::FullScenario;
 use crate::view::View;
 
 /// After a cancelled set-up, the server may still be creating what was last requested.
@@ -19,7 +19,7 @@ const IN_FLIGHT_GRACE: Duration = Duration::from_secs(2);
 
 pub struct Session {
     /// Divided among the nodes.
-    pub scenario: Scenario,
+    pub scenario: FullScenario,
     pub targets: TargetNodes,
     pub deployment: Deployment,
     pub warnings: Vec<String>,
@@ -28,7 +28,7 @@ pub struct Session {
 impl Session {
     /// Starts or checks the nodes, and creates nothing on them. `configure` adjusts the run options.
     pub async fn open(
-        scenario: &Scenario,
+        scenario: FullScenario,
         mode: &str,
         node: &node::Options,
         output: &output::Options,
@@ -43,14 +43,16 @@ impl Session {
         process::shield_from_interrupts();
         let view = View::plain(&stop, output.metrics).await?;
         let needs_files = scenario.has_action(|kind| kind == ActionKind::Upload);
-        let needs_api_key = node.needs_api_key || scenario.has_action(ActionKind::needs_api_key);
+        let needs_api_key = node.needs_api_key || scenario.has_action(ActionKind::needs_api_key) || scenario.viewers().any(|n| n > 0);
         let node = &node::Options { needs_api_key, needs_files, ..node.clone() };
         let mut targets = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
         targets.options.history.clone_from(&output.history);
         configure(&mut targets.options);
         targets.options.stop = stop.clone();
         let has_key = targets.api_key.is_some();
-        let scenario = run::fit_to_nodes(scenario, &targets.options, node.group || has_key, has_key)?;
+        let fitted = run::fit_to_nodes(&scenario, &targets.options, node.group || has_key, has_key)?;
+        let scenario = FullScenario { scenario: fitted, ..scenario }.validated()?;
+        ensure!(has_key || scenario.viewers().all(|n| n == 0), "rooms with `viewers` require --api-key-file");
         let deployment = Deployment::new(&scenario, targets.api_key.clone(), node.group || has_key);
         let warnings = stop.cancel_on_request(check_server(&scenario, &targets, &deployment)).await?;
         Ok((Self { scenario, targets, deployment, warnings }, view))
@@ -106,7 +108,7 @@ impl Session {
 }
 
 /// Checks a running server before anything is created on it, and returns warnings.
-async fn check_server(scenario: &Scenario, targets: &TargetNodes, deployment: &Deployment) -> Result<Vec<String>> {
+async fn check_server(scenario: &FullScenario, targets: &TargetNodes, deployment: &Deployment) -> Result<Vec<String>> {
     let TargetNodes { running, admins, options: run::Options { hiring, .. }, api_key, .. } = targets;
     if running.is_empty() {
         return Ok(Vec::new());

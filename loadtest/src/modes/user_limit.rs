@@ -54,7 +54,7 @@ pub async fn find(scenario: &Scenario, ramp: Ramp, node: &node::Options, output:
         run::KEY_ENV
     );
     let node = node::Options { needs_api_key: true, ..node.clone() };
-    let (mut session, view) = Session::open(scenario, "capacity", &node, output, |_| {}).await?;
+    let (mut session, view) = Session::open(scenario.into(), "capacity", &node, output, |_| {}).await?;
     let (stop, on_event) = (session.targets.options.stop.clone(), |event| view.on_event(event));
     let mut trials = Vec::new();
     let searched = tokio::select! {

@@ -12,13 +12,14 @@ use super::accounting::Counts;
 use super::targets::TargetConfig;
 use super::violations::Violations;
 use crate::measure::Tally;
-use crate::scenario::Scenario;
+use crate::scenario::{Additions, Scenario};
 use crate::users::TestUser;
 
 /// One worker's share of a run.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Job {
     pub scenario: Scenario,
+    pub additions: Additions,
     pub worker: u32,
     pub workers: u32,
     /// The nodes to connect to, and the source addresses.

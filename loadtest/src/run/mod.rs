@@ -55,7 +55,7 @@ use crate::cluster::LocalCluster;
 use crate::deployment::Deployment;
 use crate::measure::{ActionKind, Tally};
 use crate::report::{self, Moment, RunReport};
-use crate::scenario::{FaultRequirement, Scenario};
+use crate::scenario::{FaultRequirement, FullScenario, Scenario};
 use clock::RunClock;
 use collect::Collector;
 use faults::FaultInjector;
@@ -147,12 +147,12 @@ pub type RunEventSink<'a> = &'a (dyn Fn(RunEvent) + Sync);
 pub async fn run(scenario: &Scenario, options: &Options, on_event: RunEventSink<'_>) -> Result<RunReport> {
     let is_cluster = options.group.is_some();
     let scenario = &fit_to_nodes(scenario, options, is_cluster, false)?;
-    run_on(scenario, options, &Deployment::new(scenario, None, is_cluster), on_event).await
+    run_on(&scenario.into(), options, &Deployment::new(scenario, None, is_cluster), on_event).await
 }
 
 /// `scenario` must come from `fit_to_nodes`.
 pub(crate) async fn run_on(
-    scenario: &Scenario,
+    scenario: &FullScenario,
     options: &Options,
     deployment: &Deployment,
     on_event: RunEventSink<'_>,
@@ -160,7 +160,9 @@ pub(crate) async fn run_on(
     let started_us = unix_us();
     let mut prepared = options.stop.cancel_on_request(prepare(scenario, options, deployment, on_event)).await?;
     options.stop.cancel_on_request(prepared.renew_old_tokens(options, on_event)).await?;
-    Connected::new(scenario, options, prepared, started_us, on_event).await?.load().await?.verify().await
+    let mut report = Connected::new(scenario, options, prepared, started_us, on_event).await?.load().await?.verify().await?;
+    report.scenario.toml = scenario.to_toml();
+    Ok(report)
 }
 
 /// Divides the scenario among the nodes. Fails if it does not fit, or if it needs faults or TLS that the setup does not support.

@@ -14,7 +14,7 @@ use super::{Options, RunEvent, RunEventSink};
 use crate::deployment::Deployment;
 use crate::measure::ActionKind;
 use crate::plan::Population;
-use crate::scenario::Scenario;
+use crate::scenario::{Additions, FullScenario, Scenario};
 use crate::users::{TestUser, create_rooms};
 
 /// Concurrent initial connection attempts across all workers. More would only queue on the nodes until they time out.
@@ -32,6 +32,7 @@ pub struct Prepared {
     prefix: String,
     created_at: Instant,
     pub rooms: Vec<(RoomId, u64)>,
+    pub additions: Additions,
     pub target_config: TargetConfig,
     pub(super) prose: bool,
     /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
@@ -49,7 +50,7 @@ pub(super) fn target_config(options: &Options, together: bool) -> TargetConfig {
 }
 
 /// Creates the accounts and rooms that the plan assigns to each independent node. A cluster is set up through its first node.
-pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<Prepared> {
+pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<Prepared> {
     let population = Population::of(scenario);
     let target_config = target_config(options, deployment.is_cluster);
     let (targets, sources) = (target_config.build()?, target_config.sources);
@@ -91,7 +92,8 @@ pub async fn prepare(scenario: &Scenario, options: &Options, deployment: &Deploy
     let accounts = accounts.into_iter().flatten().collect();
     let api_key = deployment.api_key.clone().filter(|_| scenario.has_action(ActionKind::needs_api_key));
     let prose = scenario.has_action(ActionKind::uses_rest);
-    Ok(Prepared { prefix, created_at, target_config, prose, api_key, ..Prepared::existing(accounts, rooms, options) })
+    let additions = scenario.additions.clone();
+    Ok(Prepared { prefix, created_at, additions, target_config, prose, api_key, ..Prepared::existing(accounts, rooms, options) })
 }
 
 impl Prepared {
@@ -104,6 +106,7 @@ impl Prepared {
             prefix: String::new(),
             created_at: Instant::now(),
             rooms,
+            additions: Additions::default(),
             target_config,
             prose: true,
             show: None,
@@ -134,6 +137,7 @@ impl Prepared {
         let accounts = (0..).zip(&self.accounts).filter(|(number, _)| number % workers == worker);
         Job {
             scenario: scenario.clone(),
+            additions: self.additions.clone(),
             worker,
             workers,
             places: self.target_config.clone(),

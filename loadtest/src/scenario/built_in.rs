@@ -12,10 +12,20 @@ macro_rules! built_in {
 
 built_in! { "quick", "storm", "jitter", "capacity", "chaos", "chaos-group", "chaos-database", "chaos-net", "kills", "roll", "group-storm", "soak", "big-room", "town", "crowd", "product", "example", }
 
+/// The scenarios that only `FullScenario` can read.
+const WITH_ADDITIONS: &[(&str, &str)] = &[("live-event", include_str!("../../scenarios/live-event.toml"))];
+
 pub fn built_in(name: &str) -> Option<Scenario> {
-    let (_, text) = BUILT_IN.iter().find(|(candidate, _)| *candidate == SCENARIOS.released(name))?;
     // A test checks that all of them are valid.
-    Scenario::read(text).ok()
+    Scenario::read(built_in_text(name)?).ok()
+}
+
+pub(crate) fn built_in_text(name: &str) -> Option<&'static str> {
+    BUILT_IN.iter().chain(WITH_ADDITIONS).find(|(candidate, _)| *candidate == SCENARIOS.released(name)).map(|(_, text)| *text)
+}
+
+pub(crate) fn built_in_names() -> Vec<&'static str> {
+    BUILT_IN.iter().chain(WITH_ADDITIONS).map(|(name, _)| SCENARIOS.standard(name)).collect()
 }
 
 #[cfg(test)]

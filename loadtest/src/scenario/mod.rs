@@ -1,6 +1,7 @@
 //! Pure. The scenario file format: users, rooms, personas, phases and faults. `plan` derives each user's schedule from it.
 
 pub mod access_log;
+mod additions;
 mod built_in;
 mod fault;
 mod position;
@@ -12,7 +13,9 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use additions::{Additions, FullScenario};
 pub use built_in::{BUILT_IN, built_in};
+pub(crate) use built_in::{built_in_names, built_in_text};
 pub use fault::{FaultKind, FaultRequirement, Which};
 pub use span::Span;
 pub use validate::ScenarioError;

@@ -37,7 +37,12 @@ pub const USERS_MAX: u32 = 1_000_000;
 const TEXT_BYTES_MAX: u32 = 16 * 1024;
 
 /// Pairs of key and message.
-type KeyErrors = Vec<(String, String)>;
+pub(super) type KeyErrors = Vec<(String, String)>;
+
+pub(super) fn locate_errors(errors: KeyErrors, text: &str) -> Vec<ScenarioError> {
+    let located = errors.into_iter().map(|(path, what)| (locate(text, &path), what));
+    located.map(|((line, key), what)| ScenarioError { line, key, what }).collect()
+}
 
 impl Scenario {
     pub(super) fn validate(&self, text: &str) -> Vec<ScenarioError> {
@@ -60,8 +65,7 @@ impl Scenario {
         self.phase.iter().enumerate().for_each(|(n, phase)| phase.validate(&format!("phase.{n}"), &mut errors));
         self.fault.iter().enumerate().for_each(|(n, fault)| fault.validate(&format!("fault.{n}"), self.duration_us(), &mut errors));
         self.threshold.iter().enumerate().for_each(|(n, threshold)| threshold.validate(&format!("threshold.{n}"), &mut errors));
-        let located = errors.into_iter().map(|(path, what)| (locate(text, &path), what));
-        located.map(|((line, key), what)| ScenarioError { line, key, what }).collect()
+        locate_errors(errors, text)
     }
 }
 
