@@ -34,7 +34,8 @@ pub(crate) async fn serve_with(config: &Config, additions: &Additions) -> anyhow
         _ = interrupt.recv() => return Ok(()),
     };
     let scheme = if config.listen.tls_cert.as_os_str().is_empty() { "http" } else { "https" };
-    tracing::info!(address = %format!("{scheme}://{}", running.http), admin = %running.admin, "serving");
+    let node = running.member.ring().node().0;
+    tracing::info!(node, address = %format!("{scheme}://{}", running.http), admin = %running.admin, "serving");
     print_url(scheme, running.http);
     systemd::notify_ready();
     let member = running.member.clone();

@@ -60,14 +60,19 @@ impl Pods {
         nodes.iter_mut().for_each(|node| assert!(node.wait_for_exit().success(), "{}", node.log()));
     }
 
-    /// Checks the gauges behind the overview's panels "Nodes marked down" and "Nodes with a fault".
+    /// Checks the gauges behind the overview's table of nodes.
     fn wait_until_healthy(&self, replicas: usize) {
         let gauges = [("nodes", replicas), ("down", 0), ("led", 1), ("misplaced", 0)];
         let checks = ["store", "fitness", "group", "membership", "journal", "projection"];
         for node in &self.cluster.nodes[..replicas] {
+            let id = node.id();
             until(&format!("the overview shows {replicas} healthy nodes"), || {
                 let metrics = node.get("/metrics");
-                gauges.iter().all(|(name, value)| metrics.contains(&format!("hubbub_cluster_group_{name} {value}\n")))
+                let members = metrics.lines().filter(|line| line.starts_with("hubbub_cluster_member_status{") && !line.ends_with(" 0"));
+                members.map(|line| line.ends_with(" 2")).eq(vec![true; replicas])
+                    && metrics.contains("\nhubbub_ready 1\n")
+                    && metrics.contains(&format!("\nhubbub_cluster_node_id {id}\n"))
+                    && gauges.iter().all(|(name, value)| metrics.contains(&format!("hubbub_cluster_group_{name} {value}\n")))
                     && !checks.iter().any(|check| metrics.contains(&format!("hubbub_health_failing{{check=\"{check}\"}} 1\n")))
                     && node.voter_count() == replicas
             });

@@ -93,8 +93,10 @@ impl Health {
         self.0.limitations.read().clone()
     }
 
-    /// Publishes the checks' current results as a metric. Checks that share a name fail together.
+    /// Publishes readiness and the checks' current results as metrics. Checks that share a name fail together.
     pub fn measure(&self) {
+        gauge!(description: "1 while `/readyz` returns 200. 0 while the process starts, stops or fails a readiness check.", "hubbub_ready")
+            .set(f64::from(self.ready().ok));
         let mut failing = BTreeMap::<&'static str, bool>::new();
         for checks in [&self.0.ready, &self.0.live, &self.0.notes] {
             for (name, check) in checks.read().iter() {
@@ -148,5 +150,25 @@ mod tests {
         assert_eq!((health.ready().wrong.len(), health.ready().notes), (1, vec!["group: no quorum".to_owned()]));
         health.draining();
         assert!(health.started().ok && !health.ready().ok);
+    }
+
+    #[test]
+    fn readiness_metric_follows_the_probe() {
+        let recorder = metrics_exporter_prometheus::PrometheusBuilder::new().build_recorder();
+        let health = Health::default();
+        let assert_ready = |value: u8| {
+            metrics::with_local_recorder(&recorder, || health.measure());
+            let page = recorder.handle().render();
+            assert!(page.contains(&format!("\nhubbub_ready {value}\n")), "{page}");
+        };
+        assert_ready(0);
+        health.serving();
+        health.note_while("group", || Err("no quorum".into()));
+        assert_ready(1);
+        health.draining();
+        assert_ready(0);
+        health.serving();
+        health.ready_while("store", || Err("unreachable".into()));
+        assert_ready(0);
     }
 }
