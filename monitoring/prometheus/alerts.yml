@@ -55,7 +55,7 @@ groups:
         for: 30s
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot write to its store"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot write to its store"
           runbook: docs/runbooks/HubbubStoreAway.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubStoreAway"
       - alert: HubbubNodeUnfit
@@ -64,7 +64,7 @@ groups:
         for: 1m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} is unfit to serve ({{ $labels.reason }})"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is unfit to serve ({{ $labels.reason }})"
           runbook: docs/runbooks/HubbubNodeUnfit.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNodeUnfit"
       - alert: HubbubNoQuorum
@@ -81,7 +81,7 @@ groups:
           sum by (installation, instance, to) (increase(hubbub_canary_lost_total[5m])) > 2.5
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "canary messages from {{ $labels.instance }} to node {{ $labels.to }} are being lost"
+          summary: "canary messages from {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} to node {{ $labels.to }} are being lost"
           runbook: docs/runbooks/HubbubCanaryLost.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubCanaryLost"
       - alert: HubbubNoNodes
@@ -93,13 +93,42 @@ groups:
           summary: "Prometheus cannot scrape any node"
           runbook: docs/runbooks/HubbubNoNodes.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNoNodes"
+      - alert: HubbubNoReadyNode
+        expr: |-
+          hubbub:nodes_ready:count < 1 and on (installation) hubbub_ready{job="hubbub"}
+        for: 2m
+        labels: { service: hubbub, severity: page }
+        annotations:
+          summary: "nodes are running, but none is ready to serve"
+          runbook: docs/runbooks/HubbubNoReadyNode.md
+          runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNoReadyNode"
+      - alert: HubbubMemberMissing
+        expr: |-
+          group by (installation, instance, name) (hubbub:node:state) and on (installation, instance, name) (
+            hubbub:node:state{state=~"missing|marked down"}
+            or hubbub:node:state{state!~"unfit.*"} and on (installation, instance) hubbub_ready{job="hubbub"} == 0
+          ) and on (installation) hubbub:nodes_ready:count > 0
+        for: 5m
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ $labels.name }} is missing or not ready, so the cluster has one node less"
+          runbook: docs/runbooks/HubbubMemberMissing.md
+          runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubMemberMissing"
+      - alert: HubbubNodeRestarting
+        expr: |-
+          changes(process_start_time_seconds{job=~"hubbub|hubbub-store"}[30m]) > 2
+        labels: { service: hubbub, severity: ticket }
+        annotations:
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} has restarted {{ $value }} times in 30 minutes"
+          runbook: docs/runbooks/HubbubNodeRestarting.md
+          runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNodeRestarting"
       - alert: HubbubNodeAway
         expr: |-
           up{job=~"hubbub|hubbub-store"} < 1
         for: 5m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "Prometheus cannot scrape {{ $labels.instance }}"
+          summary: "Prometheus cannot scrape {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }}"
           runbook: docs/runbooks/HubbubNodeAway.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNodeAway"
       - alert: HubbubMetricsMissing
@@ -108,7 +137,7 @@ groups:
         for: 5m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} is scraped but has no Hubbub metrics, so its faults raise no alerts"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is scraped but has no Hubbub metrics, so its faults raise no alerts"
           runbook: docs/runbooks/HubbubMetricsMissing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubMetricsMissing"
       - alert: HubbubRingUnbalanced
@@ -126,7 +155,7 @@ groups:
         for: 1m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "queue {{ $labels.queue }} on {{ $labels.instance }} is {{ $value | humanizePercentage }} full"
+          summary: "queue {{ $labels.queue }} on {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value | humanizePercentage }} full"
           runbook: docs/runbooks/HubbubQueueNearBound.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubQueueNearBound"
       - alert: HubbubOverloaded
@@ -135,7 +164,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} is overloaded: it refuses posts, or its work queues for over 100 ms"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is overloaded: it refuses posts, or its work queues for over 100 ms"
           runbook: docs/runbooks/HubbubOverloaded.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubOverloaded"
       - alert: HubbubNodeFull
@@ -144,7 +173,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} refuses new connections ({{ $labels.why }})"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} refuses new connections ({{ $labels.why }})"
           runbook: docs/runbooks/HubbubNodeFull.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubNodeFull"
       - alert: HubbubLogLinesDropped
@@ -152,7 +181,7 @@ groups:
           increase(hubbub_logs_lines_dropped_total[5m]) > 0
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} drops log lines because its log is not being read"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} drops log lines because its log is not being read"
           runbook: docs/runbooks/HubbubLogLinesDropped.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubLogLinesDropped"
       - alert: HubbubTenantAtShare
@@ -161,7 +190,7 @@ groups:
         for: 5m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "a tenant on {{ $labels.instance }} is refused because it has its full share of {{ $labels.pool }}"
+          summary: "a tenant on {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is refused because it has its full share of {{ $labels.pool }}"
           runbook: docs/runbooks/HubbubTenantAtShare.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubTenantAtShare"
       - alert: HubbubDiskFillsUp
@@ -170,7 +199,7 @@ groups:
         for: 15m
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "the disk of {{ $labels.instance }} is predicted to fill within four hours"
+          summary: "the disk of {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is predicted to fill within four hours"
           runbook: docs/runbooks/HubbubDiskFillsUp.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubDiskFillsUp"
       - alert: HubbubClockOff
@@ -179,7 +208,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "clock skew on {{ $labels.instance }} is {{ $value | humanizeDuration }}"
+          summary: "clock skew on {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/HubbubClockOff.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubClockOff"
       - alert: HubbubClockHeld
@@ -188,7 +217,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} distrusts its clock and holds expiry and scheduled work"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} distrusts its clock and holds expiry and scheduled work"
           runbook: docs/runbooks/HubbubClockHeld.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubClockHeld"
       - alert: HubbubCertificateEnds
@@ -197,7 +226,7 @@ groups:
         for: 10m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "the {{ $labels.certificate }} certificate of {{ $labels.instance }} expires in {{ $value | humanizeDuration }}"
+          summary: "the {{ $labels.certificate }} certificate of {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} expires in {{ $value | humanizeDuration }}"
           runbook: docs/runbooks/HubbubCertificateEnds.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubCertificateEnds"
       - alert: HubbubFeedBehind
@@ -206,7 +235,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "a change feed consumer on {{ $labels.instance }} is {{ $value | humanizeDuration }} behind"
+          summary: "a change feed consumer on {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is {{ $value | humanizeDuration }} behind"
           runbook: docs/runbooks/HubbubFeedBehind.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubFeedBehind"
       - alert: HubbubWebhookBehind
@@ -233,7 +262,7 @@ groups:
         for: 30s
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} stopped serving rooms, because the store has lost acknowledged messages"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} stopped serving rooms, because the store has lost acknowledged messages"
           runbook: docs/runbooks/HubbubJournalHalted.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubJournalHalted"
       - alert: HubbubProjectionFailing
@@ -242,7 +271,7 @@ groups:
         for: 3m
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot write some rooms to history, so posting there will stop"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot write some rooms to history, so posting there will stop"
           runbook: docs/runbooks/HubbubProjectionFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubProjectionFailing"
       - alert: HubbubRoomDamaged
@@ -250,7 +279,7 @@ groups:
           increase(hubbub_actors_damaged_reads_total[1h]) > 0
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} found rows of a room missing or unreadable"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} found rows of a room missing or unreadable"
           runbook: docs/runbooks/HubbubRoomDamaged.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubRoomDamaged"
       - alert: HubbubTrimFailing
@@ -259,7 +288,7 @@ groups:
         for: 3m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot trim a journal, which keeps growing and retains deleted text"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot trim a journal, which keeps growing and retains deleted text"
           runbook: docs/runbooks/HubbubTrimFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubTrimFailing"
       - alert: HubbubDatabaseSettings
@@ -268,7 +297,7 @@ groups:
         for: 3m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} found unsafe database settings"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} found unsafe database settings"
           runbook: docs/runbooks/HubbubDatabaseSettings.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubDatabaseSettings"
       - alert: HubbubDiskBelowReserve
@@ -277,7 +306,7 @@ groups:
         for: 30s
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "the disk of {{ $labels.instance }} is below its reserve, so users cannot post"
+          summary: "the disk of {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} is below its reserve, so users cannot post"
           runbook: docs/runbooks/HubbubDiskBelowReserve.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubDiskBelowReserve"
       - alert: HubbubFileStorageFailing
@@ -286,7 +315,7 @@ groups:
         for: 1m
         labels: { service: hubbub, severity: page }
         annotations:
-          summary: "{{ $labels.instance }} cannot use its file storage"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot use its file storage"
           runbook: docs/runbooks/HubbubFileStorageFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubFileStorageFailing"
       - alert: HubbubFileErrors
@@ -340,7 +369,7 @@ groups:
         for: 1h
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "the store of {{ $labels.instance }} has not been scrubbed, so deleted text stays on its disk"
+          summary: "the store of {{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} has not been scrubbed, so deleted text stays on its disk"
           runbook: docs/runbooks/HubbubScrubOverdue.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubScrubOverdue"
       - alert: HubbubMailFailing
@@ -349,7 +378,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot send e-mail"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot send e-mail"
           runbook: docs/runbooks/HubbubMailFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubMailFailing"
       - alert: HubbubRedisFailing
@@ -358,7 +387,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot use Redis"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot use Redis"
           runbook: docs/runbooks/HubbubRedisFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubRedisFailing"
       - alert: HubbubSearchFailing
@@ -367,7 +396,7 @@ groups:
         for: 2m
         labels: { service: hubbub, severity: ticket }
         annotations:
-          summary: "{{ $labels.instance }} cannot use its search index"
+          summary: "{{ with printf \"hubbub:node:name{installation=%q, instance=%q, name!=%[2]q}\" $labels.installation $labels.instance | query }}{{ first . | label \"name\" }} ({{ $labels.instance }}){{ else }}{{ $labels.instance }}{{ end }} cannot use its search index"
           runbook: docs/runbooks/HubbubSearchFailing.md
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubSearchFailing"
       - alert: HubbubWebhookFailing

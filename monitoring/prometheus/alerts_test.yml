@@ -207,6 +207,68 @@ tests:
     promql_expr_test:
       - {"eval_time":"4m","exp_samples":[{"labels":"{alertname=\"HubbubNoNodes\", severity=\"page\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubNoNodes\", severity=\"page\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
       - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
+  - name: "HubbubNoReadyNode, page"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_ready{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"0x20"}
+      - {"series":"hubbub_ready{installation=\"broken\", job=\"hubbub-store\", instance=\"store\"}","values":"1x20"}
+      - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_ready{job=\"hubbub\", instance=\"a\"}","values":"0x20"}
+      - {"series":"hubbub_ready{job=\"hubbub-store\", instance=\"store\"}","values":"1x20"}
+      - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_ready{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x8 0 0 1x10"}
+      - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubNoReadyNode\", severity=\"page\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubNoReadyNode\", severity=\"page\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
+  - name: "HubbubMemberMissing, ticket"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_cluster_member_status{installation=\"broken\", instance=\"a\", member=\"1\"}","values":"2x20"}
+      - {"series":"hubbub_cluster_member_status{installation=\"broken\", instance=\"a\", member=\"2\"}","values":"4x20"}
+      - {"series":"hubbub_cluster_node_id{installation=\"broken\", instance=\"a\"}","values":"1x20"}
+      - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_cluster_member_status{instance=\"a\", member=\"1\"}","values":"2x20"}
+      - {"series":"hubbub_cluster_member_status{instance=\"a\", member=\"2\"}","values":"4x20"}
+      - {"series":"hubbub_cluster_node_id{instance=\"a\"}","values":"1x20"}
+      - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x20"}
+      - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"old\"}","values":"1x20"}
+      - {"series":"hubbub_cluster_member_status{installation=\"healthy\", instance=\"a\", member=\"1\"}","values":"2x20"}
+      - {"series":"hubbub_cluster_member_status{installation=\"healthy\", instance=\"a\", member=\"2\"}","values":"4x3 0x17"}
+      - {"series":"hubbub_cluster_member_status{installation=\"healthy\", instance=\"a\", member=\"3\"}","values":"2x20"}
+      - {"series":"hubbub_cluster_node_id{installation=\"healthy\", instance=\"a\"}","values":"1x20"}
+      - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x20"}
+      - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"old\"}","values":"1x20"}
+      - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubMemberMissing\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubMemberMissing\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
+  - name: "HubbubNodeRestarting, ticket"
+    interval: 1m
+    input_series:
+      - {"series":"process_start_time_seconds{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"0x2 150 _ 280x2 450x12"}
+      - {"series":"up{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"broken\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"process_start_time_seconds{job=\"hubbub\", instance=\"a\"}","values":"0x2 150 _ 280x2 450x12"}
+      - {"series":"up{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"process_start_time_seconds{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"0x2 150x3 400x12"}
+      - {"series":"up{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"healthy\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"up{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+      - {"series":"hubbub_build_info{installation=\"absent\", job=\"hubbub\", instance=\"a\"}","values":"1x150"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{alertname=\"HubbubNodeRestarting\", severity=\"ticket\", installation=\"broken\"}","value":1},{"labels":"{alertname=\"HubbubNodeRestarting\", severity=\"ticket\"}","value":1}],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation!=\"healthy\"})"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"count by (installation, alertname, severity) (ALERTS{alertstate=\"firing\", installation=~\"healthy|absent\"})"}
   - name: "HubbubNodeAway, ticket"
     interval: 1m
     input_series:

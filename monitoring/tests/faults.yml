@@ -6,83 +6,106 @@ tests:
   - name: "a firewall closes the peer port of one node"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x9 1"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2 4x9"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_unfit{installation=\"production\", job=\"hubbub\", instance=\"c\", reason=\"links\"}","values":"0 1x9"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
-      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x9 1"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0 1x9"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1 0x9"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"unfit: links\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubNodeUnfit\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -90,83 +113,106 @@ tests:
   - name: "one node cannot reach the store"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x5 1x4"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x5 4x4"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_unfit{installation=\"production\", job=\"hubbub\", instance=\"c\", reason=\"store\"}","values":"0x5 1x4"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
-      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x5 1x4"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x5 1x4"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x5 0x4"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"unfit: store\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubStoreAway\"}","value":1},{"labels":"{name=\"node 3\", alertname=\"HubbubNodeUnfit\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -174,168 +220,212 @@ tests:
   - name: "one node cannot reach the store and keeps its rooms"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"failed\"}","values":"0x5 600+600x4"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x5 1x4"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x5 0x4"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"failing: store\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubStoreAway\"}","value":1},{"labels":"{name=\"cluster\", alertname=\"HubbubRequestsFail\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"staging\"} / hubbub:availability:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
-  - name: "one node cannot reach its peers"
+  - name: "one node has just been marked down, and does not know it yet"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x9 1"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x9 4"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
-      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x9 1"}
-      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x9 1"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"marked down\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -343,83 +433,105 @@ tests:
   - name: "two followers cannot reach each other, and neither is taken out"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x9 1"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -428,73 +540,491 @@ tests:
     interval: 1m
     input_series:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"4x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"unreachable\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubNodeAway\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"staging\"} / hubbub:availability:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+  - name: "two pods are pending, so service discovery does not list them"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2 stale"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", state=\"missing\"}","value":1},{"labels":"{name=\"node 3\", state=\"missing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", alertname=\"HubbubMemberMissing\"}","value":1},{"labels":"{name=\"node 3\", alertname=\"HubbubMemberMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"staging\"} / hubbub:availability:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+  - name: "one node is stuck in start-up"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", state=\"starting or stopping\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 2\", alertname=\"HubbubMemberMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"staging\"} / hubbub:availability:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+  - name: "every node is stuck in start-up"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"starting or stopping\"}","value":1},{"labels":"{name=\"node 2\", state=\"starting or stopping\"}","value":1},{"labels":"{name=\"node 3\", state=\"starting or stopping\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"cluster\", alertname=\"HubbubNoReadyNode\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"staging\"} / hubbub:availability:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
+  - name: "one node is killed every few minutes"
+    interval: 1m
+    input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"process_start_time_seconds{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x1 100x2 280x2 460x2"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
+      - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
+      - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
+      - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
+      - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
+      - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+    promql_expr_test:
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"restarts often\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", alertname=\"HubbubNodeRestarting\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -503,83 +1033,105 @@ tests:
     interval: 1m
     input_series:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"copy\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"copy\", state=\"unreachable\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"copy\", alertname=\"HubbubNodeAway\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -587,83 +1139,105 @@ tests:
   - name: "a copy of a node's disk has cut off the original"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x9 1"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"failing: group\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -671,83 +1245,105 @@ tests:
   - name: "a node's metrics are dropped, or its target is another program"
     interval: 1m
     input_series:
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1 stale"}
       - {"series":"hubbub_canary_lost_total{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"production\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"production\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"production\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", state=\"no metrics\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 3\", alertname=\"HubbubMetricsMissing\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}
@@ -758,53 +1354,66 @@ tests:
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
       - {"series":"up{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"a\"}","values":"1 stale"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"b\"}","values":"2 stale"}
+      - {"series":"hubbub_cluster_node_id{installation=\"production\", job=\"hubbub\", instance=\"c\"}","values":"3 stale"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"a\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"a\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"a\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"a\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"2x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"b\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"b\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"b\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"b\"}","values":"1x10"}
+      - {"series":"hubbub_cluster_node_id{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"3x10"}
       - {"series":"hubbub_actors_request_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\", outcome=\"ok\"}","values":"0+600x10"}
       - {"series":"hubbub_build_info{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"hubbub_canary_lost_total{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
-      - {"series":"hubbub_cluster_group_down{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"1\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"2\"}","values":"2x10"}
+      - {"series":"hubbub_cluster_member_status{installation=\"staging\", job=\"hubbub\", instance=\"c\", member=\"3\"}","values":"2x10"}
       - {"series":"hubbub_edge_delivery_seconds_bucket{installation=\"staging\", job=\"hubbub\", instance=\"c\", le=\"0.5\"}","values":"0+60000x10"}
       - {"series":"hubbub_edge_delivery_seconds_count{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"0+60000x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"fitness\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"group\"}","values":"0x10"}
       - {"series":"hubbub_health_failing{installation=\"staging\", job=\"hubbub\", instance=\"c\", check=\"store\"}","values":"0x10"}
+      - {"series":"hubbub_ready{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
       - {"series":"up{installation=\"staging\", job=\"hubbub\", instance=\"c\"}","values":"1x10"}
     promql_expr_test:
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((hubbub:nodes_up:count{installation=\"production\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(up{installation=\"production\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"production\"}) or 0 * count(up{installation=\"production\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[],"expr":"sum((max(hubbub_cluster_group_down{installation=\"production\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"production\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((hubbub:nodes_ready:count{installation=\"production\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"production\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"production\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":1}],"expr":"sum((count(ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"production\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"node 1\", state=\"unreachable\"}","value":1},{"labels":"{name=\"node 2\", state=\"unreachable\"}","value":1},{"labels":"{name=\"node 3\", state=\"unreachable\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"production\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"production\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{name=\"cluster\", alertname=\"HubbubNoNodes\"}","value":1},{"labels":"{name=\"node 1\", alertname=\"HubbubNodeAway\"}","value":1},{"labels":"{name=\"node 2\", alertname=\"HubbubNodeAway\"}","value":1},{"labels":"{name=\"node 3\", alertname=\"HubbubNodeAway\"}","value":1}],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"production\"}\n      or ignoring (name) ALERTS{installation=\"production\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"production\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"production\"} / hubbub:delivery:budget{installation=\"production\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"production\"}) < bool 0.999)"}
       - {"eval_time":"10m","exp_samples":[],"expr":"sum((clamp_min(1 - hubbub:availability_bad:ratio_rate30d{installation=\"production\"} / hubbub:availability:budget{installation=\"production\"}, 0)) < bool 0.1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_up:count{installation=\"staging\"}) < bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(up{installation=\"staging\", job=~\"hubbub|hubbub-store\"} unless on (job, instance) hubbub_build_info{installation=\"staging\"}) or 0 * count(up{installation=\"staging\", job=\"hubbub\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((max(hubbub_cluster_group_down{installation=\"staging\"})) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((sum(max by (instance) (hubbub_health_failing{installation=\"staging\", check=~\"store|fitness|group|membership|journal|projection|disk|memory\"}))) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((hubbub:nodes_ready:count{installation=\"staging\"}) < bool 1)"}
+      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(group by (instance, name) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"})) or 0 * count(hubbub:node:state{installation=\"staging\"})) >= bool 1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((round(sum(increase(hubbub_canary_lost_total{installation=\"staging\"}[5m])))) >= bool 1)"}
-      - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((count(ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"}) or 0 * sum(hubbub:nodes_up:count{installation=\"staging\"} > 0)) >= bool 1)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (name, instance, state) (hubbub:node:state{installation=\"staging\", state!~\"ready|draining\"}) or 0 * group by (name, instance, state) (hubbub:node:state{installation=\"staging\"})) > 0)"}
+      - {"eval_time":"10m","exp_samples":[],"expr":"group by (alertname, name, state) ((group by (severity, alertname, name, detail, runbook) (\n  label_replace(label_replace(label_replace(label_replace(\n    label_join(\n      ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"} * on (instance) group_left (name) hubbub:node:name{installation=\"staging\"}\n      or ignoring (name) ALERTS{installation=\"staging\", service=\"hubbub\", alertstate=\"firing\"},\n      \"detail\", \"\", \"reason\", \"why\", \"queue\", \"pool\", \"certificate\", \"consumer\", \"provider\", \"kind\"\n    ),\n    \"detail\", \"to node $1\", \"to\", \"(.+)\"),\n    \"detail\", \"-\", \"detail\", \"\"),\n    \"name\", \"cluster\", \"name\", \"\"),\n    \"runbook\", \"docs/runbooks/$1.md\", \"alertname\", \"(.*)\")\n)) > 0)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum(((1 - hubbub:delivery_bad:ratio_rate1h{installation=\"staging\"}) * (1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"})) < bool 0.99)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((clamp_min(1 - hubbub:delivery_bad:ratio_rate30d{installation=\"staging\"} / hubbub:delivery:budget{installation=\"staging\"}, 0)) < bool 0.1)"}
       - {"eval_time":"10m","exp_samples":[{"labels":"{}","value":0}],"expr":"sum((1 - hubbub:availability_bad:ratio_rate1h{installation=\"staging\"}) < bool 0.999)"}

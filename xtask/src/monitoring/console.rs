@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 
 use super::dashboard::Dashboard;
 use super::grafana::INSTALLATIONS;
+use super::{names, promql};
 
 const PAGE: &str = include_str!("console.html");
 const PLACEHOLDER: &str = "/*BOARDS*/[]";
@@ -25,7 +26,8 @@ pub fn render(dashboards: &[(String, Dashboard)]) -> Result<String> {
     ensure!(PAGE.contains(PLACEHOLDER), "console.html has no placeholder for the dashboards");
     // Prometheus would treat `{{` as a template, and a browser would treat a tag as the end of the script.
     let dashboards = serde_json::to_string(&dashboards)?.replace("{{", "\\u007b\\u007b").replace('<', "\\u003c");
-    Ok(PAGE.replace(PLACEHOLDER, &dashboards).replace("/*INSTALLATIONS*/", INSTALLATIONS))
+    let page = PAGE.replace(PLACEHOLDER, &dashboards).replace("/*INSTALLATIONS*/", INSTALLATIONS);
+    Ok(page.replace("/*TARGETS*/", &promql::scoped(names::TARGETS)))
 }
 
 /// Renders each alert's runbook, given as Markdown, under an anchor with the alert's name.

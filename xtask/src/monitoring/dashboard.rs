@@ -2,7 +2,8 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::promql;
+use super::table::Column;
+use super::{names, promql};
 
 #[derive(Debug, Deserialize, Serialize)]
 #[serde(deny_unknown_fields)]
@@ -40,6 +41,12 @@ pub struct Panel {
     pub kind: Kind,
     /// Legend and PromQL. [`Dashboard::limit_to_installation`] adds the installation's matcher.
     pub lines: Vec<(String, String)>,
+    /// Only for a table.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub columns: Vec<Column>,
+    /// The text that replaces "No data".
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub empty: Option<String>,
     /// The width in grid columns, of 24.
     pub width: Option<u16>,
     /// The threshold from which a stat panel is red. `bad_below` is the opposite.
@@ -59,11 +66,18 @@ pub enum Kind {
     Graph,
     /// Shows the latest value.
     Stat,
+    /// Shows the labels and latest values of several series.
+    Table,
 }
 
 impl Dashboard {
     pub fn panels(&self) -> impl Iterator<Item = &Panel> {
         self.rows.iter().flat_map(|row| &row.panels)
+    }
+
+    pub fn name_nodes(&mut self) {
+        let lines = self.rows.iter_mut().flat_map(|row| &mut row.panels).flat_map(|panel| &mut panel.lines);
+        lines.for_each(|(legend, query)| names::name_line(legend, query));
     }
 
     pub fn limit_to_installation(&mut self) {
@@ -79,12 +93,14 @@ impl Panel {
         self.width.unwrap_or(match self.kind {
             Kind::Graph => 8,
             Kind::Stat => 4,
+            Kind::Table => 12,
         })
     }
     pub fn height(&self) -> u16 {
         match self.kind {
             Kind::Graph => 7,
             Kind::Stat => 4,
+            Kind::Table => 8,
         }
     }
 }

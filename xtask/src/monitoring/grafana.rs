@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 
 use super::dashboard::{Dashboard, Kind, Panel};
 use super::promql::scoped;
+use super::{names, table};
 
 const SCHEMA_VERSION: u16 = 39;
 const COLUMNS: u16 = 24;
@@ -30,7 +31,7 @@ pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value
             let see = panel.see.as_deref();
             ensure!(see.is_none_or(|see| names.contains(&see)), "{name}: \"{}\" links to a dashboard that does not exist", panel.title);
             let grid_position = json!({ "h": panel.height(), "w": panel.width(), "x": left, "y": top });
-            panels.push(render_panel(panel, panels.len() + 1, grid_position));
+            panels.push(render_panel(panel, panels.len() + 1, grid_position)?);
             (left, height) = (left + panel.width(), height.max(panel.height()));
         }
         top += height;
@@ -76,7 +77,7 @@ fn annotation(name: &str, expr: &str, text: &str, colour: &str) -> Value {
 fn variables(dashboard: &Dashboard) -> Vec<Value> {
     let mut variables = vec![json!({ "name": "datasource", "label": "Prometheus", "type": "datasource", "query": "prometheus" })];
     variables.push(installation_variable());
-    variables.push(query_variable("node", "Node", &scoped(r#"label_values(up{job=~"hubbub.*"}, instance)"#)));
+    variables.push(node_variable());
     for (label, series) in &dashboard.variables {
         let mut title = label.clone();
         title[..1].make_ascii_uppercase();
@@ -98,6 +99,14 @@ fn installation_variable() -> Value {
     })
 }
 
+/// Shows each target's name, and selects its `instance`.
+fn node_variable() -> Value {
+    let query = format!("query_result(group by (instance, name) ({}))", scoped(names::TARGETS));
+    let mut variable = query_variable("node", "Node", &query);
+    variable["regex"] = json!(r#"/instance="(?<value>[^"]+)",\s*name="(?<text>[^"]+)"/"#);
+    variable
+}
+
 /// Builds a template variable. "All" matches any value or a missing label, so that URLs stay short and new nodes appear at once.
 fn query_variable(name: &str, label: &str, query: &str) -> Value {
     json!({
@@ -108,18 +117,18 @@ fn query_variable(name: &str, label: &str, query: &str) -> Value {
     })
 }
 
-fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Value {
-    // Over a range, a stat would go on showing the last value from before an outage.
-    let is_stat = panel.kind == Kind::Stat;
+fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Result<Value> {
+    // Over a range, a stat or table would go on showing the last value from before an outage.
+    let is_range = panel.kind == Kind::Graph;
+    let format = if panel.kind == Kind::Table { "table" } else { "time_series" };
     let lines = panel.lines.iter().zip('A'..).map(|((legend, query), letter)| {
         json!({
             "refId": letter.to_string(), "datasource": datasource(), "expr": query, "legendFormat": legend,
-            "range": !is_stat, "instant": is_stat,
+            "range": is_range, "instant": !is_range, "format": format,
         })
     });
     let mut rendered = json!({
         "id": id,
-        "type": if is_stat { "stat" } else { "timeseries" },
         "title": panel.title,
         "description": panel.about,
         "datasource": datasource(),
@@ -127,17 +136,33 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Value {
         "targets": lines.collect::<Vec<_>>(),
         "fieldConfig": { "defaults": { "unit": panel.unit, "min": 0, "thresholds": thresholds(panel) }, "overrides": [] },
     });
-    if is_stat {
-        rendered["options"] = json!({
-            "reduceOptions": { "calcs": ["last"] }, "colorMode": "value", "graphMode": "none", "justifyMode": "auto",
-            "textMode": "auto", "wideLayout": true, "showPercentChange": false, "percentChangeColorMode": "standard", "orientation": "auto",
-        });
-    } else {
-        rendered["options"] = json!({
-            "legend": { "calcs": [], "displayMode": "list", "placement": "bottom", "showLegend": true },
-            "tooltip": { "mode": "multi", "sort": "desc" },
-        });
-        rendered["fieldConfig"]["defaults"]["custom"] = json!({ "fillOpacity": 8, "lineWidth": 1, "showPoints": "never" });
+    match panel.kind {
+        Kind::Stat => {
+            rendered["type"] = json!("stat");
+            rendered["options"] = json!({
+                "reduceOptions": { "calcs": ["last"] }, "colorMode": "value", "graphMode": "none", "justifyMode": "auto",
+                "textMode": "auto", "wideLayout": true, "showPercentChange": false, "percentChangeColorMode": "standard",
+                "orientation": "auto",
+            });
+        }
+        Kind::Graph => {
+            rendered["type"] = json!("timeseries");
+            rendered["options"] = json!({
+                "legend": { "calcs": [], "displayMode": "list", "placement": "bottom", "showLegend": true },
+                "tooltip": { "mode": "multi", "sort": "desc" },
+            });
+            rendered["fieldConfig"]["defaults"]["custom"] =
+                json!({ "fillOpacity": 8, "lineWidth": 1, "showPoints": "never", "axisSoftMax": axis_top_min(&panel.unit) });
+        }
+        Kind::Table => {
+            rendered["type"] = json!("table");
+            rendered["options"] = json!({ "showHeader": true, "cellHeight": "sm" });
+            rendered["transformations"] = table::transformations(&panel.columns, &panel.lines)?;
+            rendered["fieldConfig"]["overrides"] = table::overrides(&panel.columns);
+        }
+    }
+    if let Some(empty) = &panel.empty {
+        rendered["fieldConfig"]["defaults"]["noValue"] = json!(empty);
     }
     if let Some(see) = &panel.see {
         let url =
@@ -147,7 +172,17 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Value {
             "asDropdown": false, "includeVars": false, "keepTime": false, "targetBlank": false,
         }]);
     }
-    rendered
+    Ok(rendered)
+}
+
+/// Without a lower bound for its top, the axis of a graph that stays at zero goes up to 100, which reads "10000%" or "1.67 mins".
+fn axis_top_min(unit: &str) -> f64 {
+    match unit {
+        "s" => 0.001,
+        "percentunit" => 0.01,
+        "bytes" | "Bps" => 100.0,
+        _ => 1.0,
+    }
 }
 
 /// Grafana gives "No data" the colour of the first step, which therefore is never green.

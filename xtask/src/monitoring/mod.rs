@@ -5,11 +5,13 @@ mod console;
 mod dashboard;
 mod faults;
 mod grafana;
+mod names;
 mod panel_tests;
 pub mod promql;
 mod promtool;
 mod rules;
 mod rules_tests;
+mod table;
 mod yaml;
 
 use std::collections::BTreeMap;
@@ -42,6 +44,7 @@ impl Monitoring {
             let path = entry?.path();
             let name = path.file_stem().and_then(|name| name.to_str()).context("invalid dashboard file name")?.to_owned();
             let mut dashboard: Dashboard = read(&path)?;
+            dashboard.name_nodes();
             dashboard.limit_to_installation();
             dashboards.push((name, dashboard));
         }

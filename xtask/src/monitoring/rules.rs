@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::Deserialize;
 
+use super::names::named_summary;
+
 #[derive(Debug, Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Rules {
@@ -177,7 +179,7 @@ impl Alert {
             values: vec![self.value.clone()],
             duration: self.lasts.clone(),
             severity: self.severity.clone(),
-            summary: self.says.clone(),
+            summary: named_summary(&self.says),
         }
     }
 }

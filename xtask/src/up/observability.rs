@@ -67,13 +67,12 @@ impl Observability {
     }
 }
 
-/// Renders the scrape targets. Nodes are labelled with their cluster names.
+/// Renders the scrape targets. A node's `instance` is its admin address, and the rules add its name.
 fn targets(supervisor: &Supervisor, load: u16) -> String {
-    let nodes = supervisor.nodes.iter().map(|node| ("hubbub", node.child.name().to_owned(), node.admin));
-    let store = supervisor.store.as_ref().and_then(super::store::Store::admin).map(|admin| ("hubbub-store", "store".to_owned(), admin));
-    let load = ("hubbub-bench", "load".to_owned(), load);
-    let target =
-        |(job, instance, port)| format!("- labels: {{ job: {job}, instance: \"{instance}\" }}\n  targets: [\"127.0.0.1:{port}\"]\n");
+    let nodes = supervisor.nodes.iter().map(|node| ("job: hubbub", node.admin));
+    let store = supervisor.store.as_ref().and_then(super::store::Store::admin).map(|admin| ("job: hubbub-store, instance: store", admin));
+    let load = ("job: hubbub-bench, instance: load", load);
+    let target = |(labels, port)| format!("- labels: {{ {labels} }}\n  targets: [\"127.0.0.1:{port}\"]\n");
     nodes.chain(store).chain([load]).map(target).collect()
 }
 

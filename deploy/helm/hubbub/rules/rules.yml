@@ -19,6 +19,46 @@ groups:
             or hubbub:installation:expected
           )
           or on () vector(0)
+      - record: hubbub:nodes_ready:count
+        expr: |-
+          sum by (installation) (hubbub_ready{job="hubbub"} or on (installation, instance) hubbub_build_info{job="hubbub"})
+          or 0 * hubbub:nodes_up:count
+      - record: hubbub:node:name
+        expr: |-
+          group by (installation, instance, name) (
+            label_replace(
+              count_values by (installation, instance) ("id", max by (installation, instance) (last_over_time(hubbub_cluster_node_id[1d]))),
+              "name", "node $1", "id", "(.*)"
+            ) and on (installation, instance) up{job="hubbub"}
+            or on (installation, instance) label_replace(up{job=~"hubbub|hubbub-store"}, "name", "$1", "instance", "(.*)")
+          )
+      - record: hubbub:member:status
+        expr: |-
+          max by (installation, name) (label_replace(
+            hubbub_cluster_member_status and on (installation, instance) hubbub_cluster_group_led > 0
+            or on (installation) hubbub_cluster_member_status,
+            "name", "node $1", "member", "(.*)"
+          )) > 0
+      - record: hubbub:node:state
+        expr: |-
+          group by (installation, instance, state) (
+            label_replace(up{job=~"hubbub|hubbub-store"} == 0, "state", "unreachable", "", "")
+            or on (installation, instance) label_replace(hubbub:node:name unless on (installation, instance) hubbub_build_info, "state", "no metrics", "", "")
+            or on (installation, instance) label_replace(hubbub_cluster_unfit > 0, "state", "unfit: $1", "reason", "(.*)")
+            or on (installation, instance) label_replace(hubbub_health_failing > 0, "state", "failing: $1", "check", "(.*)")
+            or on (installation, instance) label_replace(hubbub_ready == 0, "state", "starting or stopping", "", "")
+            or on (installation, instance) label_replace(hubbub:node:name and on (installation, name) hubbub:member:status == 4, "state", "marked down", "", "")
+            or on (installation, instance) label_replace(changes(process_start_time_seconds{job=~"hubbub|hubbub-store"}[30m]) > 2, "state", "restarts often", "", "")
+            or on (installation, instance) label_replace(hubbub:node:name and on (installation, name) hubbub:member:status == 3, "state", "draining", "", "")
+            or on (installation, instance) label_replace(hubbub:node:name, "state", "ready", "", "")
+          ) * on (installation, instance) group_left (name) hubbub:node:name
+          or group by (installation, name, state) (label_replace(
+            (
+              hubbub:member:status == 4
+              or hubbub:member:status unless on (installation) (hubbub:node:name{name!~"node [0-9]+"} and on (installation, instance) up{job="hubbub"})
+            ) unless on (installation, name) hubbub:node:name,
+            "state", "missing", "", ""
+          ))
       - record: hubbub:delivery:budget
         expr: |-
           0 * hubbub:nodes_up:count + 0.01

@@ -56,6 +56,7 @@ pub fn outages(program: &Path, prometheus: &Prometheus, home: &Path) -> Result<(
 
     let store = Paused::new(&[store_lock(home)])?;
     expect_alert("the store is paused", "HubbubStoreAway")?;
+    expect_alert("the store is paused", "HubbubNoReadyNode")?;
     drop(store);
     wait_for_recovery(prometheus)?;
 
@@ -90,7 +91,8 @@ fn wait_for_alert(prometheus: &Prometheus, fault: &str, alert: &str) -> Result<(
 
 /// Waits until the outage alerts clear. Alerts with windows of minutes may stay active.
 fn wait_for_recovery(prometheus: &Prometheus) -> Result<()> {
-    const INSTANT_ALERTS: &[&str] = &["HubbubStoreAway", "HubbubNodeAway", "HubbubRingUnbalanced", "HubbubNoQuorum", "HubbubNoNodes"];
+    const INSTANT_ALERTS: &[&str] =
+        &["HubbubStoreAway", "HubbubNoReadyNode", "HubbubNodeAway", "HubbubRingUnbalanced", "HubbubNoQuorum", "HubbubNoNodes"];
     let started = Instant::now();
     loop {
         let active = prometheus.labels(ACTIVE, "alertname")?;
