@@ -27,6 +27,7 @@ pub enum HandshakeError {
 
 /// Runs the node's side. The returned decoder holds any bytes read beyond the handshake.
 pub async fn client_handshake(stream: &mut impl Stream, secret: &Secret) -> Result<(Welcome, Decoder), HandshakeError> {
+    let secret = secret.current().await?;
     let mut decoder = Decoder::default();
     let node_nonce = nonce()?;
     write_frame(stream, &Frame::Hello { speaks: VersionRange::SUPPORTED, nonce: node_nonce.clone() }).await?;
@@ -107,6 +108,7 @@ pub async fn server_handshake(
     if nonces.node.len() != NONCE_BYTES {
         return Err(HandshakeError::Refused("invalid hello"));
     }
+    let secret = secret.current().await?;
     let proof = secret.prove(Side::Store, &nonces);
     write_frame(stream, &Frame::Challenge { version, nonce: nonces.store.clone(), proof }).await?;
     let is_authenticated =

@@ -2,10 +2,12 @@
 //! 2104) over two nonces. Each side uses its own label, so a proof cannot be reflected. Proofs are compared in constant time.
 
 use std::io;
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use aws_lc_rs::{hmac, rand};
 use bytes::Bytes;
+use parking_lot::Mutex;
 
 use crate::Error;
 
@@ -15,7 +17,38 @@ const SECRET_BYTES_MAX: u64 = 4096;
 pub const NONCE_BYTES: usize = 32;
 
 #[derive(Clone)]
-pub struct Secret(hmac::Key);
+pub struct Secret {
+    key: hmac::Key,
+    file: Option<Arc<SecretFile>>,
+}
+
+/// The file that a secret came from. Each handshake reads it again, so that a new secret needs no restart.
+struct SecretFile {
+    path: PathBuf,
+    last_read: Mutex<LastRead>,
+}
+
+struct LastRead {
+    /// From the last read that succeeded.
+    key: hmac::Key,
+    failed: bool,
+}
+
+impl SecretFile {
+    /// A file that is missing or half written leaves its last usable secret in force.
+    fn reload(&self) -> hmac::Key {
+        let mut last = self.last_read.lock();
+        match Secret::read(&self.path) {
+            Ok(secret) => *last = LastRead { key: secret.key, failed: false },
+            Err(error) if !last.failed => {
+                last.failed = true;
+                tracing::warn!(%error, "keeping the previous store secret");
+            }
+            Err(_) => {}
+        }
+        last.key.clone()
+    }
+}
 
 /// The side that presents a proof.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -31,25 +64,37 @@ impl Secret {
             let why = format!("the secret has {} bytes; use at least {SECRET_BYTES_MIN} random bytes", bytes.len());
             return Err(Error::Unusable(why));
         }
-        Ok(Self(hmac::Key::new(hmac::HMAC_SHA256, bytes)))
+        Ok(Self { key: hmac::Key::new(hmac::HMAC_SHA256, bytes), file: None })
     }
 
-    /// Reads the secret from a file, ignoring trailing line endings.
+    /// Reads the secret from a file, ignoring trailing line endings. Each new connection uses what the file holds at that time.
     pub fn read(file: &Path) -> Result<Self, Error> {
         let failed = |why: String| Error::Unusable(format!("cannot use the secret file {}: {why}", file.display()));
-        let length = std::fs::metadata(file).map_err(|error| failed(error.to_string()))?.len();
+        let metadata = std::fs::metadata(file).map_err(|error| failed(error.to_string()))?;
+        let length = metadata.len();
         if length > SECRET_BYTES_MAX {
             return Err(failed(format!("{length} bytes exceeds the limit of {SECRET_BYTES_MAX}")));
         }
         let bytes = hubbub_credentials::read_binary(file).map_err(|error| failed(error.cause.to_string()))?;
-        Self::new(&bytes).map_err(|error| failed(error.to_string()))
+        let key = Self::new(&bytes).map_err(|error| failed(error.to_string()))?.key;
+        let last_read = Mutex::new(LastRead { key: key.clone(), failed: false });
+        // A second read of a pipe would block.
+        let file = metadata.is_file().then(|| Arc::new(SecretFile { path: file.to_owned(), last_read }));
+        Ok(Self { key, file })
+    }
+
+    /// The secret for one handshake.
+    pub(super) async fn current(&self) -> io::Result<Self> {
+        let Some(file) = self.file.clone() else { return Ok(self.clone()) };
+        let key = tokio::task::spawn_blocking(move || file.reload()).await?;
+        Ok(Self { key, file: None })
     }
 
     pub fn prove(&self, side: Side, nonces: &Nonces) -> Bytes {
-        Bytes::copy_from_slice(hmac::sign(&self.0, &nonces.transcript(side)).as_ref())
+        Bytes::copy_from_slice(hmac::sign(&self.key, &nonces.transcript(side)).as_ref())
     }
     pub fn is_proof(&self, side: Side, nonces: &Nonces, proof: &[u8]) -> bool {
-        hmac::verify(&self.0, &nonces.transcript(side), proof).is_ok()
+        hmac::verify(&self.key, &nonces.transcript(side), proof).is_ok()
     }
 }
 

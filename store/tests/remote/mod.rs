@@ -6,6 +6,7 @@ mod grants;
 mod outage;
 mod pages;
 mod proxy;
+mod secret_file;
 mod tls;
 
 use std::net::SocketAddr;
