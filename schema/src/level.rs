@@ -98,6 +98,7 @@ const CAPABILITIES: [Row; 5] = [
             "record push_claim",
             "type PushBackfill",
             "record push_backfill",
+            "record notify_account_extra",
             "record webhook_batch",
         ],
     },

@@ -6,5 +6,6 @@ pub mod imported_messages;
 pub mod job_migration;
 mod level;
 mod livekit;
+mod push;
 mod reads;
 pub mod short_forms;

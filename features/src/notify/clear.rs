@@ -65,9 +65,10 @@ async fn clear(notifier: &Notifier, user: UserId, payload: Payload) -> Result<()
     // The device in use removes its own notifications, and silent pushes are rationed.
     let attention = notifier.host.records().fetch::<Attention>(Attention::key_of(user)).await?;
     let in_use = attention.filter(|(attention, _)| now_ms() < attention.until).map(|(attention, _)| attention.login);
-    let (gateway, mut devices) = (notifier.gateway().await?, notifier.live_devices(user).await?);
-    devices.retain(|device| Some(device.login) != in_use && accepts_silent_push(device));
-    let sends: Vec<_> = devices.iter().map(|device| gateway.send(device, &payload)).collect();
+    let gateway = notifier.gateway().await?;
+    let mut subscriptions = notifier.live_subscriptions(user).await?;
+    subscriptions.retain(|live| Some(live.device.login) != in_use && accepts_silent_push(&live.device));
+    let sends: Vec<_> = subscriptions.iter().map(|live| live.send(gateway, &payload)).collect();
     join_all(sends).await;
     Ok(())
 }

@@ -4,13 +4,15 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use schema::record::{Attention, Login, PushDevice};
-use schema::rest::{CreatePushSubscription, NotifyCapabilities, PushDelivery, PushProvider, PushStatus, PushSubscriptionInfo};
+use schema::record::{Attention, Login, NotifyAccount, PushDevice, StoredNotifyAccount};
+use schema::refusal::{Reason, RequestError};
+use schema::rest::{FullCreatePushSubscription, FullPushSubscriptionInfo, NotifyCapabilities, PushDelivery, PushProvider, PushStatus};
 use schema::{ErrorCode, LoginId, RoomId, UserId};
 use sha2::{Digest, Sha256};
 use store::{RecordsExt, Write};
 use url::Url;
 
+use super::subscription::Subscription;
 use super::{Notifier, invalid, plan};
 use crate::platform::rows;
 use crate::push::{Payload, PayloadKind, encrypt};
@@ -38,33 +40,75 @@ impl Notifier {
         })
     }
 
-    pub async fn subscriptions(&self, user: UserId) -> Result<Vec<PushSubscriptionInfo>, Error> {
-        Ok(self.live_devices(user).await?.into_iter().map(describe).collect())
+    #[doc(hidden)]
+    pub async fn list_subscriptions(&self, user: UserId) -> Result<Vec<FullPushSubscriptionInfo>, Error> {
+        Ok(self.live_subscriptions(user).await?.into_iter().map(Subscription::into_info).collect())
     }
 
-    pub async fn subscribe(&self, user: UserId, login: LoginId, request: CreatePushSubscription) -> Result<PushSubscriptionInfo, Error> {
+    #[doc(hidden)]
+    pub async fn add_subscription(
+        &self,
+        user: UserId,
+        login: LoginId,
+        request: FullCreatePushSubscription,
+    ) -> Result<FullPushSubscriptionInfo, RequestError> {
+        if request.data_only == Some(true) && !self.host.may_store_push_options() {
+            return Err(Reason::UpgradePending.into());
+        }
+        Ok(self.subscribe_login(user, login, request).await?)
+    }
+
+    /// The caller checks that the cluster can store the request's options.
+    pub(crate) async fn subscribe_login(
+        &self,
+        user: UserId,
+        login: LoginId,
+        request: FullCreatePushSubscription,
+    ) -> Result<FullPushSubscriptionInfo, Error> {
         let stored = self.host.records().fetch::<Login>(Login::key_of(user, login)).await?;
         let (login, _) = stored.ok_or_else(|| Error::new(ErrorCode::Forbidden, "only a signed-in device can receive pushes"))?;
+        let data_only = request.data_only.unwrap_or(false);
         let device = parse_device(request, login)?;
+        if data_only && device.provider != PushProvider::Fcm {
+            return Err(invalid("`data_only` applies only to the provider `fcm`"));
+        }
         if !self.gateway().await?.providers().contains(&device.provider) {
             return Err(invalid("`provider` is not configured on this server; see the `push` section of the configuration"));
         }
         if device.provider == PushProvider::Web {
             self.config.outbound.check(&device.address).await?;
         }
+        let subscription = Subscription { user, device, data_only };
+        let account = self.store_subscription(&subscription).await?;
+        self.confirm_device(user, &subscription.device).await?;
+        self.index_account(&account, None).await?;
+        self.host.signal_user(user, SIGNAL, "");
+        Ok(subscription.into_info())
+    }
+
+    async fn store_subscription(&self, subscription: &Subscription) -> Result<NotifyAccount, Error> {
+        let user = subscription.user;
+        let device = &subscription.device;
         let (_, ended) = self.partition_devices(user).await?;
-        self.claim_device(user, &device).await?;
-        let account = self.edit(user, |account| {
+        if let Err(error) = self.claim_device(user, device).await {
+            self.withdraw_claim(user, device).await;
+            return Err(error);
+        }
+        let stored = self.update_stored(user, |StoredNotifyAccount { record: account, extra }| {
             let is_replaced = |old: &PushDevice| old.id == device.id || (old.login, old.provider) == (device.login, device.provider);
             account.devices.retain(|old| !is_replaced(old) && !ended.contains(old));
             account.devices.insert(0, device.clone());
             account.devices.truncate(DEVICES_MAX);
+            extra.data_only.remove(&device.id);
+            extra.data_only.extend(subscription.data_only.then(|| device.id.clone()));
+            Ok(())
         });
-        let account = account.await?;
-        self.confirm_device(user, &device).await?;
-        self.index_account(&account, None).await?;
-        self.host.signal_user(user, SIGNAL, "");
-        Ok(describe(device))
+        let stored = stored.await;
+        // After any other error the write may still happen, and a subscription without a claim could never be taken from its user.
+        if stored.as_ref().is_err_and(|error| error.code == ErrorCode::ReadOnly) {
+            self.withdraw_claim(user, device).await;
+        }
+        stored
     }
 
     pub async fn unsubscribe(&self, user: UserId, id: &str) -> Result<(), Error> {
@@ -77,7 +121,7 @@ impl Notifier {
     }
 
     pub async fn test(&self, user: UserId) -> Result<Vec<PushDelivery>, Error> {
-        let sends: Vec<_> = self.live_devices(user).await?.into_iter().map(|device| self.test_device(user, device)).collect();
+        let sends: Vec<_> = self.live_subscriptions(user).await?.into_iter().map(|live| self.test_device(live)).collect();
         try_join_all(sends).await
     }
 
@@ -96,22 +140,24 @@ impl Notifier {
         self.edit(user, |account| account.devices.retain(|device| device != dead)).await.map(drop)
     }
 
-    pub(super) async fn live_devices(&self, user: UserId) -> Result<Vec<PushDevice>, Error> {
+    pub(super) async fn live_subscriptions(&self, user: UserId) -> Result<Vec<Subscription>, Error> {
         Ok(self.partition_devices(user).await?.0)
     }
 
     /// The user's live and ended subscriptions.
-    async fn partition_devices(&self, user: UserId) -> Result<(Vec<PushDevice>, Vec<PushDevice>), Error> {
-        let devices = self.account(user).await?.devices;
+    async fn partition_devices(&self, user: UserId) -> Result<(Vec<Subscription>, Vec<PushDevice>), Error> {
+        let StoredNotifyAccount { record: NotifyAccount { devices, .. }, extra } = self.stored_account(user).await?;
         let keys = devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins: Vec<Login> = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
         // Ended subscriptions are deleted, so none ends by a clock that may be wrong.
         let now = self.host.try_checked_ms().unwrap_or(0);
-        Ok(devices.into_iter().partition(|device| is_live(device, &logins, now)))
+        let (live, ended): (Vec<_>, Vec<_>) = devices.into_iter().partition(|device| is_live(device, &logins, now));
+        Ok((live.into_iter().map(|device| Subscription::new(user, device, &extra)).collect(), ended))
     }
 
-    async fn test_device(&self, user: UserId, device: PushDevice) -> Result<PushDelivery, Error> {
-        let result = self.gateway().await?.send(&device, &Payload::new(PayloadKind::Test, RoomId::default(), 0)).await;
+    async fn test_device(&self, subscription: Subscription) -> Result<PushDelivery, Error> {
+        let result = subscription.send(self.gateway().await?, &Payload::new(PayloadKind::Test, RoomId::default(), 0)).await;
+        let Subscription { user, device, .. } = subscription;
         let delivery = plan::finish(plan::begin(&device, None, now_ms()), result, now_ms());
         if delivery.status == PushStatus::Removed {
             self.remove_dead_device(user, &device).await?;
@@ -121,11 +167,7 @@ impl Notifier {
     }
 }
 
-fn describe(PushDevice { id, provider, login, label, created_at, .. }: PushDevice) -> PushSubscriptionInfo {
-    PushSubscriptionInfo { id, provider, login, label, created_at }
-}
-
-fn parse_device(request: CreatePushSubscription, login: Login) -> Result<PushDevice, Error> {
+fn parse_device(request: FullCreatePushSubscription, login: Login) -> Result<PushDevice, Error> {
     let provider = request.provider.unwrap_or(PushProvider::Web);
     let (address, p256dh, auth) = match (provider, request.endpoint, request.keys, request.token) {
         (PushProvider::Web, Some(endpoint), Some(keys), None) => (endpoint, decode_key(&keys.p256dh), decode_key(&keys.auth)),

@@ -103,7 +103,8 @@ impl Notifier {
         let mut blocks = vec![Block::Text(format!("{subject}."))];
         for message in missed.iter().take(if hide_previews { 0 } else { LISTED_MAX }).rev() {
             let preview = self.preview(message).await?;
-            blocks.extend([self.link(&preview.title, &format!("/r/{}/{}", message.room, message.seq)), Block::Text(preview.text)]);
+            let title = if preview.title.is_empty() { UserId::SYSTEM_NAME } else { preview.title.as_str() };
+            blocks.extend([self.link(title, &format!("/r/{}/{}", message.room, message.seq)), Block::Text(preview.text)]);
         }
         let code = &email.unsubscribe_code;
         blocks.extend([self.link("See all activity", "/activity"), self.link("Unsubscribe", &format!("/email/unsubscribe#{code}"))]);

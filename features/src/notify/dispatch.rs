@@ -49,7 +49,7 @@ impl Effects {
             return;
         }
         let outcome = OutcomeRow { user, week, room, seq, reason, delivery: None };
-        let plan = plan(reason, stored, &recipient.devices, subject.at, now);
+        let plan = plan(reason, stored, &recipient.subscriptions, subject.at, now);
         // A first attempt is stored with its result.
         let is_stored = cause == Cause::FollowUp || stored.reason.is_some() || !stored.deliveries.is_empty() || plan.deliveries.is_empty();
         self.notified.extend(stored.reason.is_none().then_some(user));
@@ -62,10 +62,11 @@ impl Effects {
             self.add_activity(subject, recipient);
         }
         self.checks.extend(plan.check_at.filter(|_| is_stored).map(|at| (at, user)));
-        for (delivery, device) in plan.deliveries {
+        for (delivery, subscription) in plan.deliveries {
             self.outcomes.extend(is_stored.then(|| delivery_write(&outcome, &delivery)));
             let hide_preview = account.preferences.hide_previews;
-            self.pushes.extend(device.map(|device| Push { outcome: outcome.clone(), delivery, device, hide_preview, is_stored }));
+            let push = subscription.map(|subscription| Push { outcome: outcome.clone(), delivery, subscription, hide_preview, is_stored });
+            self.pushes.extend(push);
         }
     }
 

@@ -26,7 +26,7 @@ impl Notifier {
         };
         let Stored { reason: recorded, mut deliveries, .. } = stored;
         for delivery in &mut deliveries {
-            let device = recipient.devices.iter().find(|device| device.id == delivery.subscription);
+            let device = recipient.subscriptions.iter().map(|live| &live.device).find(|device| device.id == delivery.subscription);
             delivery.label = device.map(|device| device.label.clone()).unwrap_or_default();
             let is_cancelled = outcome != Outcome::Pending && !recorded.is_some_and(notifies);
             if is_cancelled && delivery.retry_at.take().is_some() {
@@ -52,7 +52,7 @@ fn summarize(stored: &Stored, reason: Reason, may_be_held: bool) -> (Outcome, Re
 /// An ordinary post stores nothing for members who did not ask for it.
 fn infer(subject: &Subject, recipient: &Recipient, is_processed: bool) -> (Outcome, Reason) {
     // What the user is doing now says nothing about the time of the message.
-    let has_device = recipient.devices.iter().any(|device| device.created_at <= subject.at);
+    let has_device = recipient.subscriptions.iter().any(|live| live.device.created_at <= subject.at);
     let situation = Situation { has_device, has_read: false, is_active: false, is_busy: false, is_connected: false, ..recipient.situation };
     match decide(subject, &recipient.profile.account.preferences, &situation, subject.at) {
         Err(reason) => (Outcome::Skipped, reason),

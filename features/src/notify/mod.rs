@@ -30,6 +30,7 @@ mod recipients;
 mod ring;
 mod send;
 mod subject;
+mod subscription;
 mod tasks;
 mod unstored;
 mod watchers;

@@ -63,6 +63,17 @@ impl Notifier {
         self.keep_latest(user, &digest).await
     }
 
+    /// Deletes the claim of a subscription that certainly was not stored. Erasure finds only the claims of stored ones.
+    pub(super) async fn withdraw_claim(&self, user: UserId, device: &PushDevice) {
+        let withdrawal = async {
+            let stored = self.account(user).await?.devices;
+            self.release_devices(user, std::slice::from_ref(device), &stored).await
+        };
+        if let Err(error) = withdrawal.await {
+            tracing::warn!(%user, %error, "cannot delete the claim of a failed push subscription");
+        }
+    }
+
     /// Deletes the claims of the addresses that `before` has and `after` lacks.
     pub(super) async fn release_devices(&self, user: UserId, before: &[PushDevice], after: &[PushDevice]) -> Result<(), Error> {
         let kept: Vec<AddressDigest> = after.iter().map(digest_of).collect();

@@ -24,7 +24,7 @@ impl PersonalData for Notifier {
                 activity.extend(rows);
             }
             let (preferences, email) = (self.preferences(user).await?, self.email_status(user).await?);
-            let subscriptions = self.subscriptions(user).await?;
+            let subscriptions = self.list_subscriptions(user).await?;
             Ok(json!({ "preferences": preferences, "email": email, "subscriptions": subscriptions, "activity": activity }))
         })
     }

@@ -7,6 +7,7 @@ use schema::rest::{NotifyReason as Reason, PushDelivery, PushStatus};
 use schema::timing::Backoff;
 
 use super::decide::notifies;
+use super::subscription::Subscription;
 use crate::push::{Failure, SEND_TIME_MAX};
 
 /// An active user who leaves within this time without reading the message is notified after all.
@@ -28,8 +29,8 @@ pub struct Stored {
 
 #[derive(Default)]
 pub struct Plan {
-    /// Deliveries to store, each with the device to push to, if any.
-    pub deliveries: Vec<(PushDelivery, Option<PushDevice>)>,
+    /// Deliveries to store, each with the subscription to push to, if any.
+    pub deliveries: Vec<(PushDelivery, Option<Subscription>)>,
     pub check_at: Option<u64>,
 }
 
@@ -52,25 +53,26 @@ impl Stored {
     }
 }
 
-pub fn plan(reason: Reason, stored: &Stored, devices: &[PushDevice], posted: u64, now: u64) -> Plan {
+pub fn plan(reason: Reason, stored: &Stored, subscriptions: &[Subscription], posted: u64, now: u64) -> Plan {
     if !notifies(reason) {
         let is_held = reason == Reason::Active && now < posted + HOLD_MS;
         return Plan { deliveries: Vec::new(), check_at: is_held.then(|| check_after(posted, now).min(posted + HOLD_MS)) };
     }
     let (mut deliveries, mut checks) = (Vec::new(), Vec::new());
-    for device in devices {
+    for subscription in subscriptions {
+        let device = &subscription.device;
         let earlier = stored.deliveries.iter().find(|delivery| delivery.subscription == device.id);
         match earlier.map(|earlier| (earlier, earlier.retry_at)) {
             Some((_, None)) => {}
             Some((earlier, Some(due))) if now < due => checks.extend(next_check(earlier, now)),
             _ => {
-                deliveries.push((begin(device, earlier, now), Some(device.clone())));
+                deliveries.push((begin(device, earlier, now), Some(subscription.clone())));
                 checks.push(check_after(now, now));
             }
         }
     }
     for earlier in &stored.deliveries {
-        if earlier.retry_at.is_some() && devices.iter().all(|device| device.id != earlier.subscription) {
+        if earlier.retry_at.is_some() && subscriptions.iter().all(|live| live.device.id != earlier.subscription) {
             deliveries.push((finish(earlier.clone(), Err(Failure::Gone("the subscription ended".into())), now), None));
         }
     }

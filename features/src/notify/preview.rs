@@ -21,7 +21,7 @@ pub const NAME_LIFETIME: Duration = Duration::from_secs(60);
 static TOKEN: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<[@#][^<>| ]+(?:\|[^<>]*)?>").expect("the pattern is valid"));
 
 pub struct Preview {
-    /// The author and the room.
+    /// The author and the room. Empty for a system message in a room without a name.
     pub title: String,
     pub text: String,
 }
@@ -72,11 +72,11 @@ impl Preview {
         let nodes = text::parse(subject.text.as_deref().unwrap_or_default(), subject.imported);
         let plain = text::plain(&nodes, &|id| id.parse().ok().and_then(name).unwrap_or(id).to_owned());
         let text = plain.char_indices().nth(PREVIEW_CHARS).map_or_else(|| plain.clone(), |(end, _)| format!("{}…", &plain[..end]));
-        let author = name(subject.author).unwrap_or("Hubbub");
-        let title = match (subject.kind, subject.room_name.as_str()) {
-            (_, "") => author.to_owned(),
-            (RoomKind::Channel, room) => format!("{author} · #{room}"),
-            (_, room) => format!("{author} · {room}"),
+        let sigil = if subject.kind == RoomKind::Channel { "#" } else { "" };
+        let title = match (name(subject.author), subject.room_name.as_str()) {
+            (author, "") => author.unwrap_or_default().to_owned(),
+            (Some(author), room) => format!("{author} · {sigil}{room}"),
+            (None, room) => format!("{sigil}{room}"),
         };
         Self { title, text }
     }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use schema::UserId;
-use schema::record::{Attention, Login, NotifyAccount, NotifyRevision, Record};
+use schema::record::{Attention, Login, NotifyAccount, NotifyAccountExtra, NotifyRevision, Record, StoredNotifyAccount};
 use store::records::decode;
 use store::{Error, Range, Write};
 use tokio::time::Instant;
@@ -24,6 +24,7 @@ const FIRST_REVISION: u64 = 1;
 pub struct Profile {
     revision: Option<u64>,
     pub account: NotifyAccount,
+    pub extra: NotifyAccountExtra,
     /// The logins of the account's devices.
     pub logins: Vec<Login>,
 }
@@ -38,10 +39,10 @@ impl Notifier {
         if let Some(profile) = self.profiles.get(&user).filter(|profile| profile.revision == revision) {
             return Ok((profile, attention));
         }
-        let account = self.account(user).await?;
+        let StoredNotifyAccount { record: account, extra } = self.stored_account(user).await?;
         let keys = account.devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
-        let profile = Arc::new(Profile { revision, account, logins });
+        let profile = Arc::new(Profile { revision, account, extra, logins });
         if revision.is_none() && !profile.account.devices.is_empty() {
             // An account from an earlier release. Without a revision, its erasure would go unnoticed.
             // A read-only store refuses the write, which only leaves the profile uncached.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use futures_util::future::join_all;
 use schema::UserId;
 use schema::client::Status;
-use schema::record::{ChosenStatus, Marker, PushDevice};
+use schema::record::{ChosenStatus, Marker};
 use schema::rest::NotifyReason;
 use store::RecordsExt;
 
@@ -15,6 +15,7 @@ use super::devices::is_live;
 use super::dispatch::Cause;
 use super::plan::Stored;
 use super::profiles::Profile;
+use super::subscription::Subscription;
 use crate::platform::batches::in_batches;
 use crate::{Error, now_ms};
 
@@ -26,8 +27,8 @@ const CONCURRENT_USERS: usize = 16;
 
 pub struct Recipient {
     pub profile: Arc<Profile>,
-    /// The devices that are still signed in.
-    pub devices: Vec<PushDevice>,
+    /// Those of devices that are still signed in.
+    pub subscriptions: Vec<Subscription>,
     pub situation: Situation,
     reports_attention: bool,
     /// The user has reported attention for a time after the message.
@@ -121,15 +122,15 @@ impl Notifier {
         let blocks_author = self.blocks.silences(user, subject.author, subject.room).await?;
         let (profile, attention) = self.profile(user).await?;
         let (now, active_until) = (now_ms(), attention.map_or(0, |attention| attention.until));
-        let devices: Vec<PushDevice> =
-            profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now)).cloned().collect();
-        let mut situation = Situation { user, has_access, blocks_author, has_device: !devices.is_empty(), ..Situation::default() };
+        let live = profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now));
+        let subscriptions: Vec<Subscription> = live.map(|device| Subscription::new(user, device.clone(), &profile.extra)).collect();
+        let mut situation = Situation { user, has_access, blocks_author, has_device: !subscriptions.is_empty(), ..Situation::default() };
         if situation.has_device {
             let chosen = self.host.records().fetch::<ChosenStatus>(ChosenStatus::key_of(user)).await?;
             situation.is_busy = chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy);
             situation.is_active = now < active_until;
         }
         let (reports_attention, was_active) = (now < active_until + REPORTS_TRUSTED_MS, subject.at < active_until);
-        Ok(Recipient { profile, devices, situation, reports_attention, was_active })
+        Ok(Recipient { profile, subscriptions, situation, reports_attention, was_active })
     }
 }

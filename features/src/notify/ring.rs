@@ -17,11 +17,12 @@ fn is_quiet(preferences: &NotifyPreferences) -> bool {
 impl Notifier {
     /// Tells moderators that a scope has a new report. The push has no names or text.
     pub async fn push_report(&self, scope: RoomId, users: &[UserId]) -> Result<(), Error> {
-        let payload = Payload::new(PayloadKind::Report, scope, 0).with_preview("Hubbub", "A message was reported");
+        let payload = Payload::new(PayloadKind::Report, scope, 0);
         for account in self.accounts(users).await?.into_iter().flatten() {
             if !is_quiet(&account.preferences) {
-                let (gateway, devices) = (self.gateway().await?, self.live_devices(account.user).await?);
-                join_all(devices.iter().map(|device| gateway.send(device, &payload)).collect::<Vec<_>>()).await;
+                let gateway = self.gateway().await?;
+                let subscriptions = self.live_subscriptions(account.user).await?;
+                join_all(subscriptions.iter().map(|live| live.send(gateway, &payload)).collect::<Vec<_>>()).await;
             }
         }
         Ok(())
@@ -41,7 +42,7 @@ impl Notifier {
             payload = payload.with_preview(&preview.title, &preview.text);
         }
         let gateway = self.gateway().await?;
-        join_all(recipient.devices.iter().map(|device| gateway.send(device, &payload)).collect::<Vec<_>>()).await;
+        join_all(recipient.subscriptions.iter().map(|live| live.send(gateway, &payload)).collect::<Vec<_>>()).await;
         Ok(())
     }
 
@@ -59,9 +60,9 @@ impl Notifier {
                 continue;
             }
             let payload = if recipient.profile.account.preferences.hide_previews || kind.is_silent() { &hidden } else { &named };
-            for device in &recipient.devices {
-                if !kind.is_silent() || accepts_silent_push(device) {
-                    sends.push(gateway.send(device, payload));
+            for subscription in &recipient.subscriptions {
+                if !kind.is_silent() || accepts_silent_push(&subscription.device) {
+                    sends.push(subscription.send(gateway, payload));
                 }
             }
         }

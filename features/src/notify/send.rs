@@ -10,7 +10,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use metrics::{Histogram, histogram};
-use schema::record::{OutcomeRow, PushDevice};
+use schema::record::OutcomeRow;
 use schema::rest::{PushDelivery, PushStatus};
 use schema::timing::Backoff;
 use schema::{RoomId, UserId};
@@ -20,6 +20,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::decide::Subject;
 use super::plan::{finish, next_check};
+use super::subscription::Subscription;
 use super::tasks::Task;
 use super::unstored::Ticket;
 use super::{Notifier, clear};
@@ -34,7 +35,7 @@ const STORE_BACKOFF: Backoff = Backoff::new(Duration::from_millis(200), Duration
 pub struct Push {
     pub outcome: OutcomeRow,
     pub delivery: PushDelivery,
-    pub device: PushDevice,
+    pub subscription: Subscription,
     pub hide_preview: bool,
     /// The push has a stored state and a follow-up job.
     pub is_stored: bool,
@@ -62,7 +63,7 @@ impl Notifier {
             let (gateway, posted) = (gateway.clone(), subject.at);
             let payload = if push.hide_preview { hidden.clone() } else { full.clone() };
             attempts.push(crate::task::spawn(async move {
-                let result = gateway.send(&push.device, &payload).await;
+                let result = push.subscription.send(&gateway, &payload).await;
                 push.delivery = finish(push.delivery, result, now_ms());
                 if push.delivery.status == PushStatus::Sent {
                     delivery_time().record(Duration::from_millis(push.delivery.at.saturating_sub(posted)));
@@ -151,7 +152,7 @@ impl Notifier {
 
     async fn remove_if_gone(&self, push: &Push) {
         if push.delivery.status == PushStatus::Removed
-            && let Err(error) = self.remove_dead_device(push.outcome.user, &push.device).await
+            && let Err(error) = self.remove_dead_device(push.outcome.user, &push.subscription.device).await
         {
             tracing::warn!(%error, "cannot remove an ended push subscription; its next push will try again");
         }

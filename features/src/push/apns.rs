@@ -13,6 +13,8 @@ use crate::platform::fault::Fault;
 
 /// APNs refuses a token older than 60 minutes, and a new token more often than every 20.
 const TOKEN_LIFETIME_S: u64 = 40 * 60;
+/// The token is malformed, or belongs to the other of Apple's two environments. An uninstalled app gets status 410 instead.
+const BAD_DEVICE_TOKEN: &str = "BadDeviceToken";
 
 pub struct ApnsConfig {
     pub url: String,
@@ -42,17 +44,24 @@ impl Apns {
 
     /// Checks the credentials with a push to a device that does not exist.
     pub async fn probe(&self) -> Result<(), String> {
-        Failure::of_probe(self.send(&"0".repeat(64), &Payload::new(PayloadKind::Test, RoomId::default(), 0)).await)
+        let response = self.post(&"0".repeat(64), &Payload::new(PayloadKind::Test, RoomId::default(), 0)).await;
+        Failure::of_probe(response.and_then(|response| if response.code == BAD_DEVICE_TOKEN { Ok(()) } else { classify(&response) }))
     }
 
     pub(super) async fn send(&self, device: &str, payload: &Payload) -> Result<(), Failure> {
+        classify(&self.post(device, payload).await?)
+    }
+
+    async fn post(&self, device: &str, payload: &Payload) -> Result<Response, Failure> {
         let now = now_ms() / 1000;
         let token = self.provider_token(now).map_err(|_| Failure::temporary("cannot sign the provider token"))?;
         let (push_type, priority, aps) = if payload.kind.is_silent() {
             ("background", "5", json!({ "content-available": 1 }))
         } else {
-            ("alert", "10", json!({ "alert": payload.alert(), "sound": "default", "thread-id": payload.room }))
+            ("alert", "10", json!({ "alert": payload.alert(), "sound": "default", "thread-id": payload.room, "mutable-content": 1 }))
         };
+        let mut body = payload.ids();
+        body["aps"] = aps;
         let request = self
             .client
             .post(format!("{}/3/device/{device}", self.config.url.trim_end_matches('/')))
@@ -63,18 +72,12 @@ impl Apns {
             .header("apns-expiration", now + payload.kind.ttl_s())
             // A push that is repeated after a failover replaces the first one.
             .header("apns-collapse-id", format!("{}-{}", payload.room, payload.seq))
-            .json(&json!({ "aps": aps, "type": payload.kind, "room": payload.room, "seq": payload.seq }));
+            .json(&body);
         let response = Response::of(request, &[&token, device]).await?;
-        let reason = response.code.as_str();
-        match (response.status, reason) {
-            (410, _) | (400, "BadDeviceToken") => Err(Failure::Gone(response.describe(reason))),
-            (403, "ExpiredProviderToken") => {
-                self.token.lock().take_if(|(cached, _)| *cached == token);
-                Err(Failure::temporary(response.describe(reason)))
-            }
-            (400, "IdleTimeout") => Err(Failure::temporary(response.describe(reason))),
-            _ => response.classify(reason),
+        if response.code == "ExpiredProviderToken" {
+            self.token.lock().take_if(|(cached, _)| *cached == token);
         }
+        Ok(response)
     }
 
     fn provider_token(&self, now: u64) -> jsonwebtoken::errors::Result<String> {
@@ -87,5 +90,18 @@ impl Apns {
         let token = jsonwebtoken::encode(&header, &json!({ "iss": self.config.team_id, "iat": now }), &self.key)?;
         *cached = Some((token.clone(), now));
         Ok(token)
+    }
+}
+
+fn classify(response: &Response) -> Result<(), Failure> {
+    let reason = response.code.as_str();
+    match (response.status, reason) {
+        (410, _) => Err(Failure::Gone(response.describe(reason))),
+        // Every token gets this response from the wrong environment, so it must not cost the subscription.
+        (400, BAD_DEVICE_TOKEN) => {
+            Err(Failure::Rejected(response.describe(reason) + "; `push.apns_url` may name another environment than the app was built for"))
+        }
+        (403, "ExpiredProviderToken") | (400, "IdleTimeout") => Err(Failure::temporary(response.describe(reason))),
+        _ => response.classify(reason),
     }
 }

@@ -84,23 +84,35 @@ impl Fcm {
 }
 
 fn message(device: &str, payload: &Payload) -> Value {
-    // FCM accepts only strings in `data`.
     let mut message = json!({
         "token": device,
-        "data": { "type": payload.kind, "room": payload.room, "seq": payload.seq.to_string() },
+        "data": as_data(payload.ids(), payload),
         "android": { "ttl": format!("{}s", payload.kind.ttl_s()) },
     });
     if payload.kind.is_silent() {
         message["apns"] = json!({ "headers": { "apns-priority": "5" }, "payload": { "aps": { "content-available": 1 } } });
     } else {
-        message["notification"] = payload.alert();
         message["android"]["priority"] = json!("HIGH");
-        message["android"]["notification"] = json!({ "tag": payload.tag(), "default_sound": true });
-        message["apns"] = json!({ "payload": { "aps": { "sound": "default", "thread-id": payload.room } } });
+        message["apns"] = json!({ "payload": { "aps": { "sound": "default", "thread-id": payload.room, "mutable-content": 1 } } });
+        if payload.data_only {
+            // FCM keeps one waiting notification message per app, but up to 100 data messages that have no collapse key.
+            message["android"]["data"] = as_data(json!(payload), payload);
+            // iOS rations pushes without an alert.
+            message["apns"]["payload"]["aps"]["alert"] = payload.alert();
+        } else {
+            message["notification"] = payload.alert();
+            message["android"]["notification"] = json!({ "tag": payload.tag(), "default_sound": true });
+        }
     }
     let headers = &mut message["apns"]["headers"];
     headers["apns-push-type"] = json!(if payload.kind.is_silent() { "background" } else { "alert" });
     headers["apns-expiration"] = json!((now_ms() / 1000 + payload.kind.ttl_s()).to_string());
     headers["apns-collapse-id"] = json!(format!("{}-{}", payload.room, payload.seq));
     json!({ "message": message })
+}
+
+/// FCM accepts only strings in `data`.
+fn as_data(mut fields: Value, payload: &Payload) -> Value {
+    fields["seq"] = json!(payload.seq.to_string());
+    fields
 }

@@ -1,7 +1,8 @@
 //! What a push contains, independent of the service.
 
-use schema::RoomId;
+use schema::{RoomId, UserId};
 use serde::Serialize;
+use serde_json::{Value, json};
 
 // JSON escaping at most doubles these, which leaves room for the envelope within every service's 4,096 bytes.
 const TITLE_BYTES_MAX: usize = 256;
@@ -43,6 +44,12 @@ pub struct Payload {
     pub(super) kind: PayloadKind,
     pub(super) room: RoomId,
     pub(super) seq: u64,
+    /// The recipient.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<UserId>,
+    /// The app displays the push itself.
+    #[serde(skip)]
+    pub(super) data_only: bool,
     #[serde(skip_serializing_if = "Option::is_none")]
     title: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -52,15 +59,28 @@ pub struct Payload {
 impl Payload {
     /// A payload without names or text.
     pub fn new(kind: PayloadKind, room: RoomId, seq: u64) -> Self {
-        Self { kind, room, seq, title: None, body: None }
+        Self { kind, room, seq, user: None, data_only: false, title: None, body: None }
     }
 
     pub fn with_preview(self, title: &str, body: &str) -> Self {
         Self {
-            title: Some(shorten(title, TITLE_BYTES_MAX)),
+            title: Some(shorten(title, TITLE_BYTES_MAX)).filter(|title| !title.is_empty()),
             body: Some(shorten(body, BODY_BYTES_MAX)).filter(|body| !body.is_empty()),
             ..self
         }
+    }
+
+    pub(crate) fn addressed_to(&self, user: UserId, data_only: bool) -> Self {
+        Self { user: Some(user), data_only, ..self.clone() }
+    }
+
+    /// What an app needs to act on the push, without names or text.
+    pub(super) fn ids(&self) -> Value {
+        let mut ids = json!({ "type": self.kind, "room": self.room, "seq": self.seq });
+        if let Some(user) = self.user {
+            ids["user"] = json!(user);
+        }
+        ids
     }
 
     /// A waiting push is replaced by a later one for the same room and topic.
@@ -77,8 +97,8 @@ impl Payload {
         if self.kind == PayloadKind::Reminder { format!("{}-{}", self.room, self.topic()) } else { self.room.to_string() }
     }
 
-    /// The title and body for services that display the push themselves.
-    pub(super) fn alert(&self) -> serde_json::Value {
+    /// The title and body for services that display the push themselves. Without a title, the phone shows only the app's name.
+    pub(super) fn alert(&self) -> Value {
         let fallback = match self.kind {
             PayloadKind::Test => "Notifications are working",
             PayloadKind::Call => "Incoming call",
@@ -87,11 +107,12 @@ impl Payload {
             PayloadKind::Reminder => "Reminder",
             PayloadKind::Message | PayloadKind::Clear | PayloadKind::CallHandled => "New message",
         };
-        let title = match (&self.title, self.kind) {
-            (Some(title), PayloadKind::Reminder) => format!("Reminder: {title}"),
-            (title, _) => title.as_deref().unwrap_or("Hubbub").to_owned(),
-        };
-        serde_json::json!({ "title": title, "body": self.body.as_deref().unwrap_or(fallback) })
+        let mut alert = json!({ "body": self.body.as_deref().unwrap_or(fallback) });
+        if let Some(title) = &self.title {
+            let prefix = if self.kind == PayloadKind::Reminder { "Reminder: " } else { "" };
+            alert["title"] = json!(format!("{prefix}{title}"));
+        }
+        alert
     }
 }
 

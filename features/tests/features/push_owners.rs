@@ -8,10 +8,13 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::notify::Notifier;
 use features::personal::PersonalData;
 use schema::level::FeatureLevel;
-use schema::record::{Login, PushBackfill, PushClaim};
-use schema::{DeviceId, LoginId, UserId};
+use schema::record::{Login, PushBackfill, PushClaim, Table};
+use schema::refusal::Reason;
+use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use serde_json::json;
 use sha2::{Digest, Sha256};
+use store::op::Op;
+use store::sim::Fault;
 use store::{Expect, Range, Records, RecordsExt, SimStore};
 use tokio::task::JoinSet;
 
@@ -47,6 +50,10 @@ impl World {
     }
 
     async fn subscribe_to(&self, address: &str, node: usize, user: UserId) -> String {
+        self.try_subscribe(address, node, user).await.unwrap()
+    }
+
+    async fn try_subscribe(&self, address: &str, node: usize, user: UserId) -> Result<String, ErrorCode> {
         let login = Login {
             user,
             id: LoginId(user.0),
@@ -66,7 +73,7 @@ impl World {
         let point: &[u8] = key.as_ref();
         let keys = json!({ "p256dh": URL_SAFE_NO_PAD.encode(point), "auth": URL_SAFE_NO_PAD.encode([7_u8; 16]) });
         let request = serde_json::from_value(json!({ "endpoint": address, "keys": keys })).unwrap();
-        self.notifiers[node].subscribe(user, login.id, request).await.unwrap().id
+        self.notifiers[node].subscribe(user, login.id, request).await.map(|info| info.id).map_err(|error| error.code)
     }
 
     fn subscribers(&self) -> Vec<UserId> {
@@ -118,6 +125,36 @@ fn unsubscribing_and_erasure_remove_only_the_users_own_claim() {
     assert_eq!(world.claimants(), [user(2)]);
     world.run(world.notifiers[0].erase(user(2))).unwrap();
     assert_eq!(world.claimants(), []);
+}
+
+#[test]
+fn a_refused_subscription_leaves_no_claim_of_its_own() {
+    let world = World::start(FeatureLevel::CURRENT);
+    let refuse_accounts = |op: &Op| match op {
+        Op::Put { key, .. } if key.table == Table::NotifyAccounts => Fault::ReadOnly,
+        _ => Fault::None,
+    };
+    world.store.set_faults(refuse_accounts);
+    assert_eq!(world.run(world.try_subscribe(ADDRESS, 0, user(1))), Err(ErrorCode::ReadOnly));
+    assert_eq!(world.claimants(), []);
+
+    world.store.set_faults(|_| Fault::None);
+    world.run(world.subscribe(0, user(1)));
+    world.store.set_faults(refuse_accounts);
+    // The first repeats a stored subscription. The second fails while it takes the address from its owner.
+    for number in [1, 2] {
+        let _ = world.run(world.try_subscribe(ADDRESS, 0, user(number)));
+        assert_eq!(world.subscribers(), [user(1)]);
+        assert_eq!(world.claimants(), [user(1)]);
+    }
+}
+
+#[test]
+fn data_only_is_refused_while_a_node_may_drop_it() {
+    let world = World::start(FeatureLevel::APPLICATIONS);
+    let request = serde_json::from_value(json!({ "provider": "fcm", "token": "phone", "data_only": true })).unwrap();
+    let refused = world.run(world.notifiers[0].add_subscription(user(1), LoginId::default(), request)).unwrap_err();
+    assert_eq!(refused.reason, Some(Reason::UpgradePending));
 }
 
 #[test]

@@ -1,5 +1,7 @@
 //! Records behind notifications. None of them holds message text.
 
+use std::collections::BTreeSet;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
@@ -27,6 +29,18 @@ pub struct NotifyAccount {
     /// Until this time, one job has the right to send a digest.
     pub digest_lease: u64,
 }
+
+/// The fields that a [`NotifyAccount`] row has gained since release 0.4.0.
+#[doc(hidden)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NotifyAccountExtra {
+    /// The IDs of the devices whose apps display their pushes themselves.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub data_only: BTreeSet<String>,
+}
+
+#[doc(hidden)]
+pub type StoredNotifyAccount = super::Extended<NotifyAccount, NotifyAccountExtra>;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PushDevice {

@@ -107,6 +107,30 @@ request_bodies! {
     }
 }
 
+/// A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "CreatePushSubscription"))]
+#[serde(deny_unknown_fields)]
+pub struct FullCreatePushSubscription {
+    /// `web` by default.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub provider: Option<PushProvider>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub keys: Option<WebPushKeys>,
+    /// Unix time in milliseconds.
+    #[serde(default, rename = "expirationTime", skip_serializing_if = "Option::is_none")]
+    pub expiration_time: Option<u64>,
+    /// The FCM registration token, or the APNs device token in hex.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<String>,
+    /// FCM only. Android gets data messages, which the app displays itself, and which FCM does not collapse while the phone is offline.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub data_only: Option<bool>,
+}
+
 response_bodies! {
     /// What this server can send.
     NotifyCapabilities {
@@ -126,6 +150,19 @@ response_bodies! {
     }
     /// A user's push subscriptions.
     PushSubscriptions { subscriptions: Vec<PushSubscriptionInfo> }
+    /// A device that receives pushes. Its address and keys are never returned.
+    #[doc(hidden)]
+    #[cfg_attr(feature = "generate", schemars(rename = "PushSubscriptionInfo"))]
+    FullPushSubscriptionInfo {
+        #[serde(flatten)]
+        info: PushSubscriptionInfo,
+        #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+        data_only: bool,
+    }
+    /// A user's push subscriptions.
+    #[doc(hidden)]
+    #[cfg_attr(feature = "generate", schemars(rename = "PushSubscriptions"))]
+    FullPushSubscriptions { subscriptions: Vec<FullPushSubscriptionInfo> }
     /// A daily period without pushes. It can cross midnight.
     QuietHours {
         enabled: bool,

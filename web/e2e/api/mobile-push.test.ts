@@ -42,18 +42,23 @@ test.concurrent.each(['fcm', 'apns'] as const)('%s: payloads, token refresh, Ret
     fcm: [
       {
         notification: alert,
-        apns: { headers: { 'apns-expiration': expect.stringMatching(/^\d{10}$/) }, payload: { aps: { sound: 'default' } } },
-        data: { type: 'message', room, seq: String(seq) },
+        apns: { headers: { 'apns-expiration': expect.stringMatching(/^\d{10}$/) }, payload: { aps: { sound: 'default', 'mutable-content': 1 } } },
+        data: { type: 'message', room, seq: String(seq), user: ben.id },
       },
       { data: { type: 'clear' } },
     ],
     apns: [
-      { aps: { alert, 'thread-id': room }, type: 'message', room, seq },
+      { aps: { alert, 'thread-id': room, 'mutable-content': 1 }, type: 'message', room, seq, user: ben.id },
       { aps: { 'content-available': 1 }, type: 'clear' },
     ],
   };
   await until(() => expect(phone.payloads).toMatchObject(expected[provider]));
   await send('🎉"'.repeat(1_200), { status: 'sent' });
+
+  // Without a title, the phone shows the app's own name.
+  await notify.updatePreferences({ hide_previews: true });
+  await send('hidden', { status: 'sent' });
+  expect(phone.payloads.at(-1)).toHaveProperty(provider === 'fcm' ? 'notification' : 'aps.alert', { body: 'New message' });
 
   expect(service.tokens[provider]).toHaveLength(1);
   service.expired.add(service.tokens[provider][0]);
@@ -73,6 +78,61 @@ test.concurrent.each(['fcm', 'apns'] as const)('%s: payloads, token refresh, Ret
   await send('uninstalled', { status: 'removed' });
   expect(await readinessOf(node)).not.toContain(note);
   await until(async () => expect(await notify.subscriptions()).toEqual({ subscriptions: [] }));
+});
+
+async function subscribedPhone(provider: 'fcm' | 'apns', options: { data_only?: boolean } = {}) {
+  const api = new Api(node.url);
+  const ann = await api.person('Ann');
+  const ben = await api.person('Ben');
+  const room = await api.room(ann, 'direct', {}, [ben]);
+  const notify = notificationsOf(node.url, ben);
+  const token = randomBytes(32).toString('hex');
+  const phone: Phone = { payloads: [], attempts: [], refusals: [] };
+  service.phones.set(token, phone);
+  await notify.subscribe({ provider, token, ...options });
+  const send = async (text: string, delivery: object = { status: 'sent' }) => {
+    const { seq } = await api.post(ann, room, text);
+    await until(async () => expect((await notify.explain(room, seq)).deliveries).toMatchObject([delivery]));
+    return { type: 'message', room, seq: String(seq), user: ben.id };
+  };
+  return { notify, token, phone, send };
+}
+
+test('data_only gives Android a data message that FCM does not collapse, until the app subscribes without it', async () => {
+  const { notify, token, phone, send } = await subscribedPhone('fcm', { data_only: true });
+  const alert = { title: 'Ann', body: 'Lunch?' };
+  const ids = await send('Lunch?');
+  expect(phone.payloads[0]).not.toHaveProperty('notification');
+  expect(phone.payloads[0]).toHaveProperty('android', { ttl: '86400s', priority: 'HIGH', data: { ...ids, ...alert } });
+  expect(phone.payloads[0]).toMatchObject({ data: ids, apns: { payload: { aps: { alert, 'mutable-content': 1 } } } });
+  await send('🎉'.repeat(1_200));
+
+  // A change of the preferences rewrites the row that holds the flag.
+  await notify.updatePreferences({ hide_previews: true });
+  const hidden = await send('Private');
+  expect(phone.payloads.at(-1)).toHaveProperty('android.data', hidden);
+  await notify.test();
+  expect(phone.payloads.at(-1)).toHaveProperty('android.data.type', 'test');
+  expect(await notify.subscriptions()).toMatchObject({ subscriptions: [{ data_only: true }] });
+
+  expect(await notify.subscribe({ provider: 'fcm', token })).not.toHaveProperty('data_only');
+  await send('Again');
+  expect(phone.payloads.at(-1)).toHaveProperty('notification');
+  await expect(notify.subscribe({ provider: 'apns', token, data_only: true })).rejects.toMatchObject({ code: 'bad_request' });
+});
+
+test('a wrong APNs environment counts towards the alert, and costs no subscription', async () => {
+  const { phone, send } = await subscribedPhone('apns');
+  const rejected = async () => {
+    const metrics = await (await fetch(`${node.admin}/metrics`)).text();
+    return Number(/^hubbub_push_requests_total\{(?=.*"apns")(?=.*"rejected").*\} (\d+)/m.exec(metrics)?.[1]);
+  };
+  const before = await rejected();
+  phone.refusals.push(apnsError(400, 'BadDeviceToken'));
+  await send('to the sandbox', { status: 'failed', detail: expect.stringContaining('push.apns_url') as string });
+  expect(await rejected()).toBe(before + 1);
+  expect(await readinessOf(node)).toContain('BadDeviceToken');
+  await send('to production');
 });
 
 test('the configuration check tells valid credentials from wrong ones', async () => {

@@ -43,14 +43,14 @@ test.concurrent('a mention arrives as plain text, and is cleared when it is read
   await read(seq);
   await until(() =>
     expect(ben.device.pushes).toEqual([
-      { type: 'message', room, seq, title: 'Ann · #ops', body: 'Grüße @Ben, see #ops <b>now</b> ▇▇▇ canary-q7x' },
-      { type: 'clear', room, seq },
+      { type: 'message', room, seq, user: ben.id, title: 'Ann · #ops', body: 'Grüße @Ben, see #ops <b>now</b> ▇▇▇ canary-q7x' },
+      { type: 'clear', room, seq, user: ben.id },
     ]),
   );
   await ends(await post(`${mention} ${'🎉'.repeat(1_500)}`), 'sent', 'mention');
   await ben.notify.updatePreferences({ hide_previews: true });
   const hidden = await post();
-  await until(() => expect(ben.device.pushes.at(-1)).toEqual({ type: 'message', room, seq: hidden }));
+  await until(() => expect(ben.device.pushes.at(-1)).toEqual({ type: 'message', room, seq: hidden, user: ben.id }));
 });
 
 test.concurrent('levels, keywords and mutes decide, and an ordinary post stores nothing', async () => {

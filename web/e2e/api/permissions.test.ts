@@ -245,9 +245,7 @@ describe('reports', () => {
     for (const user of [first, second]) await ann.setRole(workspace, user, 'moderator');
     const sockets = await Promise.all([first, second, cy].map((user) => Socket.open(user)));
     await cy.report(channel, await second.post(channel, 'an insult'));
-    await eventually(() => moderator.device.pushes).toEqual([
-      { type: 'report', room: workspace, seq: 0, title: 'Hubbub', body: 'A message was reported' },
-    ]);
+    await eventually(() => moderator.device.pushes).toEqual([{ type: 'report', room: workspace, seq: 0, user: moderator.id }]);
     await eventually(() => sockets.map((socket) => socket.signals('reports'))).toEqual([[workspace], [], []]);
     expect(accused.device.pushes).toEqual([]);
   });

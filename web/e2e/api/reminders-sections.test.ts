@@ -29,7 +29,7 @@ test('a reminder is pushed once, also from a muted room, and shows only what its
   await expect(later.remind(room, seq, 1)).rejects.toMatchObject({ code: 'bad_request' });
   await later.remind(room, other, tomorrow());
   await later.remind(room, seq, at);
-  const first = { type: 'reminder', room, seq, title: 'Ann · ops', body: 'Renew it' };
+  const first = { type: 'reminder', room, seq, user: ben.id, title: 'Ann · ops', body: 'Renew it' };
   await until(() => expect(ben.device.pushes).toEqual([first]));
   await later.remind(room, seq, at);
   expect(await later.reminders()).toMatchObject([
@@ -40,7 +40,7 @@ test('a reminder is pushed once, also from a muted room, and shows only what its
 
   await ben.notify.updatePreferences({ hide_previews: true });
   await later.remind(room, other, Date.now());
-  await until(() => expect(ben.device.pushes).toEqual([first, { type: 'reminder', room, seq: other }]));
+  await until(() => expect(ben.device.pushes).toEqual([first, { type: 'reminder', room, seq: other, user: ben.id }]));
   await later.deleteReminder(room, other);
   await ann.ask(`DELETE /rooms/${room}/members/${ben.id}`);
   expect(await later.reminders()).toEqual([{ room, seq, at, due: true }]);

@@ -96,8 +96,8 @@ export class MobilePush {
   private fcm(bearer: string, body: string): Reply {
     if (bearer !== this.tokens.fcm.at(-1) || this.expired.has(bearer))
       return { status: 401, body: { error: { status: 'UNAUTHENTICATED' } } };
-    const { token, ...payload } = (JSON.parse(body) as { message: { token: string; data: object } }).message;
-    const hasBadData = Object.entries(payload.data).some(
+    const { token, ...payload } = (JSON.parse(body) as { message: { token: string; data: object; android?: { data?: object } } }).message;
+    const hasBadData = [...Object.entries(payload.data), ...Object.entries(payload.android?.data ?? {})].some(
       ([key, value]) => typeof value !== 'string' || /^(from$|message_type$|gcm|google)/.test(key),
     );
     if (hasBadData || Buffer.byteLength(JSON.stringify(payload)) > PAYLOAD_BYTES_MAX) return fcmError(400, 'INVALID_ARGUMENT');
@@ -121,6 +121,8 @@ export class MobilePush {
     if (!payload.aps.alert && headers['apns-priority'] !== '5') return apnsError(400, 'BadPriority');
     if (String(headers['apns-collapse-id']).length > 64) return apnsError(400, 'BadCollapseId');
     if (Buffer.byteLength(body) > PAYLOAD_BYTES_MAX) return apnsError(413, 'PayloadTooLarge');
+    // The token of the configuration check, which was never issued.
+    if (/\/0+$/.test(url)) return apnsError(400, 'BadDeviceToken');
     return this.deliver(url.slice('/3/device/'.length), payload) ?? apnsError(410, 'Unregistered');
   }
 

@@ -64,6 +64,11 @@ impl Host {
         self.node.feature_level() >= Capability::ReleaseCheck.level()
     }
 
+    /// False while a node may run that would ignore a push subscription's options, and drop them.
+    pub(crate) fn may_store_push_options(&self) -> bool {
+        self.node.feature_level() >= Capability::ReleaseCheck.level()
+    }
+
     /// False while a node may run that would delete a document without releasing its bytes.
     pub(crate) fn may_charge_documents(&self) -> bool {
         self.node.feature_level() >= Capability::ReleaseCheck.level()

@@ -7,7 +7,7 @@ use schema::rest::{
     ThreadPreference,
 };
 
-use crate::golden::record::check;
+use crate::golden::record::{check, check_extended};
 use crate::golden::sample::*;
 
 pub fn records() {
@@ -23,6 +23,8 @@ pub fn records() {
         retry_at: Some(AT + 4_000),
     };
     check("notify_account", &account());
+    let extra = NotifyAccountExtra { data_only: ["s1".to_owned()].into() };
+    check_extended("notify_account_extra", &StoredNotifyAccount { record: account(), extra });
     check("email_owner", &EmailOwner { address: "Ann@example.org".into(), user });
     check("push_claim", &PushClaim { digest: [7; 32], user, at: AT });
     check("push_backfill", &PushBackfill { finished_at: AT });

@@ -5,7 +5,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use schema::authz::Action;
 use schema::rest::{
-    CreatePushSubscription, NotifyCapabilities, NotifyExplanation, PushSubscriptionInfo, PushSubscriptions, PushTestResult, ReportAttention,
+    FullCreatePushSubscription, FullPushSubscriptionInfo, FullPushSubscriptions, NotifyCapabilities, NotifyExplanation, PushTestResult,
+    ReportAttention,
 };
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
@@ -22,16 +23,16 @@ pub async fn capabilities(Service(notifier): Notifications) -> Result<Json<Notif
     Ok(Json(notifier.capabilities().await?))
 }
 
-pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Result<Json<PushSubscriptions>, Problem> {
-    Ok(Json(PushSubscriptions { subscriptions: notifier.subscriptions(who.user).await? }))
+pub async fn list(Caller(who): Caller, Service(notifier): Notifications) -> Result<Json<FullPushSubscriptions>, Problem> {
+    Ok(Json(FullPushSubscriptions { subscriptions: notifier.list_subscriptions(who.user).await? }))
 }
 
 pub async fn subscribe(
     Caller(who): Caller,
     Service(notifier): Notifications,
-    Body(request): Body<CreatePushSubscription>,
-) -> Result<Json<PushSubscriptionInfo>, Problem> {
-    Ok(Json(notifier.subscribe(who.user, who.login, request).await?))
+    Body(request): Body<FullCreatePushSubscription>,
+) -> Result<Json<FullPushSubscriptionInfo>, Problem> {
+    Ok(Json(notifier.add_subscription(who.user, who.login, request).await?))
 }
 
 pub async fn unsubscribe(Caller(who): Caller, Service(notifier): Notifications, Params(id): Params<String>) -> Result<StatusCode, Problem> {

@@ -288,10 +288,11 @@ public class HubbubClient internal constructor(
      *
      * @param token The device's token from the push service.
      * @param provider `fcm` or `apns`.
+     * @param dataOnly For `fcm`: the app displays its pushes itself, and a phone that was offline gets up to 100 instead of the last.
      */
-    public suspend fun registerPush(token: String, provider: String = "fcm"): String {
+    public suspend fun registerPush(token: String, provider: String = "fcm", dataOnly: Boolean = false): String {
         awaitUser()
-        return call { push.register(provider, token) }
+        return call { push.register(provider, token, dataOnly) }
     }
 
     /** Stops pushes without signing out. [subscription] is the result of [registerPush]. */

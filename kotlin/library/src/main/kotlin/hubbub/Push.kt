@@ -18,8 +18,9 @@ internal class Push(private val rest: Rest, private val session: Session) {
     /** Null until the application first reports. */
     val attention = MutableStateFlow<Boolean?>(null)
 
-    suspend fun register(provider: String, token: String): String {
-        val body = fields("provider" to provider, "token" to token).toBody()
+    suspend fun register(provider: String, token: String, dataOnly: Boolean): String {
+        // Servers before 0.5.0 refuse the field.
+        val body = fields("provider" to provider, "token" to token, "data_only" to dataOnly.takeIf { it }).toBody()
         return retrying { rest.send("POST", "/v1/push/subscriptions", body).decode<PushSubscription>() }.id
     }
 

@@ -78,6 +78,15 @@ internal class RestTest : ClientFixture() {
     }
 
     @Test
+    fun `data_only is sent only when it is asked for`() = runTest {
+        val client = connected()
+        server.responses += listOf(200 to """{"id":"abc"}""", 200 to """{"id":"abc"}""")
+        client.registerPush("token")
+        client.registerPush("token", dataOnly = true)
+        assertEquals(listOf(null, "true"), server.calls.takeLast(2).map { it.second.text("data_only") })
+    }
+
+    @Test
     fun `a request is repeated only for a refused token`() = runTest {
         val client = connected()
         val tokens = 200 to """{"access":"new","refresh":"new","expires_in_s":600}"""
