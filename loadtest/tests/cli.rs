@@ -77,6 +77,10 @@ fn compare_fails_without_a_result() {
     assert!(compare(Vec::new(), Verdict::Green).contains("no result in common"));
     assert!(compare(vec![Figure::default()], Verdict::Green).contains("no conclusive result"));
     assert!(compare(vec![Figure::default()], Verdict::Red).contains("a run that failed"));
+    let stopped = RunReport { stopped_s: Some(1.0), figures: vec![Figure::default()], format: FORMAT, ..RunReport::default() };
+    std::fs::write(&file, serde_json::to_vec(&RunReport { verdict: Verdict::Green, ..stopped }).unwrap()).unwrap();
+    let (code, stderr) = code_and_stderr(&["compare", path_str(&file), path_str(&file), "--max-regression", "10"]);
+    assert!(code == Some(1) && stderr.contains("a run that was interrupted"), "{stderr}");
 }
 
 #[test]

@@ -42,6 +42,25 @@ fn the_scenario_in_the_manual_gates_on_its_thresholds() {
 }
 
 #[test]
+fn users_join_leave_and_return_with_the_phases_and_miss_nothing() {
+    let phases = r#"phase = [
+        { name = "up", duration = "2s", users = 2, users_to = 9 },
+        { name = "peak", duration = "2s" },
+        { name = "low", duration = "3s", users = 3 },
+        { name = "back", duration = "3s", users = 6 },
+    ]"#;
+    let scenario = TEN_USERS.replace(r#"phase = [{ name = "talk", duration = "1s" }]"#, phases).replace("[[threshold]]", "");
+    let (code, text, report) = bench("run", &scenario, &["--workers", "2", "--history", "history"]);
+    assert_eq!(code, 0, "{text}");
+    let report = report.unwrap();
+    // The tenth user never joins, and three others return only for the verification.
+    assert_eq!(report.integrity.receivers, 9, "{text}");
+    assert!(report.integrity.due > 0 && report.integrity.delivered == report.integrity.due, "{text}");
+    let done = |name: &str| report.action(name).map_or(0, |action| action.done);
+    assert!(done("connect") == 9 && done("resume") == 3 && done("replay") > 0, "{text}");
+}
+
+#[test]
 fn the_search_finds_the_user_limit_on_reused_accounts_and_rooms() {
     let scenario = format!("{TEN_USERS}of = \"connect.per_second\"\nat_most = 35");
     let (code, text, report) = bench("capacity", &scenario, &["--find-users", "--from", "20"]);

@@ -16,6 +16,9 @@ use super::handshake::{Upgrade, hello};
 use super::{Error, Stream, Target};
 use crate::users::TestUser;
 
+/// Enough to read the response to the handshake at once.
+const UPGRADE_READ_BYTES: usize = 1024;
+
 #[derive(Debug)]
 pub enum Received {
     Event(Box<ServerEvent>),
@@ -38,7 +41,7 @@ impl Socket {
         let upgrade = Upgrade::Node(format);
         stream.write_all(upgrade.request(target.host()).as_bytes()).await.map_err(Error::Lost)?;
         stream.flush().await.map_err(Error::Lost)?;
-        let mut incoming = Incoming::default();
+        let mut incoming = Incoming::with_buffer(BytesMut::with_capacity(UPGRADE_READ_BYTES));
         loop {
             if let Some(length) = upgrade.check_response(&incoming.buffer)? {
                 incoming.buffer.advance(length);

@@ -74,10 +74,18 @@ impl Stream {
     pub async fn writable(&self) -> io::Result<()> {
         self.tcp.writable().await
     }
+    pub(crate) fn poll_readable(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.tcp.poll_read_ready(context)
+    }
+    pub(crate) fn poll_writable(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.tcp.poll_write_ready(context)
+    }
 
     /// Reads the available data without blocking. Returns 0 at the end of the stream.
     pub fn try_read_buf(&self, buffer: &mut BytesMut) -> io::Result<usize> {
-        let Some(tls) = &self.tls else { return self.tcp.try_read_buf(buffer) };
+        let Some(tls) = &self.tls else {
+            return read_once(&self.tcp, buffer.capacity() - buffer.len(), || self.tcp.try_read_buf(buffer));
+        };
         loop {
             let (before, mut chunk) = (buffer.len(), [0; 4096]);
             let end = loop {
@@ -138,6 +146,17 @@ fn lock(tls: &Mutex<ClientConnection>) -> MutexGuard<'_, ClientConnection> {
     tls.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
+/// Calls `read`, which has room for `capacity` bytes. A shorter read has drained the socket, so its readiness is cleared, as Tokio does
+/// in `poll_read`. Otherwise every message would cost a second system call, which finds nothing.
+fn read_once(tcp: &TcpStream, capacity: usize, read: impl FnOnce() -> io::Result<usize>) -> io::Result<usize> {
+    let mut count = 0;
+    let result = tcp.try_io(Interest::READABLE, || {
+        count = read()?;
+        if (1..capacity).contains(&count) { Err(ErrorKind::WouldBlock.into()) } else { Ok(count) }
+    });
+    if count > 0 { Ok(count) } else { result }
+}
+
 /// Writes as many buffered TLS bytes as the kernel accepts.
 fn flush(tcp: &TcpStream, tls: &mut ClientConnection) -> io::Result<()> {
     while tls.wants_write() {
@@ -155,7 +174,7 @@ struct NonBlocking<'a>(&'a TcpStream);
 
 impl Read for NonBlocking<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.try_read(buffer)
+        read_once(self.0, buffer.len(), || self.0.try_read(buffer))
     }
 }
 

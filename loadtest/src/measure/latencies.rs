@@ -1,5 +1,7 @@
 //! Pure. A serialisable, mergeable histogram of microseconds. Values above an hour are clamped to an hour.
 
+use std::sync::LazyLock;
+
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use hdrhistogram::Histogram;
@@ -11,59 +13,65 @@ use crate::report::Latency;
 const DIGITS: u8 = 3;
 const HOUR_US: u64 = 3_600_000_000;
 
-#[derive(Clone, Debug)]
-pub struct Latencies(Histogram<u64>);
+static EMPTY: LazyLock<Histogram<u64>> = LazyLock::new(|| Histogram::new(DIGITS).expect("three significant digits are supported"));
 
-impl Default for Latencies {
-    fn default() -> Self {
-        let histogram = Histogram::new(DIGITS);
-        Self(histogram.expect("three significant digits are supported"))
-    }
-}
+// The first sample allocates the histogram. It takes 16 KB, and most of the dozens that a worker reports every second stay empty.
+#[derive(Clone, Debug, Default)]
+pub struct Latencies(Option<Histogram<u64>>);
 
 impl Latencies {
+    fn histogram(&self) -> &Histogram<u64> {
+        self.0.as_ref().unwrap_or(&EMPTY)
+    }
+    fn histogram_mut(&mut self) -> &mut Histogram<u64> {
+        self.0.get_or_insert_with(|| EMPTY.clone())
+    }
+
     pub fn record(&mut self, us: u64) {
         // The histogram resizes automatically, so recording cannot fail.
-        self.0.record(us.min(HOUR_US)).ok();
+        self.histogram_mut().record(us.min(HOUR_US)).ok();
     }
     pub fn merge(&mut self, other: &Self) {
-        self.0.add(&other.0).ok();
+        if let Some(other) = &other.0 {
+            self.histogram_mut().add(other).ok();
+        }
     }
     pub fn clear(&mut self) {
-        self.0.reset();
+        self.0 = None;
     }
     pub fn count(&self) -> u64 {
-        self.0.len()
+        self.histogram().len()
     }
     pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
+        self.histogram().is_empty()
     }
     /// Returns the microseconds at a quantile from 0 to 1.
     pub fn at(&self, quantile: f64) -> u64 {
-        self.0.value_at_quantile(quantile)
+        self.histogram().value_at_quantile(quantile)
     }
     pub(crate) fn ms(&self, quantile: f64) -> f64 {
         self.at(quantile) as f64 / 1000.0
     }
     pub fn max(&self) -> u64 {
-        self.0.max()
+        self.histogram().max()
     }
 
     pub fn summary(&self) -> Option<Latency> {
-        if self.0.is_empty() {
+        if self.histogram().is_empty() {
             return None;
         }
         let rounded = |quantile: f64| (quantile * 1e9).round() / 1e9;
-        let spectrum = self.0.iter_quantiles(5).map(|step| (rounded(step.quantile_iterated_to()), step.value_iterated_to())).collect();
+        let spectrum =
+            self.histogram().iter_quantiles(5).map(|step| (rounded(step.quantile_iterated_to()), step.value_iterated_to())).collect();
         Some(Latency {
-            count: self.0.len(),
-            min_us: self.0.min(),
-            mean_us: self.0.mean(),
+            count: self.histogram().len(),
+            min_us: self.histogram().min(),
+            mean_us: self.histogram().mean(),
             p50_us: self.at(0.5),
             p90_us: self.at(0.9),
             p99_us: self.at(0.99),
             p999_us: self.at(0.999),
-            max_us: self.0.max(),
+            max_us: self.histogram().max(),
             spectrum,
             hdr: self.hdr(),
         })
@@ -76,16 +84,16 @@ impl Latencies {
 
     /// Returns the value and count of every non-empty bucket, in ascending order.
     pub fn steps(&self) -> impl Iterator<Item = (u64, u64)> {
-        self.0.iter_recorded().map(|step| (step.value_iterated_to(), step.count_since_last_iteration()))
+        self.histogram().iter_recorded().map(|step| (step.value_iterated_to(), step.count_since_last_iteration()))
     }
 
     /// Counts the samples of at most `us`.
     pub fn count_up_to(&self, us: u64) -> u64 {
-        self.0.count_between(0, us)
+        self.histogram().count_between(0, us)
     }
 
     pub fn mean(&self) -> f64 {
-        self.0.mean()
+        self.histogram().mean()
     }
 
     /// Decodes the `hdr` field of a report.
@@ -96,24 +104,27 @@ impl Latencies {
     fn bytes<S: Serializer>(&self, mut serializer: S) -> Vec<u8> {
         let mut bytes = Vec::new();
         // Writing into memory does not fail.
-        serializer.serialize(&self.0, &mut bytes).ok();
+        serializer.serialize(self.histogram(), &mut bytes).ok();
         bytes
     }
 
     fn from_bytes(bytes: &[u8]) -> Option<Self> {
-        Deserializer::new().deserialize(&mut &*bytes).ok().map(Self)
+        Deserializer::new().deserialize(&mut &*bytes).ok().map(Some).map(Self)
     }
 }
 
 impl Serialize for Latencies {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.serialize_bytes(&self.bytes(V2Serializer::new()))
+        serializer.serialize_bytes(&if self.is_empty() { Vec::new() } else { self.bytes(V2Serializer::new()) })
     }
 }
 
 impl<'de> Deserialize<'de> for Latencies {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let bytes = bytes::Bytes::deserialize(deserializer)?;
+        if bytes.is_empty() {
+            return Ok(Self::default());
+        }
         Self::from_bytes(&bytes).ok_or_else(|| serde::de::Error::custom("not a histogram"))
     }
 }
@@ -137,6 +148,7 @@ mod tests {
             let part = of((1..20_000).filter(|n| n % 4 == part).map(|n| n * n % 1_000_003));
             merged.merge(&from_msgpack(&to_msgpack(&part)).unwrap());
         }
+        merged.merge(&from_msgpack(&to_msgpack(&Latencies::default())).unwrap());
         assert_eq!(merged.0, all.0);
         assert_eq!(merged.summary().map(|summary| summary.spectrum), all.summary().map(|summary| summary.spectrum));
     }

@@ -41,6 +41,7 @@ pub fn compare_reports(options: &Options) -> Result<u8> {
     }
     ensure!(!comparison.rows.is_empty(), "the reports have no result in common");
     let Some(max_percent) = options.worse_max else { return Ok(judge::GREEN) };
+    ensure!(first.iter().chain(&second).all(|run| run.stopped_s.is_none()), "--max-regression cannot judge a run that was interrupted");
     let has_regression = comparison.rows.iter().any(|row| row.change == Change::Worse && row.change_percent().abs() > max_percent);
     if has_regression {
         return Ok(judge::THRESHOLD_MISSED);

@@ -115,7 +115,8 @@ pub fn load(name: &str) -> Result<FullScenario> {
 }
 
 pub async fn run(options: &Options) -> Result<u8> {
-    let FullScenario { scenario, additions } = load(&options.scenario)?;
+    let FullScenario { scenario, mut additions } = load(&options.scenario)?;
+    additions.scale_users(scenario.people.users, options.change.users.unwrap_or(scenario.people.users));
     let scenario = FullScenario { scenario: options.change.apply(scenario)?, additions };
     execute(scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await
 }

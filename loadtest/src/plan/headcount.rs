@@ -14,11 +14,14 @@ struct Ramp {
 }
 
 impl Headcount {
-    /// `counts` returns the count at the start and at the end of the phase with an index.
-    pub fn new(phases: &[Phase], counts: impl Fn(usize) -> (u32, u32)) -> Self {
-        let ramps = phases.iter().enumerate().map(|(index, phase)| {
-            let (from, to) = counts(index);
-            Ramp { duration_us: phase.lasts.us(), from, to }
+    /// `counts` gives each phase's count at its start and end. An omitted count equals the one before it, or `all` if it is the first.
+    pub fn new(phases: &[Phase], all: u32, mut counts: impl Iterator<Item = (Option<u32>, Option<u32>)>) -> Self {
+        let mut previous = all;
+        let ramps = phases.iter().map(|phase| {
+            let (from, to) = counts.next().unwrap_or_default();
+            let from = from.unwrap_or(previous);
+            previous = to.unwrap_or(from);
+            Ramp { duration_us: phase.lasts.us(), from, to: previous }
         });
         Self(ramps.collect())
     }

@@ -70,7 +70,6 @@ struct UserSchedule {
     random: Random,
     /// The cumulative load at which the user's next action is due, in microseconds at load 1.
     load_us: f64,
-    rooms: Weights,
 }
 
 impl Plan {
@@ -99,10 +98,8 @@ impl Plan {
                 Think::Constant => think_time * random.unit(),
             });
             let first_flap = sampler.persona.flaps.map(|flaps| (flaps.every.us() as f64 * random.unit()) as u64);
-            let rooms = plan.population.rooms_of(user).iter().map(|room| plan.population.rooms[*room as usize].weight);
-            let rooms = Weights::of(rooms);
             let index = plan.schedules.len();
-            plan.schedules.push(UserSchedule { user, random, load_us, rooms });
+            plan.schedules.push(UserSchedule { user, random, load_us });
             plan.schedule_next_action(index);
             if let Some(at_us) = first_flap {
                 plan.queue.push(Reverse((at_us, index, true)));
@@ -126,8 +123,7 @@ impl Plan {
 
     /// The room on a user's screen before their first action, as an index into their rooms. It is chosen like the room of an action.
     pub fn first_shown_room(&self, user: u32) -> Option<usize> {
-        let weights = self.population.rooms_of(user).iter().map(|room| self.population.rooms[*room as usize].weight);
-        Weights::of(weights).choose(&mut Random::of(self.scenario.seed, u64::from(user) + (2 << 32)))
+        self.population.choose_room(user, &mut Random::of(self.scenario.seed, u64::from(user) + (2 << 32)))
     }
 
     fn schedule_next_action(&mut self, index: usize) {
@@ -150,7 +146,7 @@ impl Plan {
         let schedule = &mut self.schedules[index];
         let (user, sampler) = (schedule.user, &self.personas[usize::from(self.population.personas[schedule.user as usize])]);
         let kind = sampler.kinds[sampler.weights.choose(&mut schedule.random)?];
-        let room = schedule.rooms.choose(&mut schedule.random);
+        let room = self.population.choose_room(user, &mut schedule.random);
         let (min, max) = sampler.persona.text_bytes.bounds();
         let bytes = schedule.random.between(min, max);
         schedule.load_us += sampler.think_time_us(&mut schedule.random)?;

@@ -2,7 +2,7 @@
 
 use std::collections::{HashSet, VecDeque};
 
-use super::random::Random;
+use super::random::{Random, Weights};
 use crate::scenario::Scenario;
 
 #[derive(Clone, Debug, Default)]
@@ -77,6 +77,10 @@ impl Population {
     }
     pub fn rooms_of(&self, user: u32) -> &[u32] {
         &self.rooms_of[(self.account(user) / self.stride) as usize]
+    }
+    /// Chooses among a user's rooms by their weights, and returns an index into `rooms_of`.
+    pub(super) fn choose_room(&self, user: u32, random: &mut Random) -> Option<usize> {
+        Weights::of(self.rooms_of(user).iter().map(|room| self.rooms[*room as usize].weight)).choose(random)
     }
     /// All users of an account run on the same worker.
     pub fn worker(&self, user: u32, workers: u32) -> u32 {

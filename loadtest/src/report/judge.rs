@@ -210,11 +210,19 @@ impl RunReport {
         self.generator.reasons = self.certification_failures();
         self.generator.certified = self.generator.reasons.is_empty();
         self.thresholds = thresholds(limits, &self.actions, self.generator.certified);
+        if self.is_cut_short() {
+            self.thresholds.iter_mut().for_each(|threshold| threshold.met = None);
+        }
         if self.integrity.unfinished.is_none() && !self.actions.iter().any(is_work) {
             self.integrity.unfinished = Some("no action succeeded in a measured phase: none was scheduled, or all were refused".to_owned());
         }
         self.verdict = self.integrity.verdict();
         self.exit_code = self.exit_code();
+    }
+
+    /// Whether the run has no result because it was interrupted: the load that its thresholds are about may never have run.
+    pub(crate) fn is_cut_short(&self) -> bool {
+        self.stopped_s.is_some() && !self.thresholds.is_empty()
     }
 
     /// Fails a run that did not produce the result that its command exists for.
@@ -239,7 +247,7 @@ impl RunReport {
     }
 
     fn exit_code(&self) -> u8 {
-        if self.verdict == Verdict::Red {
+        if self.verdict == Verdict::Red || self.is_cut_short() {
             RED
         } else if self.thresholds.iter().any(|threshold| threshold.met == Some(false)) {
             THRESHOLD_MISSED

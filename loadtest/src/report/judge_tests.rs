@@ -43,6 +43,15 @@ fn missed_or_unsampled_threshold_exits_with_99() {
 }
 
 #[test]
+fn interrupted_run_neither_meets_nor_misses_its_thresholds() {
+    let mut stopped = RunReport { stopped_s: Some(10.0), ..report(9_000, 100, 50.0) };
+    assert_eq!(exit_code(stopped.clone(), &[]), GREEN);
+    stopped.judge(&[threshold("post.intended.p99_ms", Some(10.0), None), threshold("page.per_second", None, Some(1.0))]);
+    assert_eq!((stopped.verdict, stopped.exit_code), (Verdict::Green, RED));
+    assert_eq!(stopped.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>(), [None, None]);
+}
+
+#[test]
 fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
     let changes: [fn(&mut Integrity); 9] = [
         |it| it.lost = 1,

@@ -66,7 +66,7 @@ impl Accounts {
         let TestUser { name, device, tokens } = self.get(account);
         let (started, mut retries) = (Instant::now(), Retries::default());
         let renewed = loop {
-            // Boxed, because every user's task would otherwise hold room for an HTTP request.
+            // Boxed, because every connection attempt would otherwise hold room for an HTTP request.
             let attempt = Box::pin(async {
                 match &tokens.refresh {
                     Some(refresh) => Api::anonymous(target).refresh_as(refresh, Some(device)).await,

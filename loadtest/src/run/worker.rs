@@ -2,15 +2,14 @@
 //! thread and talks to a local or remote coordinator through two channels.
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashMap;
 use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use schema::wire::Format;
 use tokio::sync::{Semaphore, mpsc};
-use tokio::time::{Instant, MissedTickBehavior, interval};
+use tokio::time::{Instant, interval_at};
 
 use super::account::Accounts;
 use super::accounting::Accounting;
@@ -23,7 +22,7 @@ use super::ticker::Ticker;
 use super::user::{Core, SdkTimers, Shared, Timing, User};
 use crate::history::Recorder;
 use crate::measure::own;
-use crate::plan::{Activity, Plan, PlannedAction};
+use crate::plan::{Activity, Headcount, Plan, PlannedAction};
 use crate::report::Offending;
 use crate::scenario::{Codec, Scenario};
 
@@ -33,11 +32,21 @@ const ENTRIES_MAX: usize = 400_000;
 const CONNECT_STALL_TIMEOUT: Duration = Duration::from_secs(60);
 /// The audit starts after this time even if connections are still open.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(300);
+/// How often users join or leave during a ramp.
+const RAMP_INTERVAL: Duration = Duration::from_millis(20);
+/// The time that a joining user has to connect before their actions start.
+const JOIN_US: u64 = 1_000_000;
 
 struct Worker {
     job: Job,
     plan: Option<Plan>,
-    users: HashMap<u32, Rc<User>>,
+    /// The users' numbers, in ascending order. `users` has the same order.
+    numbers: Vec<u32>,
+    users: Vec<Rc<User>>,
+    headcount: Headcount,
+    /// How many of the first `users` are online, and how many have ever been.
+    online: usize,
+    joined: usize,
     shared: Rc<Shared>,
     product: Rc<ProductActions>,
     outgoing: mpsc::Sender<Reply<WorkerMessage>>,
@@ -101,12 +110,27 @@ impl Worker {
             core.sdk = is_sdk.then(|| Box::new(SdkTimers::new(rooms.len())));
             core.shown = job.show.unwrap_or(is_sdk).then(|| plan.first_shown_room(number)).flatten();
             core.backoff_max = job.backoff_max.unwrap_or(core.backoff_max);
-            (number, User::new(core, targets.for_user(population, number), account))
+            User::new(core, targets.for_user(population, number), account)
         });
         let users = users.collect();
         let product = ProductActions::new(&job, Rc::clone(&shared));
         let checked_heads = job.rooms.iter().map(|(_, head)| *head).collect();
-        Ok(Self { job, plan: Some(plan), users, shared, product, outgoing, start_us: 0, seconds: 0, cpu_us: own::cpu_us(), checked_heads })
+        Ok(Self {
+            numbers: plan.users().collect(),
+            users,
+            headcount: job.additions.users_online(&job.scenario),
+            online: 0,
+            joined: 0,
+            job,
+            plan: Some(plan),
+            shared,
+            product,
+            outgoing,
+            start_us: 0,
+            seconds: 0,
+            cpu_us: own::cpu_us(),
+            checked_heads,
+        })
     }
 
     async fn send(&self, message: WorkerMessage) -> Result<()> {
@@ -136,21 +160,34 @@ impl Worker {
         self.finish(&heads).await
     }
 
-    /// Connects all users before the load starts, so that every member must receive every post. Concurrency is limited, and users connect
-    /// room by room, which lets the node combine their online-count updates.
-    async fn connect(&self) -> Result<()> {
+    /// Makes the first `online` users connect and the others leave. Those who join act from `active_from_us`, on the run clock.
+    fn set_online(&mut self, online: usize, active_from_us: u64) {
+        self.users.iter().take(online).skip(self.online).for_each(|user| user.set_active_from(Some(active_from_us)));
+        self.users.iter().take(self.online).skip(online).for_each(|user| user.set_active_from(None));
+        self.online = online;
+        self.joined = self.joined.max(online);
+    }
+
+    /// How many of this worker's users must be online at `at_us` after the start of the first phase.
+    fn planned_online(&self, at_us: u64) -> usize {
+        let count = self.headcount.at(at_us);
+        self.numbers.partition_point(|number| *number < count)
+    }
+
+    /// Connects the first phase's users before the load starts. Concurrency is limited, and users connect room by room, which lets the
+    /// node combine their online-count updates.
+    async fn connect(&mut self) -> Result<()> {
+        self.set_online(self.planned_online(0), 0);
         let plan = self.plan.as_ref().context("the run has already started")?;
-        let mut users: Vec<_> = self.users.iter().collect();
-        users.sort_by_key(|(number, _)| (plan.population().rooms_of(**number).first().copied(), **number));
+        let mut users: Vec<_> = self.numbers.iter().zip(&self.users).collect();
+        users.sort_by_key(|(number, _)| plan.population().rooms_of(**number).first().copied());
         for (_, user) in users {
             tokio::task::spawn_local(Rc::clone(user).run(Rc::clone(&self.shared)));
         }
-        let (total, mut best, mut progress_at) = (self.users.len(), 0, Instant::now());
+        let (total, mut best, mut progress_at) = (self.online, 0, Instant::now());
         let stall_timeout = self.job.connect_stall_timeout.unwrap_or(CONNECT_STALL_TIMEOUT);
-        // Counting many users takes time, so the interval grows with their number.
-        let poll_interval = Duration::from_millis(100 + total as u64 / 20);
         loop {
-            let done = self.users.values().filter(|user| user.core().is_ready()).count();
+            let done = self.shared.connections.get() as usize;
             if done == total {
                 return Ok(());
             }
@@ -163,7 +200,7 @@ impl Worker {
                 bail!(stalled);
             }
             self.send(WorkerMessage::Connecting { done: done as u32 }).await?;
-            tokio::time::sleep(poll_interval).await;
+            tokio::time::sleep(Duration::from_millis(200)).await;
         }
     }
 
@@ -181,11 +218,12 @@ impl Worker {
         self.seconds = 0;
         self.cpu_us = own::cpu_us();
         let start = Instant::from_std(self.shared.clock.at(at_us));
-        let mut second_timer = tokio::time::interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
-        second_timer.set_missed_tick_behavior(MissedTickBehavior::Burst);
+        let mut second_timer = interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
         let mut end = start + Duration::from_micros(to_us - from_us);
         let (response_timeout, mut is_plan_done) = (Duration::from_micros(self.job.converge_us), false);
-        let mut poll_timer = interval(Duration::from_millis(50));
+        let mut poll_timer = interval_at(end, Duration::from_millis(50));
+        let mut ramp_timer = interval_at(start, RAMP_INTERVAL);
+        let mut is_ramping = !self.headcount.is_constant();
         loop {
             tokio::select! {
                 batch = ticker.next_batch(), if !is_plan_done => match batch {
@@ -197,14 +235,20 @@ impl Worker {
                     CoordinatorMessage::Stop => {
                         (is_plan_done, end) = (true, Instant::now().min(end));
                         ticker.stop();
+                        poll_timer.reset_immediately();
                     }
                     _ => bail!("the run is in progress"),
                 },
+                _ = ramp_timer.tick(), if is_ramping => {
+                    let now = Instant::now().min(end);
+                    let elapsed_us = (now - start).as_micros() as u64;
+                    self.set_online(self.planned_online(from_us + elapsed_us), at_us + elapsed_us + JOIN_US);
+                    is_ramping = now < end;
+                }
                 _ = second_timer.tick() => self.report_second().await?,
-                _ = poll_timer.tick(), if is_plan_done => {
+                _ = poll_timer.tick(), if is_plan_done && !is_ramping => {
                     let unanswered = self.unanswered();
-                    let now = Instant::now();
-                    if now >= end && (unanswered == 0 || now >= end + response_timeout) {
+                    if unanswered == 0 || Instant::now() >= end + response_timeout {
                         self.report_second().await?;
                         return self.send(WorkerMessage::Quiet { unanswered }).await;
                     }
@@ -214,13 +258,14 @@ impl Worker {
     }
 
     fn dispatch(&self, action: &PlannedAction) {
-        let Some(user) = self.users.get(&action.user) else { return };
+        let intended_us = self.start_us + action.at_us;
+        let user = self.numbers.binary_search(&action.user).ok().map(|index| &self.users[index]);
+        let Some(user) = user.filter(|user| user.is_active_at(intended_us)) else { return };
         match action.what {
             Activity::Away { us } => user.cut(Duration::from_micros(us)),
             Activity::Act { deed: kind, room, bytes } => {
-                let (intended_us, actual_us) = (self.start_us + action.at_us, self.shared.clock.now_us());
                 // Two clock readings may differ by a microsecond, so the actual time is clamped to the scheduled time.
-                let timing = Timing { intended_us, actual_us: actual_us.max(intended_us) };
+                let timing = Timing { intended_us, actual_us: self.shared.clock.now_us().max(intended_us) };
                 self.shared.accounting.borrow_mut().tally.lag.record(timing.actual_us - intended_us);
                 if kind.uses_rest() {
                     self.product.start(user, kind, room, bytes, timing);
@@ -233,10 +278,7 @@ impl Worker {
 
     /// Cuts the lowest-numbered users, so that every cut affects the same ones.
     fn cut(&self, share: f64, duration: Duration) {
-        let mut numbers: Vec<_> = self.users.keys().copied().collect();
-        numbers.sort_unstable();
-        numbers.truncate((numbers.len() as f64 * share).ceil() as usize);
-        numbers.iter().filter_map(|number| self.users.get(number)).for_each(|user| user.cut(duration));
+        self.users.iter().take((self.online as f64 * share).ceil() as usize).for_each(|user| user.cut(duration));
     }
 
     fn unanswered(&self) -> u64 {
@@ -252,10 +294,32 @@ impl Worker {
         self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
     }
 
-    /// Waits until every device is connected and has reached `heads`. Returns how many had not when the time ran out.
-    async fn wait_until_settled(&self, heads: &[u64]) -> u64 {
+    /// Waits until every device has reached `heads`, and returns how many have not. Users who have left return for this, a few at a
+    /// time, so that the deliveries that they missed are verified too. Their return is not part of the load, and is not timed.
+    async fn settle(&mut self, heads: &[u64]) -> u64 {
+        let unsettled = self.wait_until_settled(0..self.online, heads).await;
+        let tally = self.shared.accounting.borrow_mut().tally.take();
+        let mut behind = 0;
+        while behind == 0 && self.online < self.joined {
+            let batch = self.online..self.joined.min(self.online + self.job.connecting_max as usize);
+            self.set_online(batch.end, 0);
+            // A long absence leaves many pages to read, so the wait is repeated for as long as they arrive.
+            loop {
+                let paged = self.shared.accounting.borrow().counts.paged;
+                behind = self.wait_until_settled(batch.clone(), heads).await;
+                if behind == 0 || paged == self.shared.accounting.borrow().counts.paged {
+                    break;
+                }
+            }
+        }
+        self.shared.accounting.borrow_mut().tally = tally;
+        unsettled + behind + (self.joined - self.online) as u64
+    }
+
+    /// Waits until these users are connected and have reached `heads`. Returns how many had not when the time ran out.
+    async fn wait_until_settled(&self, users: Range<usize>, heads: &[u64]) -> u64 {
         let deadline = Instant::now() + Duration::from_micros(self.job.converge_us);
-        let mut waiting: Vec<_> = self.users.values().collect();
+        let mut waiting: Vec<_> = self.users[users].iter().collect();
         loop {
             waiting.retain(|user| !user.core().is_settled(heads));
             if waiting.is_empty() || Instant::now() >= deadline {
@@ -268,9 +332,9 @@ impl Worker {
     /// Verifies the deliveries so far, and a sample of the histories that have grown. A device that is behind may still catch up in a
     /// later phase, so it is no violation.
     async fn checkpoint(&mut self, heads: Vec<u64>) -> Result<()> {
-        let unsettled = self.wait_until_settled(&heads).await;
+        let unsettled = self.settle(&heads).await;
         self.report_second().await?;
-        self.users.values().for_each(|user| user.checkpoint(&self.shared));
+        self.users.iter().for_each(|user| user.checkpoint(&self.shared));
         let grown = (0..heads.len() as u32).filter(|room| heads[*room as usize] > self.checked_heads[*room as usize]);
         let audited = audit::audit_sample(&self.job, grown, &self.shared).await;
         let mut outcome = self.outcome(&heads, self.unanswered());
@@ -286,9 +350,9 @@ impl Worker {
 
     /// Waits until every device has reached `heads`. On timeout, records a violation for each one that has not.
     async fn converge(&mut self, heads: &[u64]) -> Result<()> {
-        if self.wait_until_settled(heads).await > 0 {
+        if self.settle(heads).await > 0 {
             let mut accounting = self.shared.accounting.borrow_mut();
-            for user in self.users.values() {
+            for user in &self.users[..self.joined] {
                 let core = user.core();
                 for (room, _, received) in core.room_progress().filter(|(room, _, received)| *received < heads[*room as usize]) {
                     let (id, head) = (accounting.ledger.id(room), heads[room as usize]);
@@ -309,25 +373,24 @@ impl Worker {
     }
 
     async fn finish(self, heads: &[u64]) -> Result<()> {
-        let unknown = self.users.values().map(|user| user.end(&self.shared)).sum::<u64>() + self.product.in_flight.get();
+        let unknown = self.users[..self.joined].iter().map(|user| user.end(&self.shared)).sum::<u64>() + self.product.in_flight.get();
         self.wait_until_closed().await;
-        let rooms_audited = audit::audit(&self.job, &self.users.keys().copied().collect::<Vec<_>>(), &self.shared).await?;
+        let rooms_audited = audit::audit(&self.job, &self.numbers, &self.shared).await?;
         let recorder = std::mem::take(&mut *self.shared.recorder.borrow_mut());
         recorder.finish().context("cannot write the complete history")?;
-        ensure!(!self.users.is_empty(), "a worker has no users; use fewer workers");
         self.send(WorkerMessage::Done(Box::new(Outcome { rooms_audited, ..self.outcome(heads, unknown) }))).await
     }
 
     fn outcome(&self, heads: &[u64], unknown: u64) -> Outcome {
         let (mut due, mut delivered) = (0, 0);
-        for user in self.users.values() {
+        for user in &self.users[..self.joined] {
             for (room, base, received) in user.core().room_progress() {
                 due += heads[room as usize].saturating_sub(base);
                 delivered += received.saturating_sub(base);
             }
         }
         let Accounting { counts, ledger, .. } = &*self.shared.accounting.borrow();
-        let (receivers, offences) = (self.users.len() as u64, ledger.violations.clone());
+        let (receivers, offences) = (self.joined as u64, ledger.violations.clone());
         Outcome { counts: *counts, unknown, due, delivered, receivers, uncompared: ledger.uncompared, offences, ..Outcome::default() }
     }
 }

@@ -9,9 +9,11 @@ use toml::de::{DeTable, DeValue};
 
 use super::validate::{KeyErrors, locate_errors};
 use super::{Scenario, ScenarioError};
+use crate::plan::Headcount;
 
 /// The array and key of each field below.
-const KEYS: [(&str, &str); 3] = [("rooms", "viewers"), ("phase", "users"), ("phase", "users_to")];
+const KEYS: [(&str, &str); 5] =
+    [("rooms", "viewers"), ("phase", "users"), ("phase", "users_to"), ("phase", "viewers"), ("phase", "viewers_to")];
 const VIEWERS_MAX: u64 = 10_000_000;
 
 /// Each list has the order of the scenario's, or is empty.
@@ -23,24 +25,46 @@ pub struct Additions {
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct RoomAdditions {
-    /// Anonymous viewers of each room, who stay subscribed for the whole run. They need an API key.
+    /// Anonymous viewers of each room. They need an API key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub viewers: Option<u32>,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize, JsonSchema)]
 pub struct PhaseAdditions {
-    /// Connected users during the phase.
+    /// Connected users at the start of the phase. By default, as many as before, or at first all.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users: Option<u32>,
-    /// Connected users at the end of a ramp.
+    /// Connected users at the end of the phase; the number changes linearly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub users_to: Option<u32>,
+    /// Like `users`, for the viewers of all rooms together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewers: Option<u32>,
+    /// Like `users_to`, for the viewers of all rooms together.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub viewers_to: Option<u32>,
 }
 
 impl Additions {
     pub fn is_empty(&self) -> bool {
         self.rooms.iter().all(|it| *it == RoomAdditions::default()) && self.phase.iter().all(|it| *it == PhaseAdditions::default())
+    }
+
+    pub(crate) fn users_online(&self, scenario: &Scenario) -> Headcount {
+        Headcount::new(&scenario.phase, scenario.people.users, self.phase.iter().map(|phase| (phase.users, phase.users_to)))
+    }
+
+    /// `all` is the number of viewers of all rooms together.
+    pub(crate) fn viewers_online(&self, scenario: &Scenario, all: u32) -> Headcount {
+        Headcount::new(&scenario.phase, all, self.phase.iter().map(|phase| (phase.viewers, phase.viewers_to)))
+    }
+
+    /// Keeps each phase's share of the users when the population changes from `from` to `to`.
+    pub fn scale_users(&mut self, from: u32, to: u32) {
+        for users in self.phase.iter_mut().flat_map(|phase| [&mut phase.users, &mut phase.users_to]).flatten() {
+            *users = (u64::from(*users) * u64::from(to)).div_ceil(from.into()) as u32;
+        }
     }
 
     /// Adds the keys to the JSON Schema of `Scenario`.
@@ -100,8 +124,24 @@ impl FullScenario {
         let mut errors = KeyErrors::new();
         let sizes = self.rooms.iter().zip(&self.additions.rooms);
         let viewers = sizes.map(|(rooms, added)| u64::from(rooms.count) * u64::from(added.viewers.unwrap_or(0)));
-        if viewers.fold(0, u64::saturating_add) > VIEWERS_MAX {
+        let viewers = viewers.fold(0, u64::saturating_add);
+        if viewers > VIEWERS_MAX {
             errors.push(("rooms".to_owned(), format!("all rooms together have more than {VIEWERS_MAX} viewers")));
+        }
+        for (index, phase) in self.additions.phase.iter().enumerate() {
+            let mut check = |key: &str, count: Option<u32>, max: u64, source: &str| {
+                if let Some(count) = count.filter(|count| u64::from(*count) > max) {
+                    errors.push((format!("phase.{index}.{key}"), format!("{count} is more than the {max} {source}")));
+                }
+            };
+            check("users", phase.users, self.people.users.into(), "users of the population");
+            check("users_to", phase.users_to, self.people.users.into(), "users of the population");
+            check("viewers", phase.viewers, viewers, "viewers of all rooms");
+            check("viewers_to", phase.viewers_to, viewers, "viewers of all rooms");
+        }
+        let users = self.additions.users_online(self);
+        if self.people.users > 0 && !self.phase.is_empty() && users.is_constant() && users.at(0) == 0 {
+            errors.push(("phase.0.users".to_owned(), "no phase has a user; set `users` or `users_to` in one".to_owned()));
         }
         errors
     }
@@ -151,5 +191,24 @@ mod tests {
             assert_eq!(text.lines().nth(error.line - 1), Some(wrong), "{error}");
         }
         assert!(FullScenario::read(&text.replace("viewers = 5000", "viewers = 20000000")).is_err());
+    }
+
+    #[test]
+    fn phases_continue_with_the_previous_number_of_users_and_stay_within_the_population() {
+        let read = |keys: [&str; 3]| {
+            let phases = keys.map(|keys| format!("[[phase]]\nname = \"p\"\nduration = \"2s\"\n{keys}\n")).concat();
+            let start = "name = \"x\"\npopulation.users = 100\nrooms = [{ count = 1, members = 2 }]\npersona.a.per_minute = 0\n";
+            FullScenario::read(&format!("{start}{phases}")).map_err(|errors| errors[0].to_string())
+        };
+        let each_second = |full: &FullScenario| [0, 1, 2, 3, 4, 5, 6, 7].map(|s| full.additions.users_online(full).at(s * 1_000_000));
+        assert_eq!(each_second(&read(["", "users = 3", ""]).unwrap()), [100, 100, 3, 3, 3, 3, 3, 3]);
+        let mut full = read(["users = 20\nusers_to = 100", "", "users_to = 0"]).unwrap();
+        assert_eq!(each_second(&full), [20, 60, 100, 100, 100, 50, 0, 0]);
+        full.additions.scale_users(100, 10);
+        assert_eq!(each_second(&full), [2, 6, 10, 10, 10, 5, 0, 0]);
+        let error = |keys| read([keys, "", ""]).unwrap_err();
+        assert_eq!(error("users_to = 101"), "line 8, `phase.0.users_to`: 101 is more than the 100 users of the population");
+        assert!(error("viewers = 1").contains("more than the 0 viewers"));
+        assert!(error("users = 0").contains("no phase has a user"));
     }
 }

@@ -6,13 +6,13 @@ use crate::measure::{ActionKind, Tally};
 use crate::plan::intended_per_second;
 use crate::report::{Fault, Moment};
 use crate::run::RunEvent;
-use crate::scenario::{PERSONA_ACTIONS, Scenario};
+use crate::scenario::{FullScenario, PERSONA_ACTIONS};
 
 pub const HISTORY_SECONDS_MAX: usize = 240;
 
 #[derive(Debug)]
 pub struct Dashboard {
-    scenario: Scenario,
+    scenario: FullScenario,
     pub stage: Stage,
     pub timeline: VecDeque<Moment>,
     /// Actions sent and actions scheduled in the last second.
@@ -34,9 +34,9 @@ pub enum Stage {
 }
 
 impl Dashboard {
-    pub fn of(scenario: &Scenario) -> Self {
+    pub fn of(scenario: impl Into<FullScenario>) -> Self {
         Self {
-            scenario: scenario.clone(),
+            scenario: scenario.into(),
             stage: Stage::Preparing { step: "preparing", done: 0, total: 0 },
             timeline: VecDeque::new(),
             sent: 0,
@@ -66,7 +66,8 @@ impl Dashboard {
 
     fn on_second(&mut self, moment: Moment, tally: &Tally) {
         self.sent = PERSONA_ACTIONS.iter().map(|kind| tally.of(*kind).begun).sum();
-        self.intended = intended_per_second(&self.scenario, moment.at_s - 0.5);
+        let share = f64::from(self.planned_users(moment.at_s - 0.5)) / f64::from(self.scenario.people.users);
+        self.intended = intended_per_second(&self.scenario, moment.at_s - 0.5) * share;
         for kind in ActionKind::ALL {
             let stats = tally.of(*kind);
             if stats.refused + stats.put_off > 0 {
@@ -81,6 +82,9 @@ impl Dashboard {
         }
     }
 
+    pub fn planned_users(&self, at_s: f64) -> u32 {
+        self.scenario.additions.users_online(&self.scenario).at((at_s * 1e6) as u64)
+    }
     pub fn name(&self) -> &str {
         &self.scenario.name
     }

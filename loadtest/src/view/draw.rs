@@ -48,7 +48,8 @@ fn draw_header(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard, is_stop
         Stage::Running => {
             let (phase, index, total) = dashboard.phase();
             let at_s = dashboard.latest().map_or(0.0, |moment| moment.at_s);
-            format!("phase {phase}, {index} of {total} · {at_s:.0} of {:.0} s", dashboard.duration_s())
+            let users = dashboard.planned_users(at_s);
+            format!("phase {phase}, {index} of {total} · {at_s:.0} of {:.0} s · {users} users", dashboard.duration_s())
         }
         Stage::Converging => "waiting for deliveries and auditing".to_owned(),
         Stage::Auditing => "checking the history".to_owned(),

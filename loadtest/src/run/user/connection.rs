@@ -3,13 +3,17 @@
 //! All users of a worker run on one thread, so shared state needs no lock. No borrow is held across an await.
 
 use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
+use std::io;
+use std::pin::Pin;
 use std::rc::Rc;
+use std::task::{Context, Poll, Waker, ready};
 use std::time::Duration;
 
 use bytes::BytesMut;
 use schema::{CloseCode, DeviceId, RoomId};
-use tokio::sync::{Notify, Semaphore};
-use tokio::time::{Instant, sleep_until};
+use tokio::sync::{Semaphore, SemaphorePermit};
+use tokio::time::{Instant, Sleep, sleep_until, timeout};
 
 use super::core::{Core, Effects, Timing};
 use crate::client::frame::{self, Incoming};
@@ -28,8 +32,6 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(20);
 const HELLO_TOKEN_VALIDITY_MIN_S: u64 = 120;
 /// How long to wait for the outstanding responses of a draining node.
 const DRAIN_TIMEOUT: Duration = Duration::from_secs(4);
-/// Longer than any run.
-const NEVER: Duration = Duration::from_secs(30 * 24 * 3600);
 
 /// What all users of a worker share.
 pub struct Shared {
@@ -50,23 +52,71 @@ pub struct User {
     pub target: Cell<Target>,
     pub account: u32,
     pub(super) connection: RefCell<Connection>,
-    /// Wakes the connection task when output is pending or the connection must be cut.
-    pub(super) wakeup: Notify,
+    /// The run time from which the user's scheduled actions are performed. `None` while the phases keep the user offline.
+    active_from_us: Cell<Option<u64>>,
+    /// Set while the user's task waits for a change that another task makes.
+    pub(super) waker: Cell<Option<Waker>>,
 }
 
 /// The connection state that other tasks on the thread may access.
 #[derive(Default)]
 pub struct Connection {
-    stream: Option<Rc<Stream>>,
+    stream: Option<Stream>,
     out: BytesMut,
     /// If set, the connection is cut and reopened at this time.
     pub(super) offline_until: Option<Instant>,
-    pub(super) ended: bool,
+    ended: bool,
 }
 
 impl Connection {
     fn has_unsent_bytes(&self) -> bool {
-        !self.out.is_empty() || self.stream.as_ref().is_some_and(|stream| stream.has_pending_writes())
+        !self.out.is_empty() || self.stream.as_ref().is_some_and(Stream::has_pending_writes)
+    }
+
+    fn stream(&self) -> io::Result<&Stream> {
+        self.stream.as_ref().ok_or_else(|| io::ErrorKind::NotConnected.into())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        let Some(stream) = &self.stream else { return Ok(()) };
+        stream.send_available(&mut self.out)?;
+        if self.out.is_empty() {
+            self.out = BytesMut::new();
+        }
+        Ok(())
+    }
+
+    /// Writes what the socket accepts, and is ready after one read.
+    fn poll_io(&mut self, incoming: &mut Incoming, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        while self.has_unsent_bytes() && self.stream()?.poll_writable(context)?.is_ready() {
+            self.flush()?;
+        }
+        let stream = self.stream()?;
+        ready!(stream.poll_readable(context))?;
+        Poll::Ready(incoming.fill(|buffer| stream.try_read_buf(buffer)))
+    }
+}
+
+/// The state of an open connection that only its own task uses.
+struct Open<'a> {
+    incoming: Incoming,
+    /// Held until `ready`.
+    permit: Option<SemaphorePermit<'a>>,
+    /// When to give up on `hello` or on a draining node, or else when to ping.
+    deadline: Option<Instant>,
+    is_draining: bool,
+    /// An idle connection has none.
+    timer: Option<Pin<Box<Sleep>>>,
+}
+
+impl Open<'_> {
+    /// Is ready at `due` or at the deadline, whichever is first.
+    fn poll_timer(&mut self, due: Option<Instant>, context: &mut Context<'_>) -> Poll<()> {
+        let due = due.into_iter().chain(self.deadline).min();
+        if self.timer.as_ref().map(|timer| timer.deadline()) != due {
+            self.timer = due.map(|due| Box::pin(sleep_until(due)));
+        }
+        self.timer.as_mut().map_or(Poll::Pending, |timer| timer.as_mut().poll(context))
     }
 }
 
@@ -85,13 +135,39 @@ pub(super) enum DisconnectReason {
 }
 
 impl User {
+    /// The user stays offline until `set_active_from`.
     pub fn new(core: Core, target: Target, account: u32) -> Rc<Self> {
-        let (core, connection, wakeup) = (RefCell::new(core), RefCell::default(), Notify::new());
-        Rc::new(Self { core, target: Cell::new(target), account, connection, wakeup })
+        let core = RefCell::new(core);
+        let target = Cell::new(target);
+        Rc::new(Self { core, target, account, connection: RefCell::default(), active_from_us: Cell::new(None), waker: Cell::new(None) })
     }
 
     pub fn core(&self) -> std::cell::Ref<'_, Core> {
         self.core.borrow()
+    }
+
+    fn wake(&self) {
+        if let Some(waker) = self.waker.take() {
+            waker.wake();
+        }
+    }
+
+    /// With a time, the user connects now. With `None`, the user disconnects as soon as all requests have been answered.
+    pub fn set_active_from(&self, at_us: Option<u64>) {
+        self.active_from_us.set(at_us);
+        self.wake();
+    }
+    pub fn is_active_at(&self, at_us: u64) -> bool {
+        self.active_from_us.get().is_some_and(|from_us| from_us <= at_us)
+    }
+    pub(super) fn is_absent(&self) -> bool {
+        self.active_from_us.get().is_none() && self.core().in_flight() == 0 && !self.core().awaits_response()
+    }
+    pub(super) fn is_cut(&self) -> bool {
+        self.connection.borrow().offline_until.is_some()
+    }
+    pub(super) fn has_ended(&self) -> bool {
+        self.connection.borrow().ended
     }
 
     pub fn act(&self, kind: ActionKind, room: u32, bytes: u32, timing: Timing, shared: &Shared) {
@@ -101,14 +177,14 @@ impl User {
         self.apply_effects(fx, shared);
         // A user that is waiting out a requested delay reconnects early once it has a request to send.
         if !self.core().is_ready() || self.core().due_us() != was_due_us {
-            self.wakeup.notify_one();
+            self.wake();
         }
     }
 
     /// Drops the connection without a close frame and reconnects after `duration`.
     pub fn cut(&self, duration: Duration) {
         self.connection.borrow_mut().offline_until = Some(Instant::now() + duration);
-        self.wakeup.notify_one();
+        self.wake();
     }
 
     pub fn checkpoint(&self, shared: &Shared) {
@@ -121,116 +197,102 @@ impl User {
         let unknown = self.core.borrow_mut().end(&mut shared.accounting.borrow_mut(), &mut fx);
         self.apply_effects(fx, shared);
         self.connection.borrow_mut().ended = true;
-        self.wakeup.notify_one();
+        self.wake();
         unknown
     }
 
     /// Opens a connection and runs it until it ends. Fails if it cannot be opened.
     pub(super) async fn connect(&self, intended_us: u64, shared: &Shared) -> Result<Disconnect, Error> {
-        let permit = shared.connect_permits.acquire().await.map_err(|_| Error::Ended)?;
-        let timing = Timing { intended_us, actual_us: shared.clock.now_us() };
-        let (target, format) = (self.target.get(), self.core().format);
         // Boxed, because the task would otherwise keep the memory of the handshakes for as long as it is connected.
-        let opening = Box::pin(async {
-            // With many users, the token may have aged during the wait for a permit. The timeout must not cancel its renewal.
-            let access = shared.accounts.token_valid_for(self.account, target, HELLO_TOKEN_VALIDITY_MIN_S).await?;
-            let opened = tokio::time::timeout(OPEN_TIMEOUT, Socket::open(target, format)).await;
-            let socket = opened.map_err(|_| Error::Http("no response within 20 s".to_owned()))??;
-            Ok::<_, Error>((access, socket.into_raw()))
-        });
-        let (access, (stream, buffer)) = opening.await?;
-        let stream = Rc::new(stream);
-        self.connection.borrow_mut().stream = Some(Rc::clone(&stream));
-        let mut fx = Effects::default();
-        self.core.borrow_mut().hello(access, timing, &mut fx);
-        self.apply_effects(fx, shared);
-        let mut permit = Some(permit);
-        let reason = self.run_connection(&stream, Incoming::with_buffer(buffer), shared, &mut permit).await;
+        let mut open = Box::pin(self.open(intended_us, shared)).await?;
+        let reason = poll_fn(|context| self.poll_connection(&mut open, shared, context)).await;
         let was_ready = self.core().is_ready();
-        if permit.is_none() {
-            shared.connections.set(shared.connections.get() - 1);
+        if open.permit.is_none() {
+            shared.connections.update(|count| count - 1);
         }
-        {
-            let mut connection = self.connection.borrow_mut();
-            (connection.stream, connection.out) = (None, BytesMut::new());
-        }
+        self.connection.borrow_mut().stream = None;
+        self.connection.borrow_mut().out = BytesMut::new();
         let mut fx = Effects::default();
         self.core.borrow_mut().on_disconnect(shared.clock.now_us(), &mut shared.accounting.borrow_mut(), &mut fx);
         self.apply_effects(fx, shared);
         Ok(Disconnect { reason, was_ready })
     }
 
-    async fn run_connection(
-        &self,
-        stream: &Stream,
-        mut incoming: Incoming,
-        shared: &Shared,
-        permit: &mut Option<tokio::sync::SemaphorePermit<'_>>,
-    ) -> DisconnectReason {
-        let opened = Instant::now();
-        let mut deadline = opened + OPEN_TIMEOUT;
-        let wake = sleep_until(deadline);
-        tokio::pin!(wake);
-        let mut is_draining = false;
-        loop {
-            match self.handle_incoming(&mut incoming, shared) {
-                Ok(true) if permit.take().is_some() => {
-                    shared.connections.set(shared.connections.get() + 1);
-                    deadline = self.next_heartbeat();
-                }
-                Ok(_) => {}
-                Err(reason) => return reason,
-            }
-            if !is_draining && self.core().reconnect_delay().is_some() {
-                (is_draining, deadline) = (true, Instant::now() + DRAIN_TIMEOUT);
-            }
-            {
-                let connection = self.connection.borrow();
-                if connection.ended || connection.offline_until.is_some() {
-                    return DisconnectReason::Lost;
-                }
-            }
-            let due = self.core().due_us().map_or(deadline, |due| deadline.min(shared.clock.at(due).into()));
-            if wake.deadline() != due {
-                wake.as_mut().reset(due);
-            }
-            let has_output = !self.connection.borrow().out.is_empty() || stream.has_pending_writes();
-            tokio::select! {
-                ready = stream.readable() => {
-                    if ready.is_err() || incoming.fill(|buffer| stream.try_read_buf(buffer)).is_err() {
-                        return DisconnectReason::Lost;
-                    }
-                }
-                ready = stream.writable(), if has_output => {
-                    if ready.is_err() || self.flush().is_err() {
-                        return DisconnectReason::Lost;
-                    }
-                }
-                () = self.wakeup.notified() => {}
-                () = &mut wake => {
-                    if permit.is_some() && opened.elapsed() >= OPEN_TIMEOUT {
-                        return DisconnectReason::Lost;
-                    }
-                    if let Some(delay) = self.core().reconnect_delay().filter(|_| Instant::now() >= deadline) {
-                        return DisconnectReason::ReconnectAfter(delay);
-                    }
-                    let mut fx = Effects::default();
-                    if Instant::now() >= deadline {
-                        self.core.borrow_mut().ping(&mut fx);
-                        deadline = self.next_heartbeat();
-                    }
-                    let now_us = shared.clock.now_us();
-                    self.core.borrow_mut().pump(now_us, &mut fx);
-                    self.core.borrow_mut().send_markers(now_us, &mut shared.accounting.borrow_mut(), &mut fx);
-                    self.apply_effects(fx, shared);
-                }
-            }
-        }
+    /// Connects and sends `hello`.
+    async fn open<'a>(&self, intended_us: u64, shared: &'a Shared) -> Result<Open<'a>, Error> {
+        let permit = shared.connect_permits.acquire().await.map_err(|_| Error::Ended)?;
+        let timing = Timing { intended_us, actual_us: shared.clock.now_us() };
+        let target = self.target.get();
+        let format = self.core().format;
+        // With many users, the token may have aged during the wait for a permit. The timeout must not cancel its renewal.
+        let access = shared.accounts.token_valid_for(self.account, target, HELLO_TOKEN_VALIDITY_MIN_S).await?;
+        let opened = timeout(OPEN_TIMEOUT, Socket::open(target, format)).await;
+        let (stream, buffer) = opened.map_err(|_| Error::Http("no response within 20 s".to_owned()))??.into_raw();
+        self.connection.borrow_mut().stream = Some(stream);
+        let mut fx = Effects::default();
+        self.core.borrow_mut().hello(access, timing, &mut fx);
+        self.apply_effects(fx, shared);
+        let deadline = Some(Instant::now() + OPEN_TIMEOUT);
+        Ok(Open { incoming: Incoming::with_buffer(buffer), permit: Some(permit), deadline, is_draining: false, timer: None })
     }
 
-    fn next_heartbeat(&self) -> Instant {
-        let interval = self.core().heartbeat_ms.map_or(NEVER, |ms| Duration::from_millis(ms.into()));
-        Instant::now() + interval.mul_f64(rand::random_range(0.75..1.0))
+    /// Polls by hand, because the futures of a `select!` would double the size of every user's task.
+    fn poll_connection(&self, open: &mut Open<'_>, shared: &Shared, context: &mut Context<'_>) -> Poll<DisconnectReason> {
+        // The task must not wake itself, or it would spin while the socket is full.
+        self.waker.take();
+        loop {
+            match self.handle_incoming(&mut open.incoming, shared) {
+                Ok(true) if open.permit.take().is_some() => {
+                    shared.connections.update(|count| count + 1);
+                    open.deadline = self.next_heartbeat();
+                }
+                Ok(_) => {}
+                Err(reason) => return Poll::Ready(reason),
+            }
+            if !open.is_draining && self.core().reconnect_delay().is_some() {
+                open.is_draining = true;
+                open.deadline = Some(Instant::now() + DRAIN_TIMEOUT);
+            }
+            if self.has_ended() || self.is_cut() || self.is_absent() {
+                return Poll::Ready(DisconnectReason::Lost);
+            }
+            let is_due = open.poll_timer(self.core().due_us().map(|us| shared.clock.at(us).into()), context).is_ready();
+            if is_due && let Some(reason) = self.on_timer(open, shared) {
+                return Poll::Ready(reason);
+            }
+            match self.connection.borrow_mut().poll_io(&mut open.incoming, context) {
+                Poll::Ready(Err(_)) => return Poll::Ready(DisconnectReason::Lost),
+                Poll::Pending if !is_due => break,
+                _ => {}
+            }
+        }
+        self.waker.set(Some(context.waker().clone()));
+        Poll::Pending
+    }
+
+    /// Sends what is due, or returns why the connection must end.
+    fn on_timer(&self, open: &mut Open<'_>, shared: &Shared) -> Option<DisconnectReason> {
+        let mut fx = Effects::default();
+        if open.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+            if let Some(delay) = self.core().reconnect_delay() {
+                return Some(DisconnectReason::ReconnectAfter(delay));
+            }
+            if open.permit.is_some() {
+                return Some(DisconnectReason::Lost);
+            }
+            self.core.borrow_mut().ping(&mut fx);
+            open.deadline = self.next_heartbeat();
+        }
+        let now_us = shared.clock.now_us();
+        self.core.borrow_mut().pump(now_us, &mut fx);
+        self.core.borrow_mut().send_markers(now_us, &mut shared.accounting.borrow_mut(), &mut fx);
+        self.apply_effects(fx, shared);
+        None
+    }
+
+    fn next_heartbeat(&self) -> Option<Instant> {
+        let interval = Duration::from_millis(self.core().heartbeat_ms?.into());
+        Some(Instant::now() + interval.mul_f64(rand::random_range(0.75..1.0)))
     }
 
     /// Handles all complete incoming messages. Returns whether the connection is ready, or why it must end.
@@ -267,20 +329,15 @@ impl User {
         if !fx.record.is_empty() {
             self.record_history(&fx.record, shared);
         }
-        if fx.send.is_empty() && self.connection.borrow().out.is_empty() {
+        let mut connection = self.connection.borrow_mut();
+        if connection.stream.is_none() {
             return;
         }
-        {
-            let mut connection = self.connection.borrow_mut();
-            if connection.stream.is_none() {
-                return;
-            }
-            let format = self.core().format;
-            fx.send.iter().for_each(|event| frame::write_event(&mut connection.out, format, event));
-        }
+        let format = self.core().format;
+        fx.send.iter().for_each(|event| frame::write_event(&mut connection.out, format, event));
         // The connection task handles unsent bytes and write errors.
-        if self.flush().is_err() || self.connection.borrow().has_unsent_bytes() {
-            self.wakeup.notify_one();
+        if connection.flush().is_err() || connection.has_unsent_bytes() {
+            self.wake();
         }
     }
 
@@ -289,16 +346,6 @@ impl User {
         let mut recorder = shared.recorder.borrow_mut();
         recorder.write(now_us, &Entry::Client { user: core.user, device: recorded_device(core.device, core.number) });
         entries.iter().for_each(|entry| recorder.write(now_us, entry));
-    }
-
-    fn flush(&self) -> std::io::Result<()> {
-        let mut connection = self.connection.borrow_mut();
-        let Connection { stream: Some(stream), out, .. } = &mut *connection else { return Ok(()) };
-        stream.send_available(out)?;
-        if out.is_empty() {
-            *out = BytesMut::new();
-        }
-        Ok(())
     }
 }
 

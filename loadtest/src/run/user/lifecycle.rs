@@ -1,10 +1,12 @@
 //! A virtual user's reconnect loop, from the first connection to the end of the run. It chooses the node; `reconnect` chooses the delay.
 
+use std::future::poll_fn;
 use std::rc::Rc;
+use std::task::Poll;
 use std::time::Duration;
 
 use schema::RoomId;
-use tokio::time::{sleep, sleep_until};
+use tokio::time::{sleep_until, timeout};
 
 use super::connection::{Disconnect, DisconnectReason, Shared, User};
 use super::reconnect::{AttemptOutcome, ReconnectBackoff};
@@ -24,12 +26,16 @@ impl User {
     pub async fn run(self: Rc<Self>, shared: Rc<Shared>) {
         let mut backoff = ReconnectBackoff::new(shared.clock.now_us(), self.core().backoff_max);
         loop {
+            if self.is_absent() {
+                self.wait_until(|| !self.is_absent()).await;
+                backoff.back_online(shared.clock.now_us());
+            }
             let offline_until = self.connection.borrow_mut().offline_until.take();
             if let Some(until) = offline_until {
                 sleep_until(until).await;
                 backoff.back_online(shared.clock.now_us());
             }
-            if self.connection.borrow().ended {
+            if self.has_ended() {
                 return;
             }
             let (outcome, try_next_node) = match self.connect(backoff.intended_us, &shared).await {
@@ -48,8 +54,7 @@ impl User {
                         true => AttemptOutcome::Established { requested_delay },
                         false => AttemptOutcome::Failed { retry_after: requested_delay.unwrap_or_default() },
                     };
-                    let is_cut = self.connection.borrow().offline_until.is_some();
-                    (outcome, !is_unauthenticated && !is_cut)
+                    (outcome, !is_unauthenticated && !self.is_cut())
                 }
                 Err(error) => {
                     shared.last_error.replace(Some(describe(&error)));
@@ -57,7 +62,8 @@ impl User {
                 }
             };
             match outcome {
-                _ if self.connection.borrow().ended => return,
+                _ if self.has_ended() => return,
+                _ if self.is_absent() => continue,
                 AttemptOutcome::Failed { .. } => {
                     let mut accounting = shared.accounting.borrow_mut();
                     accounting.tally.failed_connects += 1;
@@ -70,25 +76,20 @@ impl User {
                 self.target.set(shared.targets.next(self.target.get()));
             }
             let wait = backoff.next_delay(shared.clock.now_us(), outcome, rand::random());
-            if self.connection.borrow().offline_until.is_none() && !wait.is_zero() {
-                self.wait_to_reconnect(wait, matches!(outcome, AttemptOutcome::Established { requested_delay: Some(_) })).await;
+            if !self.is_cut() && !wait.is_zero() {
+                // If the node asked for the delay, a user with pending requests stops waiting early.
+                let is_requested = matches!(outcome, AttemptOutcome::Established { requested_delay: Some(_) });
+                Box::pin(timeout(wait, self.wait_until(|| is_requested && self.core().in_flight() > 0))).await.ok();
             }
         }
     }
 
-    /// `is_requested` means that the node asked for the delay. A user with pending requests then stops waiting early.
-    async fn wait_to_reconnect(&self, wait: Duration, is_requested: bool) {
-        let timer = sleep(wait);
-        tokio::pin!(timer);
-        loop {
-            tokio::select! {
-                () = &mut timer => return,
-                () = self.wakeup.notified(), if is_requested => {
-                    if self.core().in_flight() > 0 || self.connection.borrow().ended {
-                        return;
-                    }
-                }
-            }
-        }
+    /// Also returns when the run ends.
+    async fn wait_until(&self, condition: impl Fn() -> bool) {
+        poll_fn(|context| {
+            self.waker.set(Some(context.waker().clone()));
+            if condition() || self.has_ended() { Poll::Ready(()) } else { Poll::Pending }
+        })
+        .await;
     }
 }
