@@ -9,3 +9,4 @@ mod livekit;
 mod push;
 mod reads;
 pub mod short_forms;
+mod webhooks;

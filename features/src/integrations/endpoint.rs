@@ -37,15 +37,22 @@ impl Failure {
     }
 }
 
-pub fn payload(kind: impl Serialize, at_ms: u64, data: impl Serialize) -> Bytes {
-    #[derive(Serialize)]
-    struct Payload<K, D> {
-        r#type: K,
-        timestamp: String,
-        data: D,
+#[derive(Serialize)]
+pub struct Payload<K, D> {
+    r#type: K,
+    timestamp: String,
+    data: D,
+}
+
+impl<K, D> Payload<K, D> {
+    pub fn new(kind: K, at_ms: u64, data: D) -> Self {
+        let time = jiff::Timestamp::from_millisecond(at_ms as i64).unwrap_or_default();
+        Self { r#type: kind, timestamp: format!("{time:.3}"), data }
     }
-    let time = jiff::Timestamp::from_millisecond(at_ms as i64).unwrap_or_default();
-    schema::wire::to_json(&Payload { r#type: kind, timestamp: format!("{time:.3}"), data })
+}
+
+pub fn payload(kind: impl Serialize, at_ms: u64, data: impl Serialize) -> Bytes {
+    schema::wire::to_json(&Payload::new(kind, at_ms, data))
 }
 
 impl Endpoint<'_> {

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, StoredWebhook, WebhookRecord};
+use schema::record::{ApiKeyRecord, BeforeSendRecord, BotRecord, CommandRecord, FullWebhookRecord, WebhookRecord};
 use schema::{IntegrationId, UserId};
 use tokio::sync::{Mutex, watch};
 
@@ -20,7 +20,7 @@ const RETRY: Duration = Duration::from_secs(1);
 #[derive(Default, PartialEq)]
 pub(crate) struct Snapshot {
     pub keys: HashMap<IntegrationId, Arc<ApiKeyRecord>>,
-    pub webhooks: HashMap<IntegrationId, Arc<StoredWebhook>>,
+    pub webhooks: HashMap<IntegrationId, Arc<FullWebhookRecord>>,
     pub before_send: Option<BeforeSendRecord>,
     pub bots: Vec<UserId>,
     pub commands: Vec<CommandRecord>,
@@ -69,7 +69,7 @@ impl Registry {
         let _reloading = self.reloading.lock().await;
         let (keys, webhooks, before_send, bots, commands) = tokio::try_join!(
             rows::list::<ApiKeyRecord>(&self.host, ApiKeyRecord::partition()),
-            rows::list::<StoredWebhook>(&self.host, WebhookRecord::partition()),
+            rows::list::<FullWebhookRecord>(&self.host, WebhookRecord::partition()),
             rows::get::<BeforeSendRecord>(&self.host, BeforeSendRecord::key_of()),
             rows::list::<BotRecord>(&self.host, BotRecord::partition()),
             rows::list::<CommandRecord>(&self.host, CommandRecord::partition()),

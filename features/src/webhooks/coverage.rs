@@ -1,24 +1,24 @@
 //! Pure. From when a webhook receives the events of each room. A room that is added to its filter starts at that moment.
 
 use schema::RoomId;
-use schema::record::{StoredWebhook, WebhookCoverage};
+use schema::record::{FullWebhookRecord, WebhookExtra};
 
 use super::delivery::covers_room;
 
-pub fn starts_at(stored: &StoredWebhook, room: RoomId) -> u64 {
+pub fn starts_at(stored: &FullWebhookRecord, room: RoomId) -> u64 {
     let own = stored.extra.room_starts.iter().find(|(other, _)| *other == room);
     own.map_or(stored.extra.others_start, |(_, start)| *start).max(stored.record.webhook.created_at)
 }
 
 /// The coverage after the `rooms` filter is set.
-pub fn with_rooms(stored: &StoredWebhook, rooms: &[RoomId], now: u64) -> WebhookCoverage {
+pub fn with_rooms(stored: &FullWebhookRecord, rooms: &[RoomId], now: u64) -> WebhookExtra {
     let webhook = &stored.record.webhook;
     if webhook.rooms == rooms {
         return stored.extra.clone();
     }
     let named = if rooms.is_empty() { &webhook.rooms[..] } else { rooms };
     let kept = named.iter().filter(|room| covers_room(webhook, **room));
-    WebhookCoverage { room_starts: kept.map(|room| (*room, starts_at(stored, *room))).collect(), others_start: now, ..stored.extra }
+    WebhookExtra { room_starts: kept.map(|room| (*room, starts_at(stored, *room))).collect(), others_start: now, ..stored.extra }
 }
 
 #[cfg(test)]
@@ -35,11 +35,11 @@ mod tests {
         let (id, url) = (IntegrationId::default(), String::new());
         let webhook = Webhook { id, url, events: Vec::new(), rooms: vec![a], paused: false, created_at: 10 };
         let released = WebhookRecord { webhook, secret: String::new(), previous: None }.encode_row();
-        let mut stored = StoredWebhook::decode_row(&released).unwrap();
+        let mut stored = FullWebhookRecord::decode_row(&released).unwrap();
         let mut change = |rooms: Vec<RoomId>, now| {
             stored.extra = with_rooms(&stored, &rooms, now);
             stored.record.webhook.rooms = rooms;
-            stored = StoredWebhook::decode_row(&stored.encode_row()).unwrap();
+            stored = FullWebhookRecord::decode_row(&stored.encode_row()).unwrap();
             [a, b, c].map(|room| starts_at(&stored, room))
         };
         assert_eq!(change(vec![a, b], 20)[..2], [10, 20]);

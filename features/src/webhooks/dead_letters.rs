@@ -3,13 +3,14 @@
 use std::time::{Duration, Instant};
 
 use metrics::{Counter, counter};
-use schema::record::{DeadLetterList, Record, StoredWebhook, WebhookRecord};
+use schema::record::{DeadLetterList, FullWebhookRecord, Record, WebhookRecord};
 use schema::rest::{DeadLetter, DeadLetterPolicy, WebhookEventType, WebhookStatus};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ErrorCode, Event, IntegrationId};
 use serde::{Deserialize, Serialize};
 
 use super::Webhooks;
+use super::delivery::Report;
 use crate::integrations::endpoint::Failure;
 use crate::integrations::validate;
 use crate::jobs::{Handler, Job};
@@ -42,7 +43,7 @@ impl Webhooks {
     pub async fn set_dead_letter_policy(&self, id: IntegrationId, policy: DeadLetterPolicy) -> Result<(), Error> {
         let is_valid = policy.after_attempts.is_none_or(|attempts| (1..=10_000).contains(&attempts));
         validate::require(is_valid, "field `after_attempts`: must be between 1 and 10000")?;
-        rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<StoredWebhook>| {
+        rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
             stored.extra.dead_letter_after = policy.after_attempts;
             Ok(stored)
@@ -53,7 +54,7 @@ impl Webhooks {
 
     /// The status of each webhook. `backlog` gives a feed consumer's failing rooms and its lag in milliseconds.
     pub async fn statuses(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<Vec<WebhookStatus>, Error> {
-        let stored = rows::list::<StoredWebhook>(&self.registry.host, WebhookRecord::partition()).await?;
+        let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
         let keys = stored.iter().map(|stored| DeadLetterList::empty(stored.record.webhook.id).key()).collect();
         let lists = rows::get_all::<DeadLetterList>(&self.registry.host, keys).await?;
         let statuses = stored.into_iter().zip(lists).map(|(stored, list)| {
@@ -76,7 +77,8 @@ impl Webhooks {
     }
 
     pub async fn replay_dead_letters(&self, id: IntegrationId) -> Result<(), Error> {
-        validate::require(!self.stored(id).await?.ok_or(ErrorCode::NotFound)?.webhook.paused, "the webhook is paused; resume it first")?;
+        let stored = self.stored(id).await?.ok_or(ErrorCode::NotFound)?;
+        validate::require(!stored.record.webhook.paused, "the webhook is paused; resume it first")?;
         if let Some(last) = self.dead_letters(id).await?.last() {
             self.dead_letter_replays.schedule(0, to_msgpack(&Replay { webhook: id, from: 0, to: last.at })).await?;
         }
@@ -107,8 +109,8 @@ impl Handler for DeadLetterSender {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let (webhooks, host, started) = (&self.0, &self.0.registry.host, Instant::now());
         let replay: Replay = from_msgpack(&job.payload)?;
-        let Some(record) = webhooks.stored(replay.webhook).await? else { return Ok(()) };
-        anyhow::ensure!(!record.webhook.paused, "the webhook is paused");
+        let Some(stored) = webhooks.stored(replay.webhook).await? else { return Ok(()) };
+        anyhow::ensure!(!stored.record.webhook.paused, "the webhook is paused");
         let mut letters = webhooks.dead_letters(replay.webhook).await?;
         letters.retain(|letter| (replay.from..=replay.to).contains(&letter.at));
         for letter in letters {
@@ -118,7 +120,8 @@ impl Handler for DeadLetterSender {
             }
             // The letter of an event that a damaged room lacks stays in the list.
             let Some(event) = host.surviving_events_unchecked(letter.room, letter.seq, letter.seq).await?.pop() else { continue };
-            match webhooks.deliver(&record, &event, letter.target, true).await {
+            let report = Report { event: &event, part: letter.target };
+            match webhooks.deliver(&stored, &[report], true).await.result {
                 Err(failure) if refusal(&failure).is_some() => continue,
                 delivered => delivered?,
             }

@@ -1,17 +1,20 @@
-//! One attempt to deliver one event.
+//! One attempt to deliver one event, or one batch of events.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
-use schema::record::{Restored, WebhookRecord};
-use schema::rest::{UpdateWebhook, Webhook, WebhookDelivery, WebhookEventType};
+use schema::record::{FullWebhookRecord, Restored, WebhookRecord};
+use schema::rest::{FullUpdateWebhook, Webhook, WebhookDelivery, WebhookEventType};
+use schema::wire::to_json;
 use schema::{Event, EventBody, RoomId, UserId};
 use serde::Serialize;
 
 use super::Webhooks;
+use super::batch::Batch;
 use crate::integrations::ExternalId;
-use crate::integrations::endpoint::{self, Endpoint, Failure};
+use crate::integrations::endpoint::{self, Endpoint, Failure, Payload};
 use crate::platform::batches::in_batches;
 use crate::platform::rows;
 use crate::{Error, now_ms};
@@ -23,16 +26,51 @@ const READS_IN_FLIGHT: usize = 32;
 #[derive(Serialize)]
 struct Data<'a> {
     #[serde(flatten)]
-    event: &'a Event,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    room_external_id: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    room_tenant: Option<RoomId>,
+    event: Cow<'a, Event>,
+    #[serde(flatten)]
+    room_ids: RoomIds,
     #[serde(flatten)]
     author: ExternalId,
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     external_ids: BTreeMap<UserId, ExternalId>,
     replay: bool,
+}
+
+#[derive(Clone, Serialize)]
+struct RoomIds {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room_external_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room_tenant: Option<RoomId>,
+}
+
+/// What an endpoint receives as one event. Dropped history is reported as a deletion of each of its messages.
+#[derive(Clone, Copy)]
+pub struct Report<'a> {
+    pub event: &'a Event,
+    /// The dropped message.
+    pub part: Option<u64>,
+}
+
+/// A seq and a part. A room's reports are sent in this order.
+pub type Position = (u64, Option<u64>);
+
+impl Report<'_> {
+    pub fn position(self) -> Position {
+        (self.event.seq, self.part)
+    }
+}
+
+pub struct Outcome {
+    /// How many reports the request held.
+    pub count: usize,
+    pub result: Result<(), Failure>,
+}
+
+struct Request {
+    id: String,
+    body: Bytes,
+    count: usize,
 }
 
 /// What the delivery log says about a request.
@@ -54,23 +92,50 @@ pub fn matches_filters(webhook: &Webhook, event: &Event) -> bool {
 }
 
 impl Webhooks {
-    /// One item for each request that reports the event, in order. Dropped history is reported as a deletion of each of its messages.
-    pub(super) async fn parts(&self, event: &Event) -> Result<Vec<Option<u64>>, store::Error> {
-        if !matches!(event.body, EventBody::HistoryDropped { .. }) {
-            return Ok(vec![None]);
+    pub(super) async fn reports<'a>(&self, events: Vec<&'a Event>) -> Result<Vec<Report<'a>>, store::Error> {
+        let mut reports = Vec::with_capacity(events.len());
+        for event in events {
+            if matches!(event.body, EventBody::HistoryDropped { .. }) {
+                let mut targets = self.registry.host.dropped_messages(event).await?;
+                targets.sort_unstable();
+                reports.extend(targets.into_iter().map(|target| Report { event, part: Some(target) }));
+            } else {
+                reports.push(Report { event, part: None });
+            }
         }
-        let mut targets = self.registry.host.dropped_messages(event).await?;
-        targets.sort_unstable();
-        Ok(targets.into_iter().map(Some).collect())
+        Ok(reports)
     }
 
-    pub(super) async fn deliver(&self, record: &WebhookRecord, event: &Event, part: Option<u64>, replay: bool) -> Result<(), Failure> {
-        let (room, seq, kind) = (event.room, event.seq, WebhookEventType::of(&event.body));
-        let id = self.webhook_id(event, part).await.map_err(|error| Failure::new(error.detail))?;
-        let deletion = part.map(|target| Event { body: EventBody::Delete { target, reason: Some("expired".to_owned()) }, ..*event });
-        let data = self.describe(deletion.as_ref().unwrap_or(event), replay).await.map_err(|error| Failure::new(error.detail))?;
-        let body = endpoint::payload(kind, event.at, data);
-        self.send(record, Attempt { id, kind, room, seq, replay }, body).await
+    /// Sends one request with the first report, and with as many of the next ones as fit if the webhook takes batches. `reports` must
+    /// be of one room, and not empty.
+    pub(super) async fn deliver(&self, stored: &FullWebhookRecord, reports: &[Report<'_>], replay: bool) -> Outcome {
+        let Request { id, body, count } = match self.request(reports, stored.extra.batch, replay).await {
+            Ok(request) => request,
+            Err(error) => return Outcome { count: 0, result: Err(Failure::new(error.detail)) },
+        };
+        let first = reports[0].event;
+        let attempt = Attempt { id, kind: WebhookEventType::of(&first.body), room: first.room, seq: first.seq, replay };
+        Outcome { count, result: self.send(&stored.record, attempt, body).await }
+    }
+
+    async fn request(&self, reports: &[Report<'_>], is_batch: bool, replay: bool) -> Result<Request, Error> {
+        let first = reports[0].event;
+        let room_external_id = self.data.external_id(first.room).await?;
+        let room_tenant = self.registry.external_ids.room_tenant(first.room).await?;
+        let room_ids = RoomIds { room_external_id, room_tenant };
+        let mut batch = Batch::new(first.room);
+        for &report in reports {
+            let id = self.webhook_id(report.event, report.part).await?;
+            let data = self.describe(report, room_ids.clone(), replay).await?;
+            let payload = Payload::new(WebhookEventType::of(&report.event.body), report.event.at, data);
+            if !is_batch {
+                return Ok(Request { id, body: to_json(&payload), count: 1 });
+            }
+            if !batch.push(id, payload) {
+                break;
+            }
+        }
+        Ok(Request { id: batch.id(), body: batch.body(first.at), count: batch.count() })
     }
 
     /// A restore rewinds the rooms' seqs, so the id of any later event includes its time.
@@ -81,7 +146,11 @@ impl Webhooks {
         Ok(format!("evt_{}_{}{}{}", event.room, event.seq, target.unwrap_or_default(), time.unwrap_or_default()))
     }
 
-    async fn describe<'a>(&self, event: &'a Event, replay: bool) -> Result<Data<'a>, Error> {
+    async fn describe<'a>(&self, report: Report<'a>, room_ids: RoomIds, replay: bool) -> Result<Data<'a>, Error> {
+        let event = match report.part {
+            Some(target) => Cow::Owned(Event { body: EventBody::Delete { target, reason: Some("expired".to_owned()) }, ..*report.event }),
+            None => Cow::Borrowed(report.event),
+        };
         let members: Vec<UserId> = match &event.body {
             EventBody::Member { user, .. } => vec![*user],
             EventBody::Created { members, .. } => members.iter().map(|member| member.user).collect(),
@@ -91,9 +160,8 @@ impl Webhooks {
         let reads: Vec<_> = members.iter().map(|user| ids.get(*user)).collect();
         let found = members.iter().copied().zip(in_batches(READS_IN_FLIGHT, reads).await?);
         let external_ids = found.filter(|(_, id)| id.user_external_id.is_some()).collect();
-        let (room_external_id, author) = (self.data.external_id(event.room).await?, ids.get(event.user).await?);
-        let room_tenant = ids.room_tenant(event.room).await?;
-        Ok(Data { event, room_external_id, room_tenant, author, external_ids, replay })
+        let author = ids.get(event.user).await?;
+        Ok(Data { event, room_ids, author, external_ids, replay })
     }
 
     pub(super) async fn send(&self, record: &WebhookRecord, attempt: Attempt, body: Bytes) -> Result<(), Failure> {
@@ -115,7 +183,7 @@ impl Webhooks {
         if status == Some(GONE) {
             tracing::warn!(%webhook, "webhook endpoint returned 410 Gone; pausing it");
             // If this fails, the next attempt repeats it.
-            let _ = self.update(webhook, UpdateWebhook { url: None, events: None, rooms: None, paused: Some(true) }).await;
+            let _ = self.update_full(webhook, FullUpdateWebhook { paused: Some(true), ..FullUpdateWebhook::default() }).await;
         }
         result
     }

@@ -1,7 +1,10 @@
 //! Creates, changes and deletes webhooks.
 
-use schema::record::{BeforeSendRecord, StoredWebhook, WebhookRecord};
-use schema::rest::{self, CreateWebhook, CreatedWebhook, SigningSecret, UpdateWebhook, Webhook, WebhookDelivery};
+use schema::record::{BeforeSendRecord, FullWebhookRecord, WebhookExtra, WebhookRecord};
+use schema::refusal::Reason;
+use schema::rest::{
+    FullCreateWebhook, FullCreatedWebhook, FullUpdateWebhook, FullWebhook, FullWebhooks, SigningSecret, Webhook, WebhookDelivery,
+};
 use schema::{ErrorCode, IntegrationId};
 use store::{Expect, RecordsExt};
 use uuid::Uuid;
@@ -14,35 +17,49 @@ use crate::{Error, now_ms};
 const WEBHOOKS_MAX: usize = 64;
 const ROTATION_OVERLAP_MS: u64 = 24 * 3600 * 1000;
 
+fn describe(stored: FullWebhookRecord) -> FullWebhook {
+    FullWebhook { webhook: stored.record.webhook, batch: stored.extra.batch }
+}
+
 impl Webhooks {
-    pub async fn list(&self) -> Result<rest::Webhooks, Error> {
-        let records = rows::list::<WebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
+    /// `backlog` is as in [`Self::statuses`].
+    #[doc(hidden)]
+    pub async fn list_full(&self, backlog: impl Fn(&str) -> (u64, u64)) -> Result<FullWebhooks, Error> {
+        let status = self.statuses(backlog).await?;
+        let stored = rows::list::<FullWebhookRecord>(&self.registry.host, WebhookRecord::partition()).await?;
         let before_send = rows::get::<BeforeSendRecord>(&self.registry.host, BeforeSendRecord::key_of()).await?.map(|record| record.hook);
-        Ok(rest::Webhooks { webhooks: records.into_iter().map(|record| record.webhook).collect(), before_send })
+        Ok(FullWebhooks { webhooks: stored.into_iter().map(describe).collect(), before_send, status })
     }
 
-    pub async fn create(&self, request: CreateWebhook) -> Result<CreatedWebhook, Error> {
-        let CreateWebhook { url, events, rooms } = request;
+    #[doc(hidden)]
+    pub async fn create_full(&self, request: FullCreateWebhook) -> Result<FullCreatedWebhook, Error> {
+        let FullCreateWebhook { url, events, rooms, batch } = request;
+        self.check_batch(batch)?;
         self.outbound.check(&url).await?;
         validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
         let webhook = Webhook { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
         self.check_filters(&webhook)?;
         let record = WebhookRecord { webhook, secret: secret::signing()?, previous: None };
-        self.registry.host.records().store(&record, Expect::Absent).await?;
+        let stored = FullWebhookRecord { record, extra: WebhookExtra { batch, ..WebhookExtra::default() } };
+        self.registry.host.records().store(&stored, Expect::Absent).await?;
         self.registry.publish().await?;
-        Ok(CreatedWebhook { webhook: record.webhook, secret: record.secret })
+        let secret = stored.record.secret.clone();
+        Ok(FullCreatedWebhook { webhook: describe(stored), secret })
     }
 
-    pub async fn update(&self, id: IntegrationId, request: UpdateWebhook) -> Result<Webhook, Error> {
+    #[doc(hidden)]
+    pub async fn update_full(&self, id: IntegrationId, request: FullUpdateWebhook) -> Result<FullWebhook, Error> {
+        self.check_batch(request.batch == Some(true))?;
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;
         }
-        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<StoredWebhook>| {
+        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
-            let UpdateWebhook { url, events, rooms, paused } = request.clone();
+            let FullUpdateWebhook { url, events, rooms, paused, batch } = request.clone();
             if let Some(rooms) = &rooms {
                 stored.extra = coverage::with_rooms(&stored, rooms, now_ms());
             }
+            stored.extra.batch = batch.unwrap_or(stored.extra.batch);
             let old = stored.record.webhook.clone();
             stored.record.webhook = Webhook {
                 url: url.unwrap_or(old.url),
@@ -56,11 +73,11 @@ impl Webhooks {
         })
         .await?;
         self.registry.publish().await?;
-        Ok(stored.record.webhook)
+        Ok(describe(stored))
     }
 
     pub async fn rotate_secret(&self, id: IntegrationId) -> Result<SigningSecret, Error> {
-        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<StoredWebhook>| {
+        let stored = rows::update(&self.registry.host, WebhookRecord::key_of(&id), |stored: Option<FullWebhookRecord>| {
             let mut stored = stored.ok_or(ErrorCode::NotFound)?;
             let old = std::mem::replace(&mut stored.record.secret, secret::signing()?);
             stored.record.previous = Some((old, now_ms() + ROTATION_OVERLAP_MS));
@@ -81,8 +98,12 @@ impl Webhooks {
         log::read(&self.registry.host, id).await
     }
 
-    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<WebhookRecord>, Error> {
+    pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<FullWebhookRecord>, Error> {
         rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
+    }
+
+    fn check_batch(&self, batch: bool) -> Result<(), Error> {
+        if batch && !self.registry.host.may_batch_webhooks() { Err(Reason::UpgradePending.into()) } else { Ok(()) }
     }
 
     fn check_filters(&self, webhook: &Webhook) -> Result<(), Error> {

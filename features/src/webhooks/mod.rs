@@ -3,6 +3,7 @@
 //! Each webhook is a change feed consumer with its own cursors and workers. Room history is its queue, so a dead endpoint uses no
 //! storage and delays no other endpoint. Events that no room stores are [`Notices`].
 
+mod batch;
 mod before_send;
 mod coverage;
 mod dead_letters;

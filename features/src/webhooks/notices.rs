@@ -118,9 +118,8 @@ impl Handler for NoticeSender {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let (webhooks, notice) = (&self.0, from_msgpack::<Notice>(&job.payload)?);
         let kind = notice.subject.kind();
-        let Some(record) = webhooks.stored(notice.webhook).await?.filter(|record| record.webhook.events.contains(&kind)) else {
-            return Ok(());
-        };
+        let record = webhooks.stored(notice.webhook).await?.map(|stored| stored.record);
+        let Some(record) = record.filter(|record| record.webhook.events.contains(&kind)) else { return Ok(()) };
         anyhow::ensure!(!record.webhook.paused, "the webhook is paused");
         let (mut data, room, seq) = match &notice.subject {
             Subject::Click(click) => (self.click_data(click).await?, click.room, click.seq),

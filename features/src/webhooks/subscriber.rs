@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use schema::record::StoredWebhook;
+use schema::record::FullWebhookRecord;
 use schema::timing::jitter;
 use schema::{Event, RoomId};
 use tokio::sync::{Notify, watch};
@@ -14,7 +14,7 @@ use tokio::time::{Instant, sleep};
 use super::Webhooks;
 use super::coverage::starts_at;
 use super::dead_letters::refusal;
-use super::delivery::matches_filters;
+use super::delivery::{Outcome, Position, Report, matches_filters};
 use crate::feed::{Consumer, Refused, last_seq_before};
 
 const BACK_OFF_MAX: Duration = Duration::from_secs(60);
@@ -23,22 +23,25 @@ const RETRY_AFTER_MAX: Duration = Duration::from_secs(600);
 const OUTAGE_MIN: Duration = Duration::from_secs(5);
 const TOO_MANY_REQUESTS: u16 = 429;
 
-/// The request at which a room's batch failed.
+/// How far the events from the feed have been delivered.
 #[derive(Clone, Copy, Default)]
-struct Stuck {
-    /// Its seq and part.
-    at: (u64, Option<u64>),
+struct Progress {
+    /// The first report of the latest request.
+    at: Position,
+    /// How often that report was refused in a request of its own.
     refusals: u32,
+    /// The end of a refused batch. Its reports are sent one at a time, so that only the one at fault can become a dead letter.
+    singly_through: Position,
 }
 
 pub struct Subscriber {
     name: &'static str,
     webhooks: Webhooks,
-    record: watch::Receiver<Arc<StoredWebhook>>,
+    record: watch::Receiver<Arc<FullWebhookRecord>>,
     /// The `rooms` filter when the consumer started, sorted.
     rooms: Vec<RoomId>,
-    /// The feed repeats a room's whole batch, and everything before the failed request is skipped.
-    resume_at: Mutex<HashMap<RoomId, Stuck>>,
+    /// The feed repeats all of a room's events after a failure, and everything before the failed request is skipped.
+    resume_at: Mutex<HashMap<RoomId, Progress>>,
     /// Set while the endpoint takes no events at all.
     failing_since: Mutex<Option<Instant>>,
     recovered: Notify,
@@ -47,7 +50,7 @@ pub struct Subscriber {
 }
 
 impl Subscriber {
-    pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<StoredWebhook>>, mut rooms: Vec<RoomId>) -> Self {
+    pub fn new(name: &'static str, webhooks: Webhooks, record: watch::Receiver<Arc<FullWebhookRecord>>, mut rooms: Vec<RoomId>) -> Self {
         rooms.sort_unstable();
         let (resume_at, failing_since, recovered, dead_letter_lock) = Default::default();
         Self { name, webhooks, record, rooms, resume_at, failing_since, recovered, dead_letter_lock }
@@ -63,27 +66,37 @@ impl Subscriber {
         }
     }
 
-    async fn deliver(&self, event: &Event, part: Option<u64>, refusals: &mut u32) -> anyhow::Result<()> {
+    /// Sends one request. Returns how many of the `pending` reports are done with.
+    async fn deliver(&self, pending: &[Report<'_>], progress: &mut Progress) -> anyhow::Result<usize> {
+        let first = pending[0];
+        if progress.at != first.position() {
+            progress.at = first.position();
+            progress.refusals = 0;
+        }
         let mut changes = self.record.clone();
         let stored = changes.borrow_and_update().clone();
         let record = &stored.record;
         if record.webhook.paused {
             changes.changed().await?;
-            // The feed reads the batch again, because messages may have been deleted meanwhile.
+            // The feed reads the events again, because messages may have been deleted meanwhile.
             anyhow::bail!("the webhook was paused");
         }
-        let Err(failure) = self.webhooks.deliver(record, event, part, false).await else {
+        let offered = if progress.at <= progress.singly_through { &pending[..1] } else { pending };
+        let Outcome { count, result } = self.webhooks.deliver(&stored, offered, false).await;
+        let Err(failure) = result else {
             if self.failing_since.lock().take().is_some_and(|since| since.elapsed() >= OUTAGE_MIN) {
                 self.recovered.notify_waiters();
             }
-            return Ok(());
+            return Ok(count);
         };
-        if let Some(status) = refusal(&failure) {
-            *refusals += 1;
-            if stored.extra.dead_letter_after.is_some_and(|attempts| *refusals >= attempts) {
+        if count > 1 && refusal(&failure).is_some() {
+            progress.singly_through = pending[count - 1].position();
+        } else if let Some(status) = refusal(&failure) {
+            progress.refusals += 1;
+            if stored.extra.dead_letter_after.is_some_and(|attempts| progress.refusals >= attempts) {
                 let _writing = self.dead_letter_lock.lock().await;
-                if self.webhooks.set_aside(record.webhook.id, event, part, status).await? {
-                    return Ok(());
+                if self.webhooks.set_aside(record.webhook.id, first.event, first.part, status).await? {
+                    return Ok(1);
                 }
             }
         } else {
@@ -140,14 +153,15 @@ impl Consumer for Subscriber {
     }
 
     async fn handle(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
-        let first = self.resume_at.lock().get(&room).copied().unwrap_or_default();
-        for event in events.iter().skip(events.partition_point(|event| event.seq < first.at.0)) {
-            let mut parts = self.webhooks.parts(event).await?;
-            parts.retain(|part| (event.seq, *part) >= first.at);
-            for part in parts {
-                let mut stuck = if first.at == (event.seq, part) { first } else { Stuck { at: (event.seq, part), refusals: 0 } };
-                if let Err(error) = self.deliver(event, part, &mut stuck.refusals).await {
-                    self.resume_at.lock().insert(room, stuck);
+        let mut progress = self.resume_at.lock().get(&room).copied().unwrap_or_default();
+        let unsent: Vec<&Event> = events.iter().map(Arc::as_ref).filter(|event| event.seq >= progress.at.0).collect();
+        let reports = self.webhooks.reports(unsent).await?;
+        let mut done = reports.partition_point(|report| report.position() < progress.at);
+        while done < reports.len() {
+            match self.deliver(&reports[done..], &mut progress).await {
+                Ok(count) => done += count,
+                Err(error) => {
+                    self.resume_at.lock().insert(room, progress);
                     return Err(error);
                 }
             }

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use futures_util::FutureExt;
-use schema::record::{DeadLetterList, ERASURE_STAMP, FeedCursor, Record, StoredWebhook, WebhookRecord};
+use schema::record::{DeadLetterList, ERASURE_STAMP, FeedCursor, FullWebhookRecord, Record, WebhookRecord};
 use schema::{IntegrationId, RoomId, SlotId};
 use store::{Range, Write};
 use tokio::sync::watch;
@@ -40,7 +40,7 @@ impl Webhooks {
     }
 
     async fn supervise(&self) {
-        let mut running: HashMap<IntegrationId, watch::Sender<Arc<StoredWebhook>>> = HashMap::new();
+        let mut running: HashMap<IntegrationId, watch::Sender<Arc<FullWebhookRecord>>> = HashMap::new();
         let (mut snapshots, mut tasks) = (self.registry.watch(), JoinSet::new());
         loop {
             let snapshot = snapshots.borrow_and_update().clone();
@@ -61,7 +61,7 @@ impl Webhooks {
     }
 
     /// Runs until the sender of `record` is dropped.
-    async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<StoredWebhook>>) {
+    async fn consume(self, id: IntegrationId, mut record: watch::Receiver<Arc<FullWebhookRecord>>) {
         // The feed needs a static name. This leaks 44 bytes for each webhook that an administrator creates.
         let name: &'static str = consumer_name(id).leak();
         // A change of rooms restarts the consumer, whose scan then covers the new ones.

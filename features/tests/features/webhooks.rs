@@ -1,4 +1,4 @@
-//! What a webhook costs other rooms, where its log lives, and account events across a crash.
+//! What a webhook costs other rooms, where its log lives, its batches, and account events across a crash.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead, BufReader, Read, Write};
@@ -12,8 +12,9 @@ use features::outbound::{Outbound, Policy};
 use features::server_api::AppData;
 use features::webhooks::{AccountChange, Notices, Webhooks};
 use parking_lot::Mutex;
+use schema::level::FeatureLevel;
 use schema::record::{DisabledAccount, FeedCursor, WebhookLog, WebhookLogShard};
-use schema::rest::{WebhookDelivery, WebhookEventType};
+use schema::rest::{DeadLetterPolicy, WebhookDelivery, WebhookEventType};
 use schema::{ErrorCode, IntegrationId, RoomId, UserId};
 use serde_json::{Value, json};
 use store::{Expect, RecordsExt, SimStore};
@@ -111,6 +112,54 @@ fn the_log_is_written_in_shards_and_read_with_the_row_of_release_0_2() {
 
     node.runtime.block_on(webhooks.delete(id)).unwrap();
     until("the log is removed", || (0..=u8::MAX).map(Some).chain([None]).all(|shard| row(shard).is_none()));
+}
+
+#[test]
+fn batches_wait_for_the_upgrade_and_survive_other_changes() {
+    let shared = Arc::<SimStore>::default();
+    let cluster = Cluster::start(1, || store(shared.clone()));
+    let node = &cluster.nodes[0];
+    let (webhooks, _) = service(node);
+    node.ring.set_feature_level(FeatureLevel::APPLICATIONS);
+    let batching = json!({ "url": endpoint().0, "batch": true });
+    let refused = node.runtime.block_on(webhooks.create_full(serde_json::from_value(batching).unwrap()));
+    assert_eq!(refused.unwrap_err().code, ErrorCode::Unavailable);
+    let id = create(node, &webhooks, json!({ "url": endpoint().0 })).unwrap();
+    let update = |request: Value| {
+        let updated = node.runtime.block_on(webhooks.update_full(id, serde_json::from_value(request).unwrap()));
+        updated.map(|webhook| webhook.batch).map_err(|error| error.code)
+    };
+    assert_eq!(update(json!({ "batch": true })), Err(ErrorCode::Unavailable));
+    assert_eq!(update(json!({ "batch": false })), Ok(false));
+
+    node.ring.set_feature_level(FeatureLevel::CURRENT);
+    assert_eq!(update(json!({ "batch": true })), Ok(true));
+    node.runtime.block_on(webhooks.rotate_secret(id)).unwrap();
+    node.runtime.block_on(webhooks.set_dead_letter_policy(id, DeadLetterPolicy { after_attempts: Some(3) })).unwrap();
+    node.runtime.block_on(webhooks.update(id, serde_json::from_value(json!({ "paused": true })).unwrap())).unwrap();
+    assert_eq!(update(json!({ "rooms": [RoomId::from_bytes([1; 16])] })), Ok(true));
+}
+
+#[test]
+fn a_backlog_arrives_in_order_in_full_batches() {
+    let shared = Arc::<SimStore>::default();
+    let cluster = Cluster::start(1, || store(shared.clone()));
+    let node = &cluster.nodes[0];
+    let room = cluster.create_room(1);
+    let (url, bodies) = endpoint();
+    let (webhooks, _) = service(node);
+    node.ring.set_feature_level(FeatureLevel::CURRENT);
+    let request = json!({ "url": url, "events": ["message.created"], "batch": true });
+    node.runtime.block_on(webhooks.create_full(serde_json::from_value(request).unwrap())).unwrap();
+    let posted = Vec::from_iter((0..150).map(|_| cluster.post(room)));
+    cluster.project();
+    node.runtime.spawn(webhooks.clone().run());
+
+    let batches = || Vec::from_iter(bodies.lock().iter().map(|body| body["data"]["events"].as_array().unwrap().clone()));
+    until("every event arrives", || batches().concat().len() >= posted.len());
+    assert_eq!(Vec::from_iter(batches().iter().map(Vec::len)), [100, 50]);
+    let ids = Vec::from_iter(batches().concat().iter().map(|event| event["id"].as_str().unwrap().to_owned()));
+    assert_eq!(ids, Vec::from_iter(posted.iter().map(|seq| format!("evt_{room}_{seq}"))));
 }
 
 #[test]

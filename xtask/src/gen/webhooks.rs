@@ -25,11 +25,14 @@ pub fn operations() -> Value {
     let named = "Sent to webhooks whose `events` name the type, at least once and in no particular order.";
     let mut account = operation("onAccountEvent", "An account changed", named, "AccountEventPayload");
     let mut click = operation("onButtonClick", "A user clicked a button", named, "ButtonClickPayload");
-    for operation in [&mut account, &mut click] {
+    let batch = "Replaces the room event requests of a webhook that has `batch` set. A 2xx status acknowledges all of its events.";
+    let mut batch = operation("onRoomEventBatch", "Room events were stored", batch, "WebhookBatchPayload");
+    for operation in [&mut account, &mut click, &mut batch] {
         operation["responses"] = room_event["responses"].clone();
     }
     json!({
         "roomEvent": { "post": room_event },
+        "roomEventBatch": { "post": batch },
         "accountEvent": { "post": account },
         "buttonClick": { "post": click },
         "beforeSend": { "post": before_send },
@@ -67,6 +70,9 @@ pub fn schemas(types: &Types) -> Schemas {
     let schemas = [
         ("WebhookPayload", payload("The body of a webhook request.", reference("WebhookEventType"), "WebhookEvent")),
         ("WebhookEvent", in_room(webhook_event(types))),
+        ("WebhookBatchPayload", payload("The body of a batch. It has the time of its first event.", literal("batch"), "WebhookBatch")),
+        ("WebhookBatch", batch()),
+        ("WebhookBatchItem", batch_item()),
         ("ExternalUserId", with_user(json!({ "description": "How your system knows a user.", "type": "object", "properties": {} }))),
         (
             "AccountEventPayload",
@@ -110,6 +116,22 @@ fn webhook_event(types: &Types) -> Value {
     event["properties"]["replay"] = json!({ "type": "boolean", "description": "Whether a replay sent the event." });
     event["required"].as_array_mut().expect("an event has required fields").push("replay".into());
     event
+}
+
+fn batch() -> Value {
+    json!({
+        "description": "Up to 100 events of one room, in order.",
+        "type": "object",
+        "properties": { "room": reference("RoomId"), "events": { "type": "array", "items": reference("WebhookBatchItem") } },
+        "required": ["room", "events"],
+    })
+}
+
+fn batch_item() -> Value {
+    let mut item = payload("A `WebhookPayload` in a batch.", reference("WebhookEventType"), "WebhookEvent");
+    item["properties"]["id"] = json!({ "type": "string", "description": "The same in every attempt. Use it to drop duplicates." });
+    item["required"].as_array_mut().expect("a payload has required fields").push("id".into());
+    item
 }
 
 fn click_event(types: &Types) -> Value {

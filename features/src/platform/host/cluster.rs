@@ -74,6 +74,11 @@ impl Host {
         self.node.feature_level() >= Capability::ReleaseCheck.level()
     }
 
+    /// False while a node may run that would send a batching webhook's events singly, or drop the setting.
+    pub(crate) fn may_batch_webhooks(&self) -> bool {
+        self.node.feature_level() >= Capability::ReleaseCheck.level()
+    }
+
     /// False while a node may run that reads only each consumer's own cursors.
     pub(crate) fn may_share_feed_rows(&self) -> bool {
         self.node.feature_level() >= Capability::ReleaseCheck.level()
