@@ -16,6 +16,8 @@ use crate::outbound::{Refusal, describe};
 use crate::platform::fault::Fault;
 use crate::{Error, now_ms};
 
+/// The hosts that `livekit-client` treats as LiveKit Cloud.
+const CLOUD_DOMAINS: [&str; 2] = [".livekit.cloud", ".livekit.run"];
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// LiveKit renews the token of a connected client.
 const TOKEN_LIFETIME_S: u64 = 120;
@@ -54,8 +56,8 @@ impl LiveKit {
         Self { client, url: http_url(url), api_url: http_url(api_url), key: key.to_owned(), secret, fault: Fault::default() }
     }
 
-    pub(super) fn origin(&self) -> Option<String> {
-        url::Url::parse(&self.url).ok().map(|url| url.origin().ascii_serialization())
+    pub(super) fn origins(&self) -> Vec<String> {
+        client_origins(&self.url)
     }
 
     pub(super) fn access(&self, call: CallId, identity: Identity) -> Result<MediaAccess, Error> {
@@ -142,6 +144,16 @@ impl LiveKit {
     }
 }
 
+/// The URL's own origin comes first. LiveKit Cloud also sends clients to regional hosts, such as
+/// `project.otokyo1a.production.livekit.cloud`, which no narrower source of a content security policy covers.
+fn client_origins(url: &str) -> Vec<String> {
+    let Ok(url) = url::Url::parse(url) else { return Vec::new() };
+    let cloud = CLOUD_DOMAINS.into_iter().find(|domain| url.host_str().is_some_and(|host| host.ends_with(*domain)));
+    let mut origins = vec![url.origin().ascii_serialization()];
+    origins.extend(cloud.map(|domain| format!("https://*{domain}")));
+    origins
+}
+
 fn http_url(url: &str) -> String {
     let url = url.trim_end_matches('/');
     url.strip_prefix("ws").map_or_else(|| url.to_owned(), |rest| format!("http{rest}"))
@@ -150,4 +162,17 @@ fn http_url(url: &str) -> String {
 fn failure(method: &str, reason: &str) -> Error {
     tracing::warn!(method, reason, "LiveKit request failed");
     Reason::MediaServerUnavailable.into()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_livekit_cloud_adds_regional_hosts() {
+        let origins = |url| client_origins(&http_url(url));
+        assert_eq!(origins("wss://acme.livekit.cloud/"), ["https://acme.livekit.cloud", "https://*.livekit.cloud"]);
+        assert_eq!(origins("wss://mylivekit.cloud"), ["https://mylivekit.cloud"]);
+        assert_eq!(origins("ws://127.0.0.1:7880/media"), ["http://127.0.0.1:7880"]);
+    }
 }

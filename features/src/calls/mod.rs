@@ -74,8 +74,9 @@ impl Calls {
         self.host.rpc::<Self>(user, room, &request).await
     }
 
-    /// The HTTP origin of the media server, which browsers must be allowed to connect to.
-    pub fn media_origin(&self) -> Option<String> {
-        self.config.livekit.as_ref().and_then(LiveKit::origin)
+    /// The HTTP origins that browsers must be allowed to connect to: the media server's own, and then any wildcard for its regions.
+    #[doc(hidden)]
+    pub fn media_origins(&self) -> Vec<String> {
+        self.config.livekit.as_ref().map(LiveKit::origins).unwrap_or_default()
     }
 }

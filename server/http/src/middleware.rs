@@ -40,7 +40,7 @@ pub fn policy(nodes: &[String]) -> HeaderValue {
 /// The other nodes and the media server.
 fn other_origins(http: &Http) -> Vec<String> {
     let calls = http.enabled::<std::sync::Arc<features::calls::Calls>>();
-    http.0.config.nodes.iter().cloned().chain(calls.and_then(|calls| calls.media_origin())).collect()
+    http.0.config.nodes.iter().cloned().chain(calls.map(|calls| calls.media_origins()).unwrap_or_default()).collect()
 }
 
 pub async fn handle(State(http): State<Http>, request: Request, next: Next) -> Response {
@@ -127,7 +127,7 @@ async fn run(http: &Http, request: Request, next: Next) -> Response {
 }
 
 /// Returns the request's `Origin`, or `Err` if it is not allowed. For bearer tokens, which browsers never attach automatically, this is
-/// defence in depth. For the refresh cookie it is the primary defence.
+/// defence in depth. The refresh cookie and local sign-up have a stricter check, which ignores wildcards.
 fn check_origin(http: &Http, headers: &HeaderMap) -> Result<Option<HeaderValue>, ()> {
     if http.allows_origin(headers) { Ok(headers.get(header::ORIGIN).cloned()) } else { Err(()) }
 }
