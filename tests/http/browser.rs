@@ -36,6 +36,32 @@ async fn the_refresh_cookie_is_unusable_by_scripts_and_other_sites() {
 }
 
 #[tokio::test]
+async fn a_wildcard_origin_can_use_tokens_but_not_the_cookie() {
+    for wildcard in ["https://*.shop.example", "*"] {
+        let server = TestApi::with(|_, http| http.origins = vec![wildcard.to_owned()]).await;
+        let (cookie, access) = browser_sign_up(&server, "ada").await;
+        let page = ("origin", "https://acorn.shop.example");
+        let me = server.request("GET", "/v1/me", &[page, ("authorization", &format!("Bearer {access}"))], None).await;
+        assert_eq!((me.status, me.header("access-control-allow-origin")), (200, Some(page.1)));
+        assert!(me.header("access-control-allow-credentials").is_none());
+
+        for path in ["/v1/auth/refresh", "/v1/auth/logout"] {
+            let response = server.request("POST", path, &[page, ("cookie", &cookie)], None).await;
+            assert_eq!(response.code(), "forbidden", "{path} with {wildcard}");
+        }
+        let body = json!({ "name": "ada", "password": PASSWORD, "device": Uuid::now_v7() });
+        let signed_in = server.request("POST", "/v1/auth/login", &[page], Some(&body)).await;
+        assert_eq!((signed_in.status, signed_in.header("set-cookie")), (200, None));
+        let body = json!({ "refresh": signed_in.json()["refresh"] });
+        let signed_out = server.request("POST", "/v1/auth/logout", &[page, ("cookie", &cookie)], Some(&body)).await;
+        assert_eq!((signed_out.status, signed_out.header("set-cookie")), (204, None));
+
+        let own = server.request("POST", "/v1/auth/refresh", &[("origin", &server.origin()), ("cookie", &cookie)], None).await;
+        assert_eq!(own.status, 200, "{own:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_cookie_refresh_returns_a_cookie_even_to_a_native_client() {
     let server = TestApi::new().await;
     let (cookie, _) = browser_sign_up(&server, "ada").await;

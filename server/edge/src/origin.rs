@@ -1,30 +1,83 @@
-//! Pure. Decides which origins may open a WebSocket, from an exact list without patterns or suffixes. This stops another site's page from
-//! using a visitor's cookies or network position.
+//! Pure. Decides which origins may open a WebSocket or call the API. This stops another site's page from using a visitor's cookies or
+//! network position.
 
-/// Origins as browsers send them: `https://chat.example.com`, with a port unless it is the scheme's default.
+/// Origins as browsers send them: `https://chat.example.com`, with a port unless it is the scheme's default. `https://*.example.com`
+/// stands for the subdomains at any depth, and `*` for every origin.
 #[derive(Clone, Debug, Default)]
-pub struct Origins(Vec<String>);
+pub struct Origins(Vec<Entry>);
+
+#[derive(Clone, Debug)]
+enum Entry {
+    Exact {
+        scheme: String,
+        authority: String,
+    },
+    /// `parent` is the domain and any port.
+    Subdomains {
+        scheme: String,
+        parent: String,
+    },
+    Any,
+}
+
+impl Entry {
+    fn parse(entry: &str) -> Option<Self> {
+        if entry == "*" {
+            return Some(Self::Any);
+        }
+        let Some((scheme, parent)) = entry.split_once("://*.") else {
+            return normalize(entry).map(|(scheme, authority)| Self::Exact { scheme, authority });
+        };
+        let is_domain = !parent.starts_with(['.', ':', '[']);
+        normalize(&format!("{scheme}://{parent}")).filter(|_| is_domain).map(|(scheme, parent)| Self::Subdomains { scheme, parent })
+    }
+
+    fn matches(&self, page_scheme: &str, page_authority: &str) -> bool {
+        match self {
+            Self::Exact { scheme, authority } => scheme == page_scheme && authority == page_authority,
+            Self::Subdomains { scheme, parent } => {
+                let labels = page_authority.strip_suffix(parent.as_str()).and_then(|rest| rest.strip_suffix('.'));
+                scheme == page_scheme && labels.is_some_and(|labels| !labels.is_empty() && !labels.contains(':'))
+            }
+            Self::Any => true,
+        }
+    }
+}
 
 impl Origins {
-    /// Fails with the first entry that is not an origin.
+    /// Fails with the first entry that is neither an origin nor a wildcard.
     pub fn new(allowed: impl IntoIterator<Item = String>) -> Result<Self, String> {
-        let parsed = allowed.into_iter().map(|entry| normalize(&entry).ok_or(entry)).collect::<Result<Vec<_>, _>>()?;
-        Ok(Self(parsed.into_iter().map(|(scheme, host)| format!("{scheme}://{host}")).collect()))
+        allowed.into_iter().map(|entry| Entry::parse(&entry).ok_or(entry)).collect::<Result<Vec<_>, _>>().map(Self)
     }
 
     /// `origin` yields all `Origin` headers, and `host` is the `Host` header. A request without an origin is not from a browser and is
     /// allowed. The request's own host is allowed with either scheme, because only a proxy may know whether TLS was used.
-    pub fn allow<'a>(&self, mut origin: impl Iterator<Item = &'a [u8]>, host: Option<&str>) -> bool {
-        let Some(first) = origin.next() else { return true };
-        if origin.next().is_some() {
-            return false;
-        }
-        let Some((scheme, authority)) = std::str::from_utf8(first).ok().and_then(normalize) else { return false };
-        let own = host
-            .filter(|_| matches!(scheme.as_str(), "http" | "https"))
-            .and_then(|host| without_default_port(&scheme, &host.to_ascii_lowercase()));
-        own.as_deref() == Some(authority.as_str()) || self.0.contains(&format!("{scheme}://{authority}"))
+    pub fn allow<'a>(&self, origin: impl Iterator<Item = &'a [u8]>, host: Option<&str>) -> bool {
+        is_allowed(self.0.iter(), origin, host)
     }
+
+    /// Like `allow`, without the wildcards. They cover pages that the operator does not control, which must get nothing that a browser
+    /// grants by itself, such as its cookies.
+    #[doc(hidden)]
+    pub fn allow_exactly<'a>(&self, origin: impl Iterator<Item = &'a [u8]>, host: Option<&str>) -> bool {
+        is_allowed(self.0.iter().filter(|entry| matches!(entry, Entry::Exact { .. })), origin, host)
+    }
+}
+
+fn is_allowed<'a, 'b>(
+    mut entries: impl Iterator<Item = &'a Entry>,
+    mut origin: impl Iterator<Item = &'b [u8]>,
+    host: Option<&str>,
+) -> bool {
+    let Some(first) = origin.next() else { return true };
+    if origin.next().is_some() {
+        return false;
+    }
+    let Some((scheme, authority)) = std::str::from_utf8(first).ok().and_then(normalize) else { return false };
+    let own = host
+        .filter(|_| matches!(scheme.as_str(), "http" | "https"))
+        .and_then(|host| without_default_port(&scheme, &host.to_ascii_lowercase()));
+    own.as_deref() == Some(authority.as_str()) || entries.any(|entry| entry.matches(&scheme, &authority))
 }
 
 /// Returns the scheme and authority in lower case, without a default port. Rejects `null`, paths and user names. Packaged apps have schemes
@@ -95,8 +148,36 @@ mod tests {
     }
 
     #[test]
+    fn a_wildcard_covers_subdomains_with_its_scheme_and_port_but_is_never_exact() {
+        for (entry, origin, allowed) in [
+            ("https://*.shop.example", "https://acorn.shop.example", true),
+            ("https://*.Shop.example:443", "https://eu.ACORN.shop.example", true),
+            ("https://*.shop.example", "https://shop.example", false),
+            ("https://*.shop.example", "https://.shop.example", false),
+            ("https://*.shop.example", "https://workshop.example", false),
+            ("https://*.shop.example", "https://acorn.shop.example.other.example", false),
+            ("https://*.shop.example", "https://other.example/.shop.example", false),
+            ("https://*.shop.example", "https://other.example:1.shop.example", false),
+            ("https://*.shop.example", "https://acorn.shop.example:8443", false),
+            ("https://*.shop.example", "http://acorn.shop.example", false),
+            ("https://*.shop.example", "https://*.shop.example", false),
+            ("http://*.localhost:3000", "http://acorn.localhost:3000", true),
+            ("http://*.localhost:3000", "http://acorn.localhost", false),
+            ("*", "http://other.example:81", true),
+            ("*", "capacitor://localhost", true),
+            ("*", "null", false),
+        ] {
+            let origins = Origins::new([entry.to_owned()]).unwrap();
+            let headers = || [origin.as_bytes()].into_iter();
+            assert_eq!(origins.allow(headers(), Some("chat.example")), allowed, "{origin} with {entry}");
+            assert!(!origins.allow_exactly(headers(), Some("chat.example")), "{origin} with {entry}");
+        }
+    }
+
+    #[test]
     fn error_names_the_invalid_entry() {
-        assert_eq!(Origins::new(["example.com".to_owned()]).unwrap_err(), "example.com");
-        assert_eq!(Origins::new(["https://*.example.com".to_owned()]).unwrap_err(), "https://*.example.com");
+        for entry in ["example.com", "*.example.com", "https://*", "https://*.", "https://*.:443", "https://a.*.com", "https://*.*.com"] {
+            assert_eq!(Origins::new([entry.to_owned()]).unwrap_err(), entry);
+        }
     }
 }

@@ -23,7 +23,8 @@ pub struct ClientInfo {
     peer: Peer,
     /// Whether the client cannot use the refresh cookie.
     pub(super) is_native: bool,
-    has_allowed_origin: bool,
+    /// Whether only a wildcard allows the page. It can neither use, set nor clear the cookie.
+    is_from_wildcard: bool,
     headers: HeaderMap,
 }
 
@@ -33,9 +34,9 @@ impl FromRequestParts<Http> for ClientInfo {
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
         let (peer, headers) = (Peer::of(parts, http), parts.headers.clone());
         let is_cross_origin = headers.get("sec-fetch-site").is_some_and(|site| site == "cross-site" || site == "same-site");
-        let is_native = is_cross_origin || headers.get(CLIENT).is_some_and(|client| client == "native");
-        let has_allowed_origin = headers.contains_key(header::ORIGIN) && http.allows_origin(&headers);
-        Ok(Self { peer, is_native, has_allowed_origin, headers })
+        let is_from_wildcard = !http.allows_origin_exactly(&headers);
+        let is_native = is_cross_origin || is_from_wildcard || headers.get(CLIENT).is_some_and(|client| client == "native");
+        Ok(Self { peer, is_native, is_from_wildcard, headers })
     }
 }
 
@@ -44,11 +45,14 @@ impl ClientInfo {
         Origin { address: self.peer.address, device, label }
     }
 
-    /// Accepts the cookie only with an allowed `Origin`, which browsers set and pages cannot forge.
+    /// Accepts the cookie only with an exactly allowed `Origin`, which browsers set and pages cannot forge.
     fn cookie(&self) -> Result<Option<&str>, Problem> {
         match cookie::read(&self.headers, self.peer) {
-            Some(_) if !self.has_allowed_origin => {
+            Some(_) if !self.headers.contains_key(header::ORIGIN) => {
                 Err(Problem::new(ErrorCode::Forbidden, "the refresh cookie requires an allowed Origin header"))
+            }
+            Some(_) if self.is_from_wildcard => {
+                Err(Problem::new(ErrorCode::Forbidden, "an origin that only a wildcard allows cannot use the refresh cookie; send a token"))
             }
             token => Ok(token),
         }
@@ -112,7 +116,9 @@ pub async fn log_out(State(http): State<Http>, client: ClientInfo, Body(body): B
         },
     }
     let mut response = StatusCode::NO_CONTENT.into_response();
-    response.headers_mut().extend(cookie::clear(client.peer).map(|cookie| (header::SET_COOKIE, cookie)));
+    if !client.is_from_wildcard {
+        response.headers_mut().extend(cookie::clear(client.peer).map(|cookie| (header::SET_COOKIE, cookie)));
+    }
     Ok(response)
 }
 

@@ -211,10 +211,16 @@ impl Http {
         batch.fallback_service(routed).layer(axum::middleware::map_request(files::tus::normalize))
     }
 
-    /// Applies the same rule as the WebSocket handshake: `Origin` must be absent, the node's own, or exactly a configured one.
+    /// Applies the same rule as the WebSocket handshake: `Origin` must be absent, the node's own, or one that the configuration covers.
     fn allows_origin(&self, headers: &HeaderMap) -> bool {
         let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
         self.0.origins.allow(headers.get_all(header::ORIGIN).iter().map(HeaderValue::as_bytes), host)
+    }
+
+    /// Like `allows_origin`, but false for a page that only a wildcard allows.
+    fn allows_origin_exactly(&self, headers: &HeaderMap) -> bool {
+        let host = headers.get(header::HOST).and_then(|host| host.to_str().ok());
+        self.0.origins.allow_exactly(headers.get_all(header::ORIGIN).iter().map(HeaderValue::as_bytes), host)
     }
 
     /// Counts a request against the user's event budget. The router does this for routes of the class `Event`.

@@ -30,7 +30,8 @@ impl Peer {
     }
 }
 
-/// Whether a request came directly from this machine: over loopback, and through no proxy, trusted or not.
+/// Whether a request came directly from this machine: over loopback, and through no proxy, trusted or not. A page that only
+/// a wildcard origin allows is not local, because any site that the operator visits may be such a page.
 pub(crate) struct IsLocal(pub bool);
 
 impl IsLocal {
@@ -44,8 +45,8 @@ impl IsLocal {
 impl FromRequestParts<Http> for IsLocal {
     type Rejection = Infallible;
 
-    async fn from_request_parts(parts: &mut Parts, _: &Http) -> Result<Self, Infallible> {
-        Ok(Self::of(parts))
+    async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Infallible> {
+        Ok(Self(Self::of(parts).0 && http.allows_origin_exactly(&parts.headers)))
     }
 }
 
