@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::platform::word_list;
+use crate::platform::word_list::{self, continues_word};
 
 /// `text` must be in lower case.
 pub fn any_in(keywords: &[String], text: &str) -> bool {
@@ -16,11 +16,6 @@ pub fn any_in(keywords: &[String], text: &str) -> bool {
 
 fn joins(left: &str, right: &str) -> bool {
     left.ends_with(continues_word) && right.starts_with(continues_word)
-}
-
-/// Thai, Lao, Burmese, Khmer, Chinese and Japanese have no spaces between words, and Korean attaches its particles.
-fn continues_word(c: char) -> bool {
-    c.is_alphanumeric() && !matches!(c, '\u{0e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{d7ff}')
 }
 
 #[cfg(test)]

@@ -1,4 +1,4 @@
-//! Pure. Splits an entry of a word list that is itself a list. It must agree with `splitWords` in the web client.
+//! Pure. Finds word boundaries, and splits an entry of a word list that is itself a list. `split` must agree with `splitWords` in the web client.
 
 /// The semicolon and the ideographic comma in each width, and the Arabic semicolon.
 const SEPARATORS: [char; 5] = [';', '；', '、', '､', '؛'];
@@ -10,6 +10,11 @@ pub fn split(entry: &str) -> impl Iterator<Item = &str> {
         && !is_abbreviation(entry.trim())
         && entry.split(SEPARATORS).all(|piece| piece.trim().is_empty() || piece.contains(is_word_part));
     entry.splitn(if is_list { usize::MAX } else { 1 }, SEPARATORS).map(str::trim).filter(|piece| !piece.is_empty())
+}
+
+/// Thai, Lao, Burmese, Khmer, Chinese and Japanese have no spaces between words, and Korean attaches its particles.
+pub fn continues_word(c: char) -> bool {
+    c.is_alphanumeric() && !matches!(c, '\u{0e00}'..='\u{109f}' | '\u{1780}'..='\u{17ff}' | '\u{2e80}'..='\u{d7ff}')
 }
 
 /// ASCII with one semicolon, which joins a piece of one or two characters to the other without a space.

@@ -7,6 +7,7 @@ use schema::hash::FastMap;
 use serde_json::Value;
 
 use super::json::Sink;
+use crate::platform::word_list::continues_word;
 use crate::transfer::model::Item;
 use crate::transfer::skips;
 
@@ -25,6 +26,13 @@ fn words_in<'a>(texts: &[&'a str]) -> FastMap<&'a str, ()> {
     let mut set = FastMap::with_capacity_and_hasher(96, Default::default());
     set.extend(texts.iter().copied().flat_map(words).map(|word| (word, ())));
     set
+}
+
+/// The letters and digits of the texts that have a script without spaces. A word of such a text can start anywhere, and formatting can
+/// interrupt it.
+fn unspaced_letters(texts: &[&str]) -> String {
+    let unspaced = texts.iter().filter(|text| text.contains(|c: char| c.is_alphanumeric() && !continues_word(c)));
+    unspaced.copied().flat_map(words).collect()
 }
 
 /// Whether `text` has every word of `part`.
@@ -59,13 +67,15 @@ impl Shape {
     /// Reports each other field of `value` that has a word which `kept` lacks.
     pub fn check(&self, value: &Value, kept: &[&str], sink: Sink) -> anyhow::Result<()> {
         let known = LazyCell::new(|| words_in(kept));
+        let unspaced = LazyCell::new(|| unspaced_letters(kept));
+        let is_kept = |word: &str| known.contains_key(word) || unspaced.contains(word);
         let (mut lost, mut visible) = (BTreeMap::new(), None);
         self.visit(value, &mut Vec::new(), &mut |path, text| {
-            if !kept.iter().any(|kept| *kept == text || quotes(kept, text)) && !words(text).all(|word| known.contains_key(word)) {
+            if !kept.iter().any(|kept| *kept == text || quotes(kept, text)) && !words(text).all(is_kept) {
                 lost.entry(path.join(".")).or_insert(text);
                 // Converting a token such as `<@U1|ann>` drops words on purpose.
                 let mut prose = text.split(['<', '>']).step_by(2).flat_map(words);
-                if self.name == "message" && is_visible(path) && prose.any(|word| !known.contains_key(word)) {
+                if self.name == "message" && is_visible(path) && !prose.all(is_kept) {
                     visible.get_or_insert(text);
                 }
             }
@@ -114,6 +124,27 @@ fn matches(pattern: &str, name: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn is_reported(field: &str, kept: &str) -> bool {
+        let shape = Shape { name: "message", converted: &[], metadata: &[] };
+        let mut items = Vec::new();
+        let mut sink = |item: Item| -> anyhow::Result<()> {
+            items.push(item);
+            Ok(())
+        };
+        shape.check(&serde_json::json!({ "blocks": [{ "text": field }] }), &[kept], &mut sink).unwrap();
+        !items.is_empty()
+    }
+
+    #[test]
+    fn text_without_spaces_is_reported_only_if_it_is_missing() {
+        let kept = "明日の**会議**はGitHubで共有します。よろしくお願いします";
+        for field in ["共有します", "GitHub", "明日の会議は", "お願いします"] {
+            assert!(!is_reported(field, kept), "{field}");
+        }
+        assert!(is_reported("会議は中止します", kept));
+        assert!(is_reported("cat", "concat(the café)"));
+    }
 
     #[test]
     fn only_whole_words_cover() {

@@ -59,7 +59,10 @@ fn slack_token(target: &str, label: Option<&str>, channel: &dyn Fn(&str) -> Opti
         }
         (Some(("!", command)), _) => label.unwrap_or(command).to_owned(),
         (_, Some(label)) if target.starts_with("http") || target.starts_with("mailto:") => {
-            format!("[{label}]({})", target.replace('(', "%28").replace(')', "%29"))
+            // GitHub's Slack app writes `<URL | label>`.
+            let label = if target.ends_with(' ') { label.trim_start() } else { label };
+            // `link` unescapes the URL, and `slack` does so again for the whole text.
+            link(label, &target.replace('&', "&amp;"))
         }
         (_, Some(label)) if target.ends_with(label) => label.to_owned(),
         (_, Some(label)) => format!("{label} ({target})"),
@@ -174,6 +177,14 @@ mod tests {
         assert_eq!(convert("<!here> <#C1> <#C2|old> <!subteam^S1|@ops>"), "@here <#C1|general> #old @ops");
         assert_eq!(convert("```*a* &lt;T&gt; <http://a.test|a.test>```"), "```*a* <T> a.test```");
         assert_eq!(convert("`<https://a.test/commit/1f|1f>`"), "`1f` <https://a.test/commit/1f>");
+    }
+
+    #[test]
+    fn a_slack_link_may_have_spaces_around_its_bar() {
+        let convert = |text| slack(text, &|_| None);
+        assert_eq!(convert("<https://a.test/pull/1 | Fix it>"), "[Fix it](https://a.test/pull/1)");
+        assert_eq!(convert("<https://a.test/a (b)?c&amp;lt;d|e>"), "[e](https://a.test/a%20%28b%29?c&lt;d)");
+        assert_eq!(convert("<https://a.test|a] b>"), "a] b https://a.test");
     }
 
     #[test]
