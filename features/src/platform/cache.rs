@@ -2,14 +2,14 @@
 //! capacity from the memory budget.
 
 use std::hash::Hash;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicU32, AtomicU64, Ordering};
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use arc_swap::ArcSwap;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
-use schema::timing::Backoff;
+use schema::timing::{Backoff, jitter};
 use store::memory::{self, Bounds};
 use tokio::sync::broadcast::Receiver;
 use tokio::sync::broadcast::error::RecvError;
@@ -20,8 +20,8 @@ use uuid::Uuid;
 use super::load_once::load_once;
 use crate::{Error, Host, now_ms};
 
-/// A failed reload is repeated this many times as often as a successful one, while the entry is in use.
-const RETRIES_PER_PERIOD: u64 = 6;
+/// The delay after a failed reload starts at the reload period divided by this, and doubles up to the period.
+const FIRST_RETRY_DIVISOR: u64 = 6;
 /// Per cache, within what the recovery window admits.
 const REVALIDATIONS_AT_ONCE: usize = 8;
 const REVALIDATION_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(30));
@@ -69,6 +69,10 @@ struct Entry<V> {
     loaded_at: AtomicU64,
     /// When the latest reload began, whether or not it has succeeded.
     tried_at: AtomicU64,
+    /// How long after `tried_at` the next reload may begin. It is never zero, so that only one user of the entry starts it.
+    retry_after_ms: AtomicU64,
+    /// The reloads that have begun since the last successful one.
+    attempts: AtomicU32,
     used_at: AtomicU64,
 }
 
@@ -102,8 +106,10 @@ impl<S: Source> Cache<S> {
         if now.abs_diff(entry.used_at.load(Ordering::Relaxed)) > USED_AT_RESOLUTION_MS {
             entry.used_at.store(now, Ordering::Relaxed);
         }
-        let take_turn = |tried_at: u64| (now.abs_diff(tried_at) > S::RELOAD_AFTER_MS / RETRIES_PER_PERIOD).then_some(now);
+        let take_turn = |tried_at: u64| (now.abs_diff(tried_at) > entry.retry_after_ms.load(Ordering::Relaxed)).then_some(now);
         if is_old && entry.tried_at.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take_turn).is_ok() {
+            let earlier_attempts = entry.attempts.fetch_add(1, Ordering::Relaxed);
+            entry.retry_after_ms.store(Self::retry_delay_ms(earlier_attempts), Ordering::Relaxed);
             let cache = self.clone();
             crate::task::spawn(async move {
                 if let Err(error) = cache.reload(key, &entry, now).await {
@@ -138,7 +144,8 @@ impl<S: Source> Cache<S> {
             let bytes = Self::entry_bytes(&value);
             let value = ArcSwap::from_pointee(value);
             let [loaded_at, tried_at, used_at] = [started; 3].map(AtomicU64::new);
-            Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at, tried_at, used_at }))
+            let retry_after_ms = AtomicU64::new(S::RELOAD_AFTER_MS);
+            Ok::<_, Error>(Arc::new(Entry { value, bytes, loaded_at, tried_at, retry_after_ms, attempts: AtomicU32::new(0), used_at }))
         };
         let entries = self.entries.entries();
         Ok(load_once(&*entries, key, load).await?.value.load_full())
@@ -170,9 +177,15 @@ impl<S: Source> Cache<S> {
         now.abs_diff(entry.loaded_at.load(Ordering::Relaxed)) > S::RELOAD_AFTER_MS
     }
 
+    fn retry_delay_ms(earlier_attempts: u32) -> u64 {
+        let backoff = Backoff::new(S::RELOAD_AFTER_MS / FIRST_RETRY_DIVISOR, S::RELOAD_AFTER_MS);
+        jitter(Duration::from_millis(backoff.delay(earlier_attempts)), 0.5, rand::random()).as_millis() as u64
+    }
+
     async fn reload(&self, key: Uuid, entry: &Entry<S::Value>, now: u64) -> Result<(), Error> {
         entry.value.store(Arc::new(self.read(key).await?));
         entry.loaded_at.store(now, Ordering::Relaxed);
+        entry.attempts.store(0, Ordering::Relaxed);
         Ok(())
     }
 

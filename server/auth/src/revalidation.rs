@@ -16,7 +16,7 @@ use super::gaps::{Checkpoint, Gap};
 use super::{Auth, Error};
 
 const RELOAD_INTERVAL: Duration = Duration::from_secs(30);
-const RETRY_INTERVAL: Duration = Duration::from_secs(5);
+const RELOAD_BACKOFF: Backoff = Backoff::new(Duration::from_secs(5), RELOAD_INTERVAL);
 /// A reload follows a link change after one to two times this, so that a failover ends first and the nodes do not read at once.
 const LINK_DELAY: Duration = Duration::from_secs(2);
 /// However often links are reset, they cause at most one reload in this time.
@@ -28,12 +28,13 @@ impl Auth {
     /// Calls `maintain` periodically, and soon after a link has changed.
     pub(super) async fn keep_reloading(&self) {
         let mut links = self.host().map(Host::link_changes);
-        let mut interval = RELOAD_INTERVAL;
+        let mut backoff = RELOAD_BACKOFF;
+        let mut reload_at = actors::tick::next(RELOAD_INTERVAL);
         let mut link_reload_at = Instant::now();
         loop {
             let link_changed = async { links.as_mut()?.changed().await.ok() };
             tokio::select! {
-                () = actors::tick::sleep(interval) => {}
+                () = sleep_until(reload_at) => {}
                 Some(()) = link_changed => {
                     let delay = LINK_DELAY.mul_f64(1.0 + rand::random::<f64>());
                     sleep_until(link_reload_at.max(Instant::now() + delay)).await;
@@ -44,13 +45,16 @@ impl Auth {
                 links.mark_unchanged();
             }
             let loaded_before = self.0.checkpoint.lock().at;
-            interval = RELOAD_INTERVAL;
-            if let Err(error) = self.maintain().await {
+            let result = self.maintain().await;
+            if let Err(error) = &result {
                 tracing::warn!(%error, "failed to reload signing keys and revocations; using cached values");
-                // Otherwise only the deletion of expired revocations has failed.
-                if self.0.checkpoint.lock().at == loaded_before {
-                    interval = RETRY_INTERVAL;
-                }
+            }
+            // If the checkpoint has advanced, only the deletion of expired revocations has failed.
+            if result.is_err() && self.0.checkpoint.lock().at == loaded_before {
+                reload_at = Instant::now() + backoff.next_jittered(rand::random());
+            } else {
+                backoff.reset();
+                reload_at = actors::tick::next(RELOAD_INTERVAL);
             }
         }
     }

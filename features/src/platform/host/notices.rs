@@ -149,6 +149,34 @@ mod tests {
         assert_eq!(value_after_use(&cache, now + 72_000).await, Some(3));
     }
 
+    /// Counts its loads. Only the first one succeeds.
+    struct Failing(Arc<AtomicU32>);
+
+    impl Source for Failing {
+        type Value = ();
+        const TOPIC: &'static str = "failing";
+        const RELOAD_AFTER_MS: u64 = 60_000;
+
+        async fn load(&self, _host: &Host, _key: Uuid) -> Result<(), Error> {
+            if self.0.fetch_add(1, Ordering::Relaxed) == 0 { Ok(()) } else { Err(ErrorCode::Unavailable.into()) }
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn failing_reloads_back_off_to_the_reload_period() {
+        let (host, _) = loaded_cache().await;
+        let loads = Arc::new(AtomicU32::new(0));
+        let cache = Cache::new(host, Failing(loads.clone()));
+        cache.get(Uuid::nil()).await.unwrap();
+        let now = now_ms();
+        for second in 61..=660 {
+            assert!(cache.peek(Uuid::nil(), now + second * 1_000).is_some());
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
+        let reloads = loads.load(Ordering::Relaxed) - 1;
+        assert!((12..=23).contains(&reloads), "{reloads} reloads in ten minutes");
+    }
+
     #[tokio::test(start_paused = true)]
     async fn an_entry_in_use_is_served_until_its_revalidation_succeeds() {
         let (host, cache) = loaded_cache().await;
