@@ -1,6 +1,6 @@
 //! The accounts and tokens of a worker's users. A refresh token is single-use, so one user of an account renews and the others reuse that.
 
-use std::cell::RefCell;
+use std::cell::{Cell, RefCell};
 use std::time::Duration;
 
 use tokio::sync::Mutex;
@@ -28,13 +28,13 @@ pub struct Accounts {
 struct Account {
     number: u32,
     user: RefCell<TestUser>,
-    issued_at: RefCell<Instant>,
+    issued_at: Cell<Instant>,
 }
 
 impl Accounts {
     /// Takes each account with its number, in ascending order. Methods other than `contains` panic for any other number.
     pub fn new(accounts: Vec<(u32, TestUser)>, targets: Targets) -> Self {
-        let account = |(number, user)| Account { number, user: RefCell::new(user), issued_at: RefCell::new(Instant::now()) };
+        let account = |(number, user)| Account { number, user: RefCell::new(user), issued_at: Cell::new(Instant::now()) };
         Self { accounts: accounts.into_iter().map(account).collect(), renewing: Default::default(), targets }
     }
 
@@ -66,7 +66,7 @@ impl Accounts {
         let TestUser { name, device, tokens } = self.get(account);
         let (started, mut retries) = (Instant::now(), Retries::default());
         let renewed = loop {
-            // Boxed, because every connection attempt would otherwise hold room for an HTTP request.
+            // Boxed, because users who queue for a connection would otherwise each hold room for an HTTP request.
             let attempt = Box::pin(async {
                 match &tokens.refresh {
                     Some(refresh) => Api::anonymous(target).refresh_as(refresh, Some(device)).await,
@@ -82,7 +82,7 @@ impl Accounts {
             target = self.targets.next(target);
         };
         self.accounts[position].user.borrow_mut().tokens = renewed;
-        self.accounts[position].issued_at.replace(Instant::now());
+        self.accounts[position].issued_at.set(Instant::now());
         Ok(())
     }
 
@@ -90,7 +90,7 @@ impl Accounts {
     pub async fn token_valid_for(&self, account: u32, target: Target, min_s: u64) -> Result<String, Error> {
         let Account { user, issued_at, .. } = &self.accounts[self.position(account)];
         let lifetime_s = u64::from(user.borrow().tokens.expires_in_s);
-        let age_s = issued_at.borrow().elapsed().as_secs();
+        let age_s = issued_at.get().elapsed().as_secs();
         if age_s + min_s > lifetime_s {
             self.renew(account, target).await?;
         }

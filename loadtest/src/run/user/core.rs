@@ -113,7 +113,6 @@ pub(super) enum Query {
 pub struct Effects {
     pub send: Vec<ClientEvent>,
     pub record: Vec<Entry>,
-    pub became_ready: bool,
 }
 
 impl Core {

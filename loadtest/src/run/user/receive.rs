@@ -72,7 +72,7 @@ impl Core {
     }
 
     fn on_ready(&mut self, now_us: u64, ready: &Ready, accounting: &mut Accounting, fx: &mut Effects) {
-        (self.ready, fx.became_ready) = (true, true);
+        self.ready = true;
         self.heartbeat_ms = (ready.level < HEARTBEAT_LEVEL).then_some(ready.heartbeat_ms);
         self.shown = self.shown.filter(|_| ready.level >= SHOW_LEVEL);
         self.show(fx);
