@@ -12,6 +12,7 @@ use crate::measure::Latencies;
 use crate::report::Figure;
 use crate::report::file::Benchmark;
 use crate::report::judge::CPU_PERCENT_MAX;
+use crate::report::table::Table;
 
 /// A server's counters and resident memory at one moment.
 #[derive(Clone, Copy, Debug, Default)]
@@ -75,8 +76,8 @@ impl Measurement {
             messages,
             deliveries: latencies.count(),
             elapsed_s,
-            p50_ms: latencies.at(0.5) as f64 / 1000.0,
-            p99_ms: latencies.at(0.99) as f64 / 1000.0,
+            p50_ms: latencies.ms(0.5),
+            p99_ms: latencies.ms(0.99),
             cpu_us_per_delivery: cpu_us / (audience * messages as f64),
             server_cpu_percent: cpu_us / elapsed_s / 1e4,
             generator_cpu_percent: sum(|outcome| outcome.cpu_us) as f64 / elapsed_s / 1e4,
@@ -147,15 +148,15 @@ impl Participation {
         let peak_bytes = (0..=run.elapsed_s as usize).map(bytes_in).max().unwrap_or(0);
         Self {
             likes: likes.count(),
-            like_p50_ms: likes.at(0.5) as f64 / 1000.0,
-            like_p99_ms: likes.at(0.99) as f64 / 1000.0,
+            like_p50_ms: likes.ms(0.5),
+            like_p99_ms: likes.ms(0.99),
             accepted_posts: sum(&|tally| tally.accepted_posts),
             refused_posts: sum(&|tally| tally.refused_posts),
             resent: sum(&|tally| tally.resent),
             bytes_per_viewer_and_second: sum(&|tally| tally.bytes) as f64 / f64::from(run.viewers) / run.elapsed_s,
             peak_bytes_per_viewer_and_second: peak_bytes as f64 / f64::from(run.viewers),
             private_messages: private.count(),
-            private_p99_ms: private.at(0.99) as f64 / 1000.0,
+            private_p99_ms: private.ms(0.99),
         }
     }
 
@@ -191,35 +192,33 @@ impl fmt::Display for FullReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.audience)?;
         let Some(participation) = &self.participation else { return Ok(()) };
-        for (label, value) in participation.rows() {
-            writeln!(f, "{label:36} {value:>10.1}")?;
-        }
+        write!(f, "{}", Table::of(participation.rows()).text("", |(label, _)| label).number("", |(_, value)| value))?;
         let Participation { likes, accepted_posts, refused_posts, resent, .. } = participation;
         writeln!(f, "The budget accepted {accepted_posts} posts and refused {refused_posts} attempts; {resent} requests were resent.")?;
         writeln!(f, "All viewers and a late one counted exactly the {likes} acknowledged likes.")
     }
 }
 
-/// A label, the number of decimals and the value.
-type Row = (&'static str, usize, fn(&Measurement) -> f64);
+/// A label and the value.
+type Row = (&'static str, fn(&Measurement) -> f64);
 
 const ROWS: [Row; 10] = [
-    ("delivery p50, ms", 1, |it| it.p50_ms),
-    ("delivery p99, ms", 1, |it| it.p99_ms),
-    ("server CPU per delivery, µs", 3, |it| it.cpu_us_per_delivery),
-    ("server CPU, % of a core", 0, |it| it.server_cpu_percent),
-    ("generator CPU, % of a core", 0, |it| it.generator_cpu_percent),
-    ("memory per viewer when idle, bytes", 0, |it| it.memory_bytes_per_viewer),
-    ("memory per viewer under load, bytes", 0, |it| it.loaded_memory_bytes_per_viewer),
-    ("bytes per viewer and message", 1, |it| it.bytes_per_viewer_and_message),
-    ("socket writes per viewer and second", 2, |it| it.writes_per_viewer_and_second),
-    ("time until the last delivery, s", 1, |it| it.elapsed_s),
+    ("delivery p50, ms", |it| it.p50_ms),
+    ("delivery p99, ms", |it| it.p99_ms),
+    ("server CPU per delivery, µs", |it| it.cpu_us_per_delivery),
+    ("server CPU, % of a core", |it| it.server_cpu_percent),
+    ("generator CPU, % of a core", |it| it.generator_cpu_percent),
+    ("memory per viewer when idle, bytes", |it| it.memory_bytes_per_viewer),
+    ("memory per viewer under load, bytes", |it| it.loaded_memory_bytes_per_viewer),
+    ("bytes per viewer and message", |it| it.bytes_per_viewer_and_message),
+    ("socket writes per viewer and second", |it| it.writes_per_viewer_and_second),
+    ("time until the last delivery, s", |it| it.elapsed_s),
 ];
 
 impl Benchmark for Report {
     fn figures(&self) -> Vec<Figure> {
         let ratio = self.cpu_ratio.map(|ratio| Figure::cost("CPU relative to the peer", ratio, "×"));
-        ROWS.iter().map(|(label, _, value)| Figure::cost(*label, value(&self.hubbub), "")).chain(ratio).collect()
+        ROWS.iter().map(|(label, value)| Figure::cost(*label, value(&self.hubbub), "")).chain(ratio).collect()
     }
 }
 
@@ -230,16 +229,11 @@ impl fmt::Display for Report {
         let nodes = if self.nodes == 1 { "one node".to_owned() } else { format!("{} nodes", self.nodes) };
         let kill = if self.killed_owner { "; the room's owner was killed" } else { "" };
         writeln!(f, "{viewers} {audience} on {nodes}, {messages} messages at {} per second{kill}", self.rate)?;
-        let peer_columns = self.peer.as_ref().map_or_else(String::new, |peer| format!(" {:>20} {:>7}", peer.server, "ratio"));
-        writeln!(f, "{:36} {server:>10}{peer_columns}", "")?;
-        for (label, decimals, value) in ROWS {
-            let ours = value(&self.hubbub);
-            write!(f, "{label:36} {ours:>10.decimals$}")?;
-            match self.peer.as_ref().map(value) {
-                Some(theirs) => writeln!(f, " {theirs:>20.decimals$} {:>7.2}", ours / theirs)?,
-                None => writeln!(f)?,
-            }
+        let mut table = Table::of(ROWS).text("", |(label, _)| label).number(server, |(_, value)| value(&self.hubbub));
+        if let Some(peer) = &self.peer {
+            table = table.number(&peer.server, |(_, value)| value(peer)).number("ratio", |(_, value)| value(&self.hubbub) / value(peer));
         }
+        write!(f, "{table}")?;
         for run in self.peer.iter().chain([&self.hubbub]).filter(|run| run.generator_cpu_percent > CPU_PERCENT_MAX) {
             writeln!(f, "The generator was saturated, so the latencies of {} are upper bounds.", run.server)?;
         }

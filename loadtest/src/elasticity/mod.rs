@@ -18,6 +18,7 @@ use clap::value_parser;
 use crate::cluster::Database;
 use crate::load::{self, Report};
 use crate::process::{self, ConfigOverride, Key, parse_override};
+use crate::run::StopSignal;
 use crate::scenario::{Scenario, Span};
 use crate::view::View;
 use results::Results;
@@ -106,7 +107,8 @@ fn scenario(toml: &str) -> Result<Scenario> {
 }
 
 /// Returns the report, and a description of each limit that was exceeded.
-pub async fn run(options: &Options, view: &View) -> Result<(Report, Vec<String>)> {
+pub async fn run(options: &Options) -> Result<(Report, Vec<String>)> {
+    let view = &View::plain(&StopSignal::default(), None).await?;
     let mut results = Results::default();
     for part in &options.parts {
         let folder = tempfile::tempdir()?;
@@ -122,8 +124,8 @@ pub async fn run(options: &Options, view: &View) -> Result<(Report, Vec<String>)
             return Err(error);
         }
     }
-    let machine = load::machine(std::thread::available_parallelism().map_or(1, std::num::NonZero::get));
-    let changed = options.keys().iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
+    let machine = load::machine(process::processors());
+    let changed = process::describe_keys(&options.keys());
     Ok((Report { machine, changed, figures: results.figures }, results.exceeded))
 }
 

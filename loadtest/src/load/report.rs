@@ -49,10 +49,6 @@ impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.machine)?;
         writeln!(f, "node configuration: {}", self.changed.join(", "))?;
-        for Measurement { name, value, unit, detail } in &self.figures {
-            let value = if *value >= 1000.0 { format!("{value:.0}") } else { format!("{value:.2}") };
-            writeln!(f, "{name:44} {value:>12} {unit:16} {detail}")?;
-        }
-        Ok(())
+        write!(f, "{}", Figure::table(&self.figures()))
     }
 }

@@ -1,4 +1,4 @@
-//! Pure. Exact order statistics of a few values, such as the results of rounds. They are all 0 if there are no values.
+//! Pure. Exact statistics of a few values, such as the results of rounds. They are all 0 if there are no values.
 
 pub(crate) struct Samples(Vec<f64>);
 
@@ -11,6 +11,18 @@ impl FromIterator<f64> for Samples {
 }
 
 impl Samples {
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub fn mean(&self) -> f64 {
+        self.0.iter().sum::<f64>() / self.0.len().max(1) as f64
+    }
+
+    pub fn max(&self) -> f64 {
+        self.at(1.0)
+    }
+
     /// Returns the sample that `share` of the samples lie below: the minimum at 0, and the maximum at 1.
     pub fn at(&self, share: f64) -> f64 {
         self.0.get((self.0.len() as f64 * share) as usize).or(self.0.last()).copied().unwrap_or(0.0)

@@ -4,13 +4,13 @@ use std::os::fd::AsFd;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::Result;
 use clap::{ValueEnum, value_parser};
-use tokio::signal::unix::{SignalKind, signal};
 
-use super::output::{self, BenchmarkOutput};
+use super::benchmark::{BenchmarkCommand, interruptible, pin_generator};
+use super::output;
 use crate::audience::{self, Count};
-use crate::process::{self, ConfigOverride, parse_override};
+use crate::process::{ConfigOverride, parse_override};
 use crate::report::judge;
 
 /// The publisher's and members' access tokens expire after ten minutes.
@@ -75,9 +75,6 @@ pub struct Options {
     /// Do not pin the servers to one core and the generator to another
     #[arg(long)]
     no_pin: bool,
-    /// Also write the results to this JSON file
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
     /// Run the regression checks instead, all or those named, and exit with 99 if one fails
     #[arg(long, value_name = "COUNT", value_enum, value_delimiter = ',', num_args = 0..)]
     #[arg(conflicts_with_all = ["viewers", "rate", "seconds", "nodes", "kill_owner", "members", "likes", "info", "wait", "json"])]
@@ -88,22 +85,17 @@ fn parse_peer(text: &str) -> Result<PathBuf, &'static str> {
     text.strip_prefix("centrifugo=").map(PathBuf::from).ok_or("expected centrifugo=PATH")
 }
 
-pub async fn audience(options: &Options) -> Result<u8> {
-    let benchmark = benchmark_options(options)?;
-    let mut terminated = signal(SignalKind::terminate())?;
-    let run = async {
-        match options.check.as_deref() {
-            Some([]) => Ok(check(Count::value_variants(), &benchmark).await),
-            Some(counts) => Ok(check(counts, &benchmark).await),
-            None => measure(options, &benchmark).await,
-        }
-    };
-    // Dropping the run stops the servers and removes their data.
-    tokio::select! {
-        code = run => code,
-        _ = tokio::signal::ctrl_c() => bail!("interrupted"),
-        _ = terminated.recv() => bail!("terminated"),
+pub fn audience(command: &BenchmarkCommand<Options>) -> Result<u8> {
+    let benchmark = benchmark_options(&command.options)?;
+    if let Some(counts) = command.options.check.as_deref() {
+        let counts = if counts.is_empty() { Count::value_variants() } else { counts };
+        return interruptible(async { Ok(check(counts, &benchmark).await) });
     }
+    let code = command.run("audience", |_| Ok((interruptible(audience::run_in_full(&benchmark))?, Vec::new())))?;
+    if let Some(reason) = &command.options.missing {
+        output::print(&format!("Not compared: {reason}\n"));
+    }
+    Ok(code)
 }
 
 /// Runs a worker whose control socket is standard input.
@@ -133,22 +125,6 @@ fn benchmark_options(options: &Options) -> Result<audience::Options> {
         wait: options.wait,
         ..audience::Options::new(options.server.clone(), options.viewers, options.rate, Duration::from_secs(options.seconds))
     })
-}
-
-/// Pins this process to the last core and returns the first, for the servers. With one core it pins nothing.
-fn pin_generator() -> Result<Option<usize>> {
-    let [server_core, .., generator_core] = process::allowed_cpus()?[..] else { return Ok(None) };
-    process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
-    Ok(Some(server_core))
-}
-
-async fn measure(options: &Options, benchmark: &audience::Options) -> Result<u8> {
-    let out = BenchmarkOutput::start("audience", options.json.as_deref())?;
-    out.finish(&audience::run_in_full(benchmark).await?, judge::GREEN)?;
-    if let Some(reason) = &options.missing {
-        output::print(&format!("Not compared: {reason}\n"));
-    }
-    Ok(judge::GREEN)
 }
 
 async fn check(counts: &[Count], benchmark: &audience::Options) -> u8 {

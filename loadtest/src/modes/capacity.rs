@@ -8,6 +8,7 @@ use anyhow::{Context, Result, ensure};
 use super::run::{ScenarioOverrides, execute, load};
 use super::{node, output, user_limit};
 use crate::process;
+use crate::report::table::Table;
 use crate::report::{RunReport, headline, judge};
 use crate::scenario::{Phase, Scenario, Span};
 
@@ -113,8 +114,11 @@ fn divide_cores<'a>(allowed: &'a [usize], counts: &[NonZeroUsize]) -> Result<(&'
 /// Formats pairs of cores and capacity. The last column compares the capacity per core with that of the first row.
 fn cores_table(rows: &[(usize, f64)]) -> String {
     let per_core = |(cores, capacity): &(usize, f64)| capacity / *cores as f64;
-    let line = |row: &(usize, f64)| format!("{:>5}{:>14.0}{:>9.0} %\n", row.0, row.1, 100.0 * per_core(row) / per_core(&rows[0]));
-    format!("\ncores  deliveries/s   per core\n{}", rows.iter().map(line).collect::<String>())
+    let table = Table::of(rows)
+        .value("cores", |row| row.0)
+        .number("deliveries/s", |row| row.1.round())
+        .value("per core", |row| format!("{:.0} %", 100.0 * per_core(row) / per_core(&rows[0])));
+    format!("\n{table}")
 }
 
 /// Replaces the last phase with `steps` copies of increasing load. Earlier phases are unchanged.
@@ -151,6 +155,6 @@ mod tests {
     fn capacity_per_core_is_relative_to_the_first_search() {
         let table = cores_table(&[(2, 1_000.0), (8, 3_000.0)]);
         let words: Vec<_> = table.lines().skip(2).flat_map(str::split_whitespace).collect();
-        assert_eq!(words, ["2", "1000", "100", "%", "8", "3000", "75", "%"]);
+        assert_eq!(words, ["2", "1,000", "100", "%", "8", "3,000", "75", "%"]);
     }
 }

@@ -2,15 +2,13 @@
 
 use std::path::PathBuf;
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 
-use super::output::BenchmarkOutput;
 use crate::cluster::Database;
 use crate::compat::spelling::BENCHMARKS;
 use crate::load;
 use crate::process;
-use crate::report::judge;
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -40,9 +38,6 @@ pub struct Options {
     /// Minimum number of messages copied by `database-copy`
     #[arg(long, default_value_t = 1_000_000)]
     messages: u64,
-    /// Also write the results to this JSON file
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
 }
 
 /// Accepts either spelling of a benchmark's name, and returns the released one.
@@ -51,19 +46,10 @@ fn benchmark_parser() -> impl TypedValueParser<Value = String> {
     PossibleValuesParser::new(names).map(|name| BENCHMARKS.released(&name).to_owned())
 }
 
-pub fn components(options: Options) -> Result<u8> {
-    let Options { server, echo, seconds, connections, only, kills, database, rooms, messages, json } = options;
-    let out = BenchmarkOutput::start("components", json.as_deref())?;
-    let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
+pub fn measure(options: &Options) -> Result<(load::Report, Vec<String>)> {
+    let Options { server, echo, seconds, connections, only, kills, database, rooms, messages } = options.clone();
+    let processors = process::processors();
+    process::pin_to_last_core(processors)?;
     let options = load::Options { server, echo, seconds, connections, only, kills, database, rooms, messages, processors };
-    let report = runtime(processors)?.block_on(load::bench(&options))?;
-    out.finish(&report, judge::GREEN)
-}
-
-/// Pins the harness to the last core, so that it does not disturb the node under measurement.
-fn runtime(processors: usize) -> Result<tokio::runtime::Runtime> {
-    if processors > 1 {
-        process::pin(&[processors - 1]).context("cannot pin the process to one core")?;
-    }
-    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?)
+    Ok((process::runtime()?.block_on(load::bench(&options))?, Vec::new()))
 }

@@ -1,6 +1,7 @@
-//! The subcommands of `hubbub-bench`, one per file. Each returns an exit code that is defined in `report::judge`.
+//! The subcommands of `hubbub-bench`. Each returns an exit code that is defined in `report::judge`.
 
 mod audience;
+mod benchmark;
 mod capacity;
 mod chaos;
 mod check;
@@ -8,8 +9,6 @@ mod cleanup;
 mod compare;
 mod components;
 mod counts;
-mod elasticity;
-mod jitter;
 mod node;
 mod output;
 mod overload;
@@ -21,8 +20,6 @@ mod regression;
 mod report;
 mod run;
 mod session;
-mod soak;
-mod storm;
 mod user_limit;
 mod user_memory;
 mod worker;
@@ -34,7 +31,10 @@ use std::process::ExitCode;
 use anyhow::Result;
 use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 
-use crate::report::judge;
+use crate::elasticity;
+use crate::process::runtime;
+use crate::report::{headline, judge};
+use benchmark::{BenchmarkCommand, interruptible};
 
 /// Load test Hubbub and verify every delivery. The default command is `quick`.
 ///
@@ -56,16 +56,16 @@ enum Mode {
     /// Find the most users (--find-users) or the highest message rate within a scenario's thresholds, and what gave way
     Capacity(capacity::Options),
     /// Run a mixed workload for hours and report memory and latency growth
-    Soak(soak::Options),
+    Soak(run::BuiltInOptions),
     /// Start a node or cluster, then kill, pause and restart nodes under load and check the recorded histories
     Chaos(chaos::Options),
     /// Drop 17,000 connections at once and measure how they resume
-    Storm(storm::Options),
+    Storm(run::BuiltInOptions),
     /// Measure memory per user with 68,000 users on four local nodes
     #[command(alias = "crowd")]
     UserMemory(user_memory::Options),
     /// Disconnect every client for 2 s every 15 s while each posts two messages per second
-    Jitter(jitter::Options),
+    Jitter(run::BuiltInOptions),
     /// Remove the accounts and rooms that a killed or aborted run left on a server
     Cleanup(cleanup::Options),
     /// Regenerate the HTML report from a JSON report
@@ -78,20 +78,20 @@ enum Mode {
     Check(check::Options),
     /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
     #[command(alias = "figures")]
-    Components(components::Options),
+    Components(BenchmarkCommand<components::Options>),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
-    Realistic(realistic::Options),
+    Realistic(BenchmarkCommand<realistic::Options>),
     /// Benchmark one open room with many viewers: latency, CPU, memory, bytes and socket writes, optionally compared with Centrifugo
-    Audience(audience::Options),
+    Audience(BenchmarkCommand<audience::Options>),
     /// Hold a share of the viewers of `audience`, which starts this command
     #[command(hide = true)]
     AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this
-    Peers(peers::Options),
+    Peers(BenchmarkCommand<peers::Options>),
     /// Offer 0.5, 1, 2 and 4 times the capacity, then 0.5 again: goodput, latency and recovery, optionally compared with Centrifugo
-    Overload(overload::Options),
+    Overload(BenchmarkCommand<crate::peers::overload::Options>),
     /// Add, remove, restart or kill nodes under load: failed requests, pauses, reconnects, store reads, peer messages and connection spread
-    Elasticity(elasticity::Options),
+    Elasticity(BenchmarkCommand<elasticity::Options>),
     /// Serve as the minimal durable server that `peers` compares with
     #[command(hide = true)]
     Floor {
@@ -102,7 +102,7 @@ enum Mode {
         log: PathBuf,
     },
     /// Count instructions, allocations, system calls and context switches per post and per connection, and measure an idle node
-    Counts(counts::Options),
+    Counts(BenchmarkCommand<counts::Options>),
     /// Run the regression checks: idle memory, delivery cost relative to Bun, reconnect storm, unstable connections and counts
     #[command(alias = "guards")]
     Regression(regression::Options),
@@ -155,29 +155,29 @@ fn parse_arguments() -> Result<Arguments> {
 }
 
 fn dispatch(arguments: Arguments) -> Result<u8> {
-    match arguments.mode.unwrap_or(Mode::Quick(quick::Options::default())) {
+    match arguments.mode.unwrap_or_else(|| Mode::Quick(quick::Options::parse_from(["quick"]))) {
         Mode::Quick(options) => runtime()?.block_on(quick::quick(&options)),
         Mode::Run(options) => runtime()?.block_on(run::run(&options)),
         Mode::Capacity(options) => runtime()?.block_on(capacity::capacity(&options)),
-        Mode::Soak(options) => runtime()?.block_on(soak::soak(&options)),
+        Mode::Soak(options) => runtime()?.block_on(options.execute("soak", headline::soak)),
         Mode::Chaos(options) => runtime()?.block_on(chaos::chaos(&options)),
-        Mode::Storm(options) => runtime()?.block_on(storm::storm(&options)),
+        Mode::Storm(options) => runtime()?.block_on(options.execute("storm", headline::storm)),
         Mode::UserMemory(options) => runtime()?.block_on(user_memory::user_memory(&options)),
-        Mode::Jitter(options) => runtime()?.block_on(jitter::jitter(&options)),
+        Mode::Jitter(options) => runtime()?.block_on(options.execute("jitter", headline::jitter)),
         Mode::Cleanup(options) => runtime()?.block_on(cleanup::cleanup(&options)),
         Mode::Report(options) => report::report(&options),
         Mode::Compare(options) => compare::compare_reports(&options),
         Mode::Record(options) => record::record(&options),
         Mode::Check(options) => check::check(&options),
-        Mode::Components(options) => components::components(options),
-        Mode::Realistic(options) => runtime()?.block_on(realistic::realistic(&options)),
-        Mode::Audience(options) => runtime()?.block_on(audience::audience(&options)),
+        Mode::Components(command) => command.run("components", components::measure),
+        Mode::Realistic(command) => realistic::realistic(&command),
+        Mode::Audience(command) => audience::audience(&command),
         Mode::AudienceWorker => audience::worker(),
-        Mode::Peers(options) => peers::peers(&options),
-        Mode::Overload(options) => overload::overload(&options),
-        Mode::Elasticity(options) => runtime()?.block_on(elasticity::elasticity(&options)),
+        Mode::Peers(command) => command.run("peers", peers::measure),
+        Mode::Overload(command) => command.run("overload", overload::measure),
+        Mode::Elasticity(command) => command.run("elasticity", |options| interruptible(elasticity::run(options))),
         Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
-        Mode::Counts(options) => counts::counts(&options),
+        Mode::Counts(command) => command.run("counts", counts::measure),
         Mode::Regression(options) => regression::regression(&options),
         Mode::Schema { of } => {
             output::print(&format!("{}\n", output::schema(of)));
@@ -185,12 +185,6 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         }
         Mode::Worker(options) => runtime()?.block_on(worker::worker(&options)),
     }
-}
-
-/// Builds a single-threaded runtime: the coordinator does little work, and each worker has its own runtime.
-fn runtime() -> Result<tokio::runtime::Runtime> {
-    crate::process::raise_open_files();
-    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?)
 }
 
 #[cfg(test)]

@@ -128,29 +128,6 @@ impl Options {
     }
 }
 
-impl Default for Options {
-    fn default() -> Self {
-        let server = std::env::var_os("HUBBUB_BIN").map_or_else(|| "hubbub".into(), PathBuf::from);
-        let node = vec![Address { socket: ([127, 0, 0, 1], 8080).into(), tls: None }];
-        Self {
-            connection: Connection { node, ca: None, insecure_any_certificate: false, api_key_file: None },
-            admin: Vec::new(),
-            start: false,
-            nodes: 1,
-            group: false,
-            net: false,
-            set: Vec::new(),
-            database: Database::default(),
-            server,
-            workers: 1,
-            join: 0,
-            listen: None,
-            needs_api_key: false,
-            needs_files: false,
-        }
-    }
-}
-
 /// A node's socket address, and its host name if it uses TLS.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Address {
@@ -258,7 +235,7 @@ impl TargetNodes {
                 nodes.push(MonitoredNode::started(process).await);
             }
         }
-        let config = keys.iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
+        let config = process::describe_keys(&keys);
         let first = *addresses.first().context("--nodes must be greater than 0")?;
         let run = run::Options {
             addresses,
@@ -293,7 +270,7 @@ mod tests {
     #[test]
     fn addresses_accept_urls_and_host_port_pairs() {
         for text in ["127.0.0.1:8080", "http://127.0.0.1:8080", "http://127.0.0.1:8080/", "localhost:8080"] {
-            assert_eq!(parse_address(text), Ok(Options::default().connection.node[0].socket), "{text}");
+            assert_eq!(parse_address(text), Ok(([127, 0, 0, 1], 8080).into()), "{text}");
         }
         assert!(parse_address("127.0.0.1").unwrap_err().contains("such as 127.0.0.1:8080"));
         let node = parse_node_address("https://localhost:8443/").unwrap();

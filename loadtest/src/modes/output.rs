@@ -1,14 +1,14 @@
-//! Writes a run's report to the terminal and to JSON and HTML files.
+//! Writes reports to the terminal and to JSON and HTML files.
 
-use std::fmt::Display;
-use std::fs::OpenOptions;
-use std::io::Write;
+use std::fs::{self, OpenOptions, Permissions};
+use std::io::{self, Write};
 use std::net::SocketAddr;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::report::file::{Benchmark, ReportFile};
+use crate::report::file::ReportFile;
 use crate::report::{Verdict, html, judge, screen, summary};
 use crate::scenario::Scenario;
 
@@ -55,47 +55,39 @@ pub fn schema(document: Document) -> String {
 
 /// Writes to stdout. Errors are ignored, because a reader such as `head` may close the pipe early.
 pub fn print(text: &str) {
-    let mut out = std::io::stdout();
+    let mut out = io::stdout();
     out.write_all(text.as_bytes()).and_then(|()| out.flush()).ok();
 }
 
+/// Replaces `file` atomically, so that a killed harness or a full disk does not destroy the earlier report.
 pub fn write(file: &Path, bytes: &[u8]) -> Result<()> {
-    std::fs::write(file, bytes).with_context(|| format!("cannot write {}", file.display()))
+    replace(file, bytes).with_context(|| format!("cannot write {}", file.display()))
 }
 
-fn check_writable(file: &Path) -> Result<()> {
+pub fn write_json(file: &Path, report: &impl serde::Serialize) -> Result<()> {
+    write(file, &serde_json::to_vec_pretty(report)?)
+}
+
+/// What cannot be replaced is written in place: a link, a device, a mounted file, or a file in a read-only directory.
+fn replace(file: &Path, bytes: &[u8]) -> io::Result<()> {
+    let permissions = match file.symlink_metadata() {
+        Ok(existing) if !existing.is_file() => return fs::write(file, bytes),
+        Ok(existing) => existing.permissions(),
+        Err(_) => Permissions::from_mode(0o666),
+    };
+    let created = tempfile::Builder::new().permissions(permissions).tempfile_in(file.with_file_name("."));
+    let Ok(mut temporary) = created else { return fs::write(file, bytes) };
+    temporary.write_all(bytes)?;
+    temporary.persist(file).map(drop).or_else(|_| fs::write(file, bytes))
+}
+
+pub fn check_writable(file: &Path) -> Result<()> {
     let is_new = !file.exists();
     OpenOptions::new().append(true).create(true).open(file).with_context(|| format!("cannot write {}", file.display()))?;
     if is_new {
-        std::fs::remove_file(file)?;
+        fs::remove_file(file)?;
     }
     Ok(())
-}
-
-/// The output of a benchmark that is not a single run of a scenario.
-pub struct BenchmarkOutput<'a> {
-    mode: &'static str,
-    json: Option<&'a Path>,
-    started_us: u64,
-}
-
-impl<'a> BenchmarkOutput<'a> {
-    /// Fails now, not after the benchmark, if `json` cannot be written.
-    pub fn start(mode: &'static str, json: Option<&'a Path>) -> Result<Self> {
-        json.into_iter().try_for_each(check_writable)?;
-        Ok(Self { mode, json, started_us: crate::run::unix_us() })
-    }
-
-    /// Prints the results, writes the report and returns `exit_code`, unless there is no result.
-    pub fn finish(self, results: &(impl Benchmark + Display), exit_code: u8) -> Result<u8> {
-        print(&results.to_string());
-        let is_empty = exit_code == judge::GREEN && !results.figures().iter().any(|figure| figure.value.is_finite());
-        ensure!(!is_empty, "the benchmark measured nothing");
-        if let Some(file) = self.json {
-            write(file, &serde_json::to_vec_pretty(&results.to_report(self.mode, self.started_us, exit_code))?)?;
-        }
-        Ok(exit_code)
-    }
 }
 
 impl Options {
@@ -120,7 +112,7 @@ impl Options {
         let report @ ReportFile { run, diagnosis } = &report.into();
         print(&if self.is_brief { summary::summary_with(run, diagnosis) } else { screen::screen_with(run, diagnosis) });
         if let Some(file) = &self.json {
-            write(file, &serde_json::to_vec_pretty(report)?)?;
+            write_json(file, report)?;
         }
         if let Some(file) = self.html_path() {
             write(&file, html::page_with(run, diagnosis).as_bytes())?;

@@ -5,7 +5,7 @@ use anyhow::{Context, Result};
 use super::{node, output};
 use crate::scenario::built_in;
 
-#[derive(Clone, Debug, Default, clap::Args)]
+#[derive(Clone, Debug, clap::Parser)]
 pub struct Options {
     #[command(flatten)]
     node: node::Options,

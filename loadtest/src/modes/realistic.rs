@@ -3,13 +3,11 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use clap::value_parser;
 
-use super::output::BenchmarkOutput;
-use crate::process;
+use super::benchmark::{BenchmarkCommand, interruptible, pin_generator};
 use crate::realistic::{self, Clients, Feature};
-use crate::report::judge;
 use crate::scenario::Span;
 
 /// A job that a push schedules is due after 2 s, and job queues poll once a second.
@@ -56,20 +54,14 @@ pub struct Options {
     /// OpenSearch for that cluster, which has no search index without one; the run creates an index and keeps it
     #[arg(long, value_name = "URL", requires = "cql")]
     opensearch: Option<String>,
-    /// Also write the results to this JSON file
-    #[arg(long, value_name = "FILE")]
-    json: Option<PathBuf>,
 }
 
-pub async fn realistic(options: &Options) -> Result<u8> {
-    let out = BenchmarkOutput::start("realistic", options.json.as_deref())?;
-    if !options.cql.is_empty() {
-        return out.finish(&on_database(options).await?, judge::GREEN);
-    }
-    let [server_core, .., generator_core] = process::allowed_cpus()?[..] else {
-        bail!("this benchmark needs two cores: one for the server, one for the load")
-    };
-    process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
+pub fn realistic(command: &BenchmarkCommand<Options>) -> Result<u8> {
+    if command.options.cql.is_empty() { command.run("realistic", on_one_core) } else { command.run("realistic", on_database) }
+}
+
+fn on_one_core(options: &Options) -> Result<(realistic::Report, Vec<String>)> {
+    let server_core = pin_generator()?.context("this benchmark needs two cores: one for the server, one for the load")?;
     let benchmark = realistic::Options {
         server: options.server.clone(),
         server_core: Some(server_core),
@@ -82,20 +74,17 @@ pub async fn realistic(options: &Options) -> Result<u8> {
         drain: DRAIN,
     };
     let clients = if options.released_clients { Clients::Released } else { Clients::Current };
-    // Dropping the run stops the server and removes its data.
-    let report = tokio::select! {
-        report = realistic::run_with(&benchmark, clients) => report?,
-        _ = tokio::signal::ctrl_c() => bail!("interrupted"),
-    };
+    let report = interruptible(realistic::run_with(&benchmark, clients))?;
     let writes = report.writes_per_delivery_max();
+    let mut exceeded =
+        Vec::from_iter((options.steps > 0 && report.users_per_core.is_none()).then(|| "no capacity trial passed".to_owned()));
     if let Some(max) = options.writes_max.filter(|max| writes > *max) {
-        eprintln!("a trial made {writes:.2} socket writes per delivered message; --writes-max is {max}");
-        return out.finish(&report, judge::THRESHOLD_MISSED);
+        exceeded.push(format!("a trial made {writes:.2} socket writes per delivered message; --writes-max is {max}"));
     }
-    out.finish(&report, if options.steps > 0 && report.users_per_core.is_none() { judge::THRESHOLD_MISSED } else { judge::GREEN })
+    Ok((report, exceeded))
 }
 
-async fn on_database(options: &Options) -> Result<realistic::StatementReport> {
+fn on_database(options: &Options) -> Result<(realistic::StatementReport, Vec<String>)> {
     let benchmark = realistic::ClusterOptions {
         server: options.server.clone(),
         nodes: options.nodes.into(),
@@ -104,8 +93,5 @@ async fn on_database(options: &Options) -> Result<realistic::StatementReport> {
         users: options.users,
         duration: Span::from_us(options.seconds * 1_000_000),
     };
-    tokio::select! {
-        report = realistic::count_statements(&benchmark) => report,
-        _ = tokio::signal::ctrl_c() => bail!("interrupted"),
-    }
+    Ok((interruptible(realistic::count_statements(&benchmark))?, Vec::new()))
 }

@@ -22,8 +22,7 @@ pub struct Options {
 
 pub fn regression(options: &Options) -> Result<u8> {
     let Options { server, only, peers } = options.clone();
-    let processors = std::thread::available_parallelism().map_or(1, std::num::NonZero::get);
-    let check_options = regression::Options { server, peers, processors };
+    let check_options = regression::Options { server, peers, processors: crate::process::processors() };
     let is_selected = |check: &RegressionCheck| only.is_empty() || only.iter().any(|name| name == check.name);
     let (mut passed, mut failed) = (0, 0);
     for check in regression::all_checks().filter(is_selected) {

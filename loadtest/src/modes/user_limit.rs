@@ -176,8 +176,7 @@ fn finish(trials: &[Trial], unit: u32, output: &output::Options) -> Result<u8> {
         (None, None) => (failed, judge::THRESHOLD_MISSED, format!("No step passed. {beyond}")),
     };
     if let Some(Trial { users, report: Some(ReportFile { run, diagnosis }), .. }) = shown {
-        let detail = format!("within the thresholds. {beyond}");
-        let limit = Figure { less_is_better: false, detail, ..Figure::cost("user limit", f64::from(*users), "users") };
+        let limit = Figure::gain("user limit", f64::from(*users), "users").with_detail(format!("within the thresholds. {beyond}"));
         let figures = if exit_code == judge::GREEN { vec![limit] } else { Vec::new() };
         output.finish(ReportFile { run: RunReport { exit_code, figures, ..run.clone() }, diagnosis: diagnosis.clone() })?;
     }

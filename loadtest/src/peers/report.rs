@@ -4,7 +4,10 @@ use std::fmt;
 
 use serde::Serialize;
 
+use super::cost::Both;
 use crate::measure::Samples;
+use crate::process;
+use crate::report::table::{Table, number};
 
 /// One round of one server.
 #[derive(Clone, Copy, Debug, Serialize)]
@@ -77,6 +80,15 @@ impl Row {
     fn median(&self, value_of: impl Fn(&Pair) -> f64) -> f64 {
         Samples::from_iter(self.pairs.iter().map(value_of)).median()
     }
+
+    fn medians(&self, value_of: fn(&Sample) -> f64) -> Both<f64> {
+        Both { ours: self.median(|pair| value_of(&pair.ours)), theirs: self.median(|pair| value_of(&pair.theirs)) }
+    }
+
+    fn is_generator_bound(&self) -> bool {
+        let relative_cpu = self.medians(|sample| sample.generator_us() / sample.cpu_us());
+        relative_cpu.ours.max(relative_cpu.theirs) > 1.0
+    }
 }
 
 #[derive(Debug, Serialize)]
@@ -94,8 +106,14 @@ impl Report {
         let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let placement = if processors > 1 { "servers on the first, harness on the last" } else { "shared, so results are noisy" };
         let machine = format!("{processors} cores ({placement}), Linux {}", kernel.trim());
-        let changed = crate::process::benchmark_keys().iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
+        let changed = process::describe_keys(&process::benchmark_keys());
         Self { machine, changed, rows: Vec::new(), missing: Vec::new() }
+    }
+}
+
+impl fmt::Display for Both<f64> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} | {}", number(self.ours), number(self.theirs))
     }
 }
 
@@ -104,55 +122,22 @@ impl fmt::Display for Report {
         writeln!(f, "{}", self.machine)?;
         writeln!(f, "Posts of {} bytes; Hubbub configuration: {}", super::text::TEXT_BYTES, self.changed.join(", "))?;
         writeln!(f, "Hubbub persists everything, synced to disk before ack and delivery, with resume and history from any position")?;
-        for (name, reason) in &self.missing {
-            writeln!(f, "{name:22} not measured: {reason}")?;
-        }
+        writeln!(f, "Pairs of values are Hubbub | peer")?;
+        self.missing.iter().try_for_each(|(name, reason)| writeln!(f, "{name} not measured: {reason}"))?;
         if self.rows.is_empty() {
             return Ok(());
         }
+        let table = Table::of(&self.rows)
+            .text("against", |row| format!("{} {}", row.peer, row.version))
+            .value("in flight", |row| row.under_way)
+            .value("CPU µs", |row| row.medians(Sample::cpu_us))
+            .value("ratio (range)", |row| format!("{:.2}× ({:.2}–{:.2})", row.ratio, row.ratio_least, row.ratio_greatest))
+            .value("generator µs", |row| row.medians(Sample::generator_us))
+            .value("deliveries/s", |row| row.medians(Sample::per_second))
+            .text("limited by", |row| if row.is_generator_bound() { "generator" } else { "servers" })
+            .text("persistence", |row| row.keeps);
         writeln!(f, "\nlarge-rooms: {} rooms of {}, closed loop; CPU per delivery", super::ROOMS, super::MEMBERS)?;
-        let name = "against";
-        writeln!(
-            f,
-            "{name:22} {:>9} {:>9} {:>9} {:>7} {:>13} {:>15} {:>15}  persistence",
-            "in flight", "ours µs", "theirs µs", "ratio", "least–most", "generator µs", "deliveries/s"
-        )?;
-        for row in &self.rows {
-            let (hubbub_us, peer_us) = (row.median(|pair| pair.ours.generator_us()), row.median(|pair| pair.theirs.generator_us()));
-            let (hubbub_rate, peer_rate) = (row.median(|pair| pair.ours.per_second()), row.median(|pair| pair.theirs.per_second()));
-            writeln!(
-                f,
-                "{:22} {:>9} {:>9.2} {:>9.2} {:>7} {:>13} {:>15} {:>15}  {}",
-                format!("{} {}", row.peer, row.version),
-                row.under_way,
-                row.ours_cpu_us,
-                row.theirs_cpu_us,
-                format!("{:.2}×", row.ratio),
-                format!("{:.2}–{:.2}", row.ratio_least, row.ratio_greatest),
-                format!("{hubbub_us:.2} | {peer_us:.2}"),
-                format!("{:.0} k | {:.0} k", hubbub_rate / 1000.0, peer_rate / 1000.0),
-                row.keeps
-            )?;
-        }
-        write!(f, "{}", self.generator_note())
-    }
-}
-
-impl Report {
-    /// States whether the load generator may have been the bottleneck.
-    fn generator_note(&self) -> String {
-        let is_generator_bound = |row: &&Row| {
-            row.median(|pair| pair.ours.generator_us() / pair.ours.cpu_us()) > 1.0
-                || row.median(|pair| pair.theirs.generator_us() / pair.theirs.cpu_us()) > 1.0
-        };
-        let rows: Vec<_> = self.rows.iter().filter(is_generator_bound).map(|row| format!("{} at {}", row.peer, row.under_way)).collect();
-        if rows.is_empty() {
-            return "\nThe generator used less CPU than either server in every row: it was not the bottleneck.\n".to_owned();
-        }
-        format!(
-            "\nThe generator used more CPU than the server in these rows, so CPU per delivery was measured\nbelow full load: {}.\n",
-            rows.join(", ")
-        )
+        writeln!(f, "{table}Where the generator used more CPU than a server, that server was measured below full load.")
     }
 }
 
@@ -176,6 +161,6 @@ mod tests {
     fn report_lists_peers_that_were_not_measured() {
         let mut report = Report::new(2);
         report.missing.push(("bun".into(), "npm is missing".into()));
-        assert!(report.to_string().contains("bun                    not measured: npm is missing"));
+        assert!(report.to_string().contains("bun not measured: npm is missing"));
     }
 }

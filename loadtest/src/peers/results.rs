@@ -11,6 +11,7 @@ use super::open_loop::OpenLoopRow;
 use super::{Report, Workload};
 use crate::report::Figure;
 use crate::report::file::Benchmark;
+use crate::report::table::Table;
 
 #[derive(Debug, Serialize)]
 pub struct Results {
@@ -19,12 +20,6 @@ pub struct Results {
     pub report: Report,
     pub(super) open_loop: Vec<OpenLoopRow>,
     pub(super) connect: Vec<ConnectRow>,
-}
-
-impl Results {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.report.rows.is_empty() && self.open_loop.is_empty() && self.connect.is_empty()
-    }
 }
 
 impl Benchmark for Results {
@@ -47,7 +42,7 @@ impl fmt::Display for Results {
         }
         self.connect_table(f)?;
         if !(self.open_loop.is_empty() && self.connect.is_empty()) {
-            writeln!(f, "\nPairs are Hubbub | peer. Background is the share of CPU time used while the other server was loaded.")?;
+            writeln!(f, "\nBackground is the share of CPU time used while the other server was loaded.")?;
         }
         Ok(())
     }
@@ -55,49 +50,36 @@ impl fmt::Display for Results {
 
 impl Results {
     fn open_loop_table(&self, f: &mut fmt::Formatter<'_>, workload: Workload) -> fmt::Result {
-        let mut rows = self.open_loop.iter().filter(|row| row.workload == workload).peekable();
-        let Some(OpenLoopRow { layout, posts_per_second, .. }) = rows.peek() else { return Ok(()) };
+        let rows = || self.open_loop.iter().filter(|row| row.workload == workload);
+        let Some(OpenLoopRow { layout, posts_per_second, .. }) = rows().next() else { return Ok(()) };
         writeln!(f, "\n{workload}: {} rooms of {}, {posts_per_second} posts/s, open loop; CPU per delivery", layout.rooms, layout.members)?;
-        header(f, &["switches/post", "p50 ms", "p99 ms", "send delay p99"])?;
-        for row in rows {
-            let ms = |us: Both<u64>| pair(us.map(|us| *us as f64 / 1000.0), 2);
-            let more =
-                [pair(row.context_switches_per_post, 2), ms(row.delivery_p50_us), ms(row.delivery_p99_us), ms(row.send_delay_p99_us)];
-            cpu_row(f, &format!("{} {}", row.peer, row.version), &row.cpu, &more)?;
-        }
-        Ok(())
+        let ms = |us: Both<u64>| us.map(|us| *us as f64 / 1000.0);
+        let table = Table::of(rows()).text("against", |row| format!("{} {}", row.peer, row.version));
+        let table = with_cpu(table, |row| &row.cpu)
+            .value("switches/post", |row| row.context_switches_per_post)
+            .value("p50 ms", |row| ms(row.delivery_p50_us))
+            .value("p99 ms", |row| ms(row.delivery_p99_us))
+            .value("send delay p99", |row| ms(row.send_delay_p99_us));
+        write!(f, "{table}")
     }
 
     fn connect_table(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(ConnectRow { layout, .. }) = self.connect.first() else { return Ok(()) };
         writeln!(f, "\nconnect: {} users in rooms of {}; CPU per first connection", layout.connections(), layout.members)?;
-        header(f, &["then idle, µs", "idle bytes"])?;
-        for row in &self.connect {
-            let more = [pair(row.idle_period_cpu_us, 1), pair(row.idle_resident_bytes, 0)];
-            cpu_row(f, &format!("{} {}", row.peer, row.version), &row.cpu, &more)?;
-        }
-        Ok(())
+        let table = Table::of(&self.connect).text("against", |row| format!("{} {}", row.peer, row.version));
+        let table = with_cpu(table, |row| &row.cpu)
+            .value("then idle, µs", |row| row.idle_period_cpu_us)
+            .value("idle bytes", |row| row.idle_resident_bytes);
+        write!(f, "{table}")
     }
 }
 
-fn header(f: &mut fmt::Formatter<'_>, more: &[&str]) -> fmt::Result {
-    line(f, "against", ["CPU µs", "ratio", "median (range)", "background %"], more)
-}
-
-fn cpu_row(f: &mut fmt::Formatter<'_>, peer: &str, cpu: &Comparison, more: &[String]) -> fmt::Result {
-    let range = format!("{:.2} ({:.2}–{:.2})", cpu.ratio_median, cpu.ratio_min, cpu.ratio_max);
-    let background = cpu.total.map(|cost| 100.0 * cost.background_cpu_us as f64 / cost.cpu_us.max(1) as f64);
-    line(f, peer, [&pair(cpu.cpu_us, 1), &format!("{:.2}×", cpu.ratio), &range, &pair(background, 0)], more)
-}
-
-fn line(f: &mut fmt::Formatter<'_>, peer: &str, [cpu, ratio, range, background]: [&str; 4], more: &[impl fmt::Display]) -> fmt::Result {
-    write!(f, "{peer:22} {cpu:>14} {ratio:>6} {range:>17} {background:>13}")?;
-    more.iter().try_for_each(|cell| write!(f, " {cell:>15}"))?;
-    writeln!(f)
-}
-
-fn pair(values: Both<f64>, decimals: usize) -> String {
-    format!("{:.decimals$} | {:.decimals$}", values.ours, values.theirs)
+fn with_cpu<R>(table: Table<&R>, cpu: fn(&R) -> &Comparison) -> Table<&R> {
+    table
+        .value("CPU µs", |row| cpu(row).cpu_us)
+        .value("ratio", |row| format!("{:.2}×", cpu(row).ratio))
+        .value("median (range)", |row| format!("{:.2} ({:.2}–{:.2})", cpu(row).ratio_median, cpu(row).ratio_min, cpu(row).ratio_max))
+        .value("background %", |row| cpu(row).total.map(|cost| (100 * cost.background_cpu_us / cost.cpu_us.max(1)) as f64))
 }
 
 #[cfg(test)]

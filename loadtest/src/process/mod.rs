@@ -27,10 +27,10 @@ use crate::client::{Api, Target};
 pub use crate::compat::aliases::process::*;
 pub(crate) use admin::Metrics;
 pub use admin::{is_ready, metric, metric_by_labels};
-pub(crate) use overrides::{ConfigOverride, parse_override, with_overrides};
+pub(crate) use overrides::{ConfigOverride, describe_keys, parse_override, with_overrides};
 pub use ports::free_address;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
-pub(crate) use thread::on_own_thread;
+pub(crate) use thread::{on_own_thread, pin_to_last_core, processors, runtime};
 
 /// Also limits a shutdown. A start may replay a journal, and a store's first write after a kill takes up to 12 s.
 const START_TIMEOUT: Duration = Duration::from_secs(60);

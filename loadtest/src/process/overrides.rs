@@ -20,6 +20,11 @@ pub(crate) fn with_overrides<'a>(mut keys: Vec<Key<'a>>, overrides: &'a [ConfigO
     keys
 }
 
+/// Formats each key as `section.key=value`.
+pub(crate) fn describe_keys(keys: &[Key<'_>]) -> Vec<String> {
+    keys.iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

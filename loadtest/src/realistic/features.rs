@@ -18,6 +18,7 @@ use super::server::send;
 use super::variant::{Evidence, Feature};
 use crate::client::{Api, Error, Target};
 use crate::process::Process;
+use crate::report::{RunReport, Verdict, screen};
 use crate::users::TestUser;
 
 const BLOCKED_PHRASE: &str = "free spins";
@@ -42,7 +43,7 @@ impl Features<'_> {
         Api::signed_in(self.target, &user.tokens.access)
     }
 
-    pub fn expected(&self) -> Evidence {
+    fn expected(&self) -> Evidence {
         Evidence::expected(self.enabled, self.dataset.workload.posts, self.dataset.workload.pushes)
     }
 
@@ -139,8 +140,11 @@ impl Features<'_> {
         self.api(&self.dataset.admin).call(Method::GET, "/v1/admin/search", None).await.context("cannot read the search status")
     }
 
-    /// Must run after the audit, because an accepted probe adds a message to a room.
-    pub async fn evidence(&self) -> Result<Evidence> {
+    /// Checks the run and that exactly the enabled features worked. It follows the audit, because an accepted probe adds a message.
+    pub async fn verify(&self, report: &RunReport) -> Result<Evidence> {
+        ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(report));
+        let posts = self.dataset.workload.posts;
+        ensure!(report.integrity.acked == posts, "the server accepted {} of {posts} posts", report.integrity.acked);
         let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
         let indexed = self.search_status().await?.documents.unwrap_or(0);
         let Dataset { workload, online, rooms, .. } = self.dataset;
@@ -164,6 +168,7 @@ impl Features<'_> {
             Err(Error::Problem(problem)) if problem.reason == Some(Reason::ModerationRule) => true,
             Err(error) => return Err(error).context("the moderation probe failed"),
         };
-        Ok(Evidence { indexed, search_hit, probe_blocked, pushes, webhooks })
+        let evidence = Evidence { indexed, search_hit, probe_blocked, pushes, webhooks };
+        evidence.check(&self.expected()).map(|()| evidence)
     }
 }

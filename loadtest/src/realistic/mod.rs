@@ -84,7 +84,7 @@ pub async fn run_with(options: &Options, clients: Clients) -> Result<Report> {
         limited_by: (!trials.is_empty()).then(|| capacity::limit(&trials, users_max)),
         costs,
         capacity: trials,
-        config: server::base_keys().iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect(),
+        config: process::describe_keys(&server::base_keys()),
         elapsed_s: started.elapsed().as_secs_f64(),
     })
 }

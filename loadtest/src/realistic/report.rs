@@ -9,6 +9,7 @@ use super::Clients;
 use super::capacity::{Limit, P99_MS_MAX};
 use super::variant::{self, Evidence, Feature};
 use crate::report::file::Benchmark;
+use crate::report::table::Table;
 use crate::report::{Figure, search};
 
 #[derive(Debug, Serialize)]
@@ -77,37 +78,34 @@ impl Report {
     fn write_costs(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(baseline) = self.costs.first() else { return Ok(()) };
         let Trial { users, posts, deliveries, load_s, .. } = baseline;
-        writeln!(
-            f,
-            "Feature costs: {users} users, {posts} posts and {deliveries} deliveries in {load_s:.0} s; CPU includes deferred work"
-        )?;
-        writeln!(f, "{:14} {:>7} {:>12} {:>9} {:>8} {:>7}  checks", "features", "CPU ms", "µs per post", "added µs", "added %", "p99 ms")?;
-        for trial in &self.costs {
-            let Trial { cpu_us_per_post, deliver_p99_ms, .. } = trial;
-            let (name, cpu_ms, added) = (variant::name(&trial.features), trial.cpu_us / 1000, cpu_us_per_post - baseline.cpu_us_per_post);
-            let (percent, checks) = (added * 100.0 / baseline.cpu_us_per_post, checks(&trial.evidence));
-            let row =
-                format!("{name:14} {cpu_ms:>7} {cpu_us_per_post:>12.0} {added:>+9.0} {percent:>+8.0} {deliver_p99_ms:>7.1}  {checks}");
-            writeln!(f, "{}", row.trim_end())?;
-        }
-        Ok(())
+        let added_us = |trial: &Trial| trial.cpu_us_per_post - baseline.cpu_us_per_post;
+        let table = Table::of(&self.costs)
+            .text("features", |it| variant::name(&it.features))
+            .value("CPU ms", |it| it.cpu_us / 1000)
+            .number("µs per post", |it| it.cpu_us_per_post)
+            .value("added µs", |it| format!("{:+.0}", added_us(it)))
+            .value("added %", |it| format!("{:+.0}", added_us(it) * 100.0 / baseline.cpu_us_per_post))
+            .number("p99 ms", |it| it.deliver_p99_ms)
+            .text("checks", |it| checks(&it.evidence));
+        let load = format!("{users} users, {posts} posts and {deliveries} deliveries in {load_s:.0} s");
+        write!(f, "Feature costs: {load}; CPU includes deferred work\n{table}")
     }
 
     fn write_capacity(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Some(limit) = self.limited_by else { return Ok(()) };
-        writeln!(f, "\nCapacity with all features")?;
-        writeln!(
-            f,
-            " users  posts/s  deliveries/s  p50 ms  p99 ms  server CPU %  generator CPU %  generator lag p99 ms  catch-up s  result"
-        )?;
-        for trial in &self.capacity {
-            let Trial { users, deliver_p50_ms: p50, deliver_p99_ms: p99, server_cpu_percent: server, catch_up_s, .. } = trial;
-            let (generator, lag) = (trial.generator_cpu_percent, trial.generator_lag_p99_ms);
-            let [posts, deliveries] = ["post", "deliver"].map(|action| trial.per_second.get(action).copied().unwrap_or(0.0));
-            let result = if Limit::of(trial).is_none() { "passed" } else { "failed" };
-            write!(f, "{users:>6} {posts:>8.0} {deliveries:>13.0} {p50:>7.1} {p99:>7.1} {server:>13.0} {generator:>16.0} {lag:>21.1}")?;
-            writeln!(f, " {catch_up_s:>11.1}  {result}")?;
-        }
+        let rate = |trial: &Trial, action: &str| trial.per_second.get(action).copied().unwrap_or(0.0);
+        let table = Table::of(&self.capacity)
+            .value("users", |it| it.users)
+            .number("posts/s", |it| rate(it, "post"))
+            .number("deliveries/s", |it| rate(it, "deliver"))
+            .number("p50 ms", |it| it.deliver_p50_ms)
+            .number("p99 ms", |it| it.deliver_p99_ms)
+            .number("server CPU %", |it| it.server_cpu_percent)
+            .number("generator CPU %", |it| it.generator_cpu_percent)
+            .number("generator lag p99 ms", |it| it.generator_lag_p99_ms)
+            .number("catch-up s", |it| it.catch_up_s)
+            .text("result", |it| if Limit::of(it).is_none() { "passed" } else { "failed" });
+        write!(f, "\nCapacity with all features\n{table}")?;
         match search::bounds(&self.capacity).0 {
             Some(Trial { users, evidence, .. }) => {
                 writeln!(f, "\nUsers per core at delivery p99 under {P99_MS_MAX} ms: {users} ({})", checks(evidence))?;
@@ -121,7 +119,7 @@ impl Report {
 impl Benchmark for Report {
     fn figures(&self) -> Vec<Figure> {
         let cost = |it: &Trial| Figure::cost(format!("CPU per post, features: {}", variant::name(&it.features)), it.cpu_us_per_post, "µs");
-        let users = self.users_per_core.map(|users| Figure { less_is_better: false, ..Figure::cost("users per core", users.into(), "") });
+        let users = self.users_per_core.map(|users| Figure::gain("users per core", users.into(), ""));
         let writes = Figure::cost("socket writes per delivery", self.writes_per_delivery_max(), "");
         users.into_iter().chain(self.costs.iter().map(cost)).chain([writes]).collect()
     }

@@ -4,7 +4,7 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, anyhow};
 use serde::Serialize;
 
 use super::dataset::Dataset;
@@ -17,8 +17,9 @@ use super::{server, trial};
 use crate::client::{Target, Trust};
 use crate::cluster::{ClusterSpec, Database, LocalCluster};
 use crate::process::{self, Process};
+use crate::report::Figure;
 use crate::report::file::Benchmark;
-use crate::report::{Figure, Verdict, screen};
+use crate::report::table::Table;
 use crate::run::{self, Connected, Prepared};
 use crate::scenario::{Scenario, Span};
 
@@ -155,11 +156,9 @@ async fn measure(
     features.wait_until_idle().await?;
     let (total, elapsed_s) = (Statements::sent_by(&nodes).await?.minus(before), started.elapsed().as_secs_f64());
 
-    let (report, posts) = (loaded.verify().await?, dataset.workload.posts);
-    ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(&report));
-    ensure!(report.integrity.acked == posts, "the cluster accepted {} of {posts} posts", report.integrity.acked);
-    let evidence = features.evidence().await?;
-    evidence.check(&features.expected())?;
+    let report = loaded.verify().await?;
+    let evidence = features.verify(&report).await?;
+    let posts = dataset.workload.posts;
     Ok(StatementReport {
         nodes: options.nodes,
         features: enabled.clone(),
@@ -177,9 +176,8 @@ async fn measure(
 impl Benchmark for StatementReport {
     fn figures(&self) -> Vec<Figure> {
         let Statements { conditional, reads, writes } = self.per_post;
-        [("conditional statements", conditional), ("reads", reads), ("writes", writes)]
-            .map(|(name, n)| Figure::cost(name, n, "per post"))
-            .into()
+        let counts = [("conditional statements", conditional), ("reads", reads), ("writes", writes)];
+        counts.map(|(name, count)| Figure::cost(name, count, "per post")).into()
     }
 }
 
@@ -187,13 +185,12 @@ impl fmt::Display for StatementReport {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { nodes, users, posts, load_s, deliver_p99_ms, evidence: Evidence { indexed, pushes, webhooks, .. }, .. } = self;
         writeln!(f, "{nodes} nodes, {users} users, {posts} posts in {load_s:.0} s; features: {}", variant::name(&self.features))?;
-        writeln!(f, "{:16} {:>12} {:>12} {:>12}", "statements", "conditional", "reads", "plain writes")?;
-        for (name, counts) in [("per post", self.per_post), ("idle, per second", self.idle_per_second), ("total", self.total)] {
-            writeln!(f, "{name:16} {:>12.2} {:>12.2} {:>12.2}", counts.conditional, counts.reads, counts.writes)?;
-        }
-        writeln!(
-            f,
-            "Every delivery was verified (p99 {deliver_p99_ms:.0} ms): {indexed} indexed, {pushes} pushes, {webhooks} webhook events."
-        )
+        let table = Table::of([("per post", self.per_post), ("idle, per second", self.idle_per_second), ("total", self.total)])
+            .text("statements", |(name, _)| name)
+            .number("conditional", |(_, counts)| counts.conditional)
+            .number("reads", |(_, counts)| counts.reads)
+            .number("plain writes", |(_, counts)| counts.writes);
+        let work = format!("{indexed} indexed, {pushes} pushes, {webhooks} webhook events");
+        writeln!(f, "{table}Every delivery was verified (p99 {deliver_p99_ms:.0} ms): {work}.")
     }
 }

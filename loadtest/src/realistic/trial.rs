@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, anyhow, ensure};
+use anyhow::{Result, anyhow};
 
 use super::dataset::Dataset;
 use super::features::Features;
@@ -13,7 +13,7 @@ use super::variant::{self, Feature};
 use super::{Clients, Options, server};
 use crate::client::{Target, Trust};
 use crate::process::Process;
-use crate::report::{RunReport, Verdict, screen};
+use crate::report::RunReport;
 use crate::run::{self, Connected, Prepared};
 use crate::scenario::Scenario;
 
@@ -79,11 +79,8 @@ async fn measure(
     let socket_writes = node.metric(WRITES_METRIC).await? - writes_before;
 
     let report = loaded.verify().await?;
-    ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(&report));
-    let (acked, posts) = (report.integrity.acked, dataset.workload.posts);
-    ensure!(acked == posts, "the server accepted {acked} of {posts} posts");
-    let evidence = features.evidence().await?;
-    evidence.check(&features.expected())?;
+    let evidence = features.verify(&report).await?;
+    let posts = dataset.workload.posts;
 
     let (deliver_p50_ms, deliver_p99_ms) = delivery_latency_ms(&report)?;
     let load_us = scenario.duration_us() as f64;

@@ -7,6 +7,7 @@ use anyhow::Result;
 
 use super::{CheckResult, Options};
 use crate::peers::counts::{self, Count, Report, Workload};
+use crate::report::table::number;
 
 const WORKLOADS: [Workload; 3] = [Workload::Direct, Workload::SmallRooms, Workload::Connect];
 /// Per post in rooms of 2, per post in rooms of 10, and per connection.
@@ -33,7 +34,7 @@ fn judge(report: &Report) -> CheckResult {
     for (count, limits) in LIMITS {
         for (workload, max) in WORKLOADS.into_iter().zip(limits) {
             let value = report.per_operation.get(&workload).and_then(|counts| counts.get(&count)).filter(|value| **value > max);
-            exceeded.extend(value.map(|value| format!("{workload} takes {} {count}, over the limit of {max}", count.format(*value))));
+            exceeded.extend(value.map(|value| format!("{workload} takes {} {count}, over the limit of {max}", number(*value))));
         }
     }
     let max = IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX;

@@ -12,9 +12,7 @@ const ROUND_SECONDS: f64 = 0.8;
 const RATIO_MAX: f64 = 2.5;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
-    if options.processors > 1 {
-        process::pin(&[options.processors - 1])?;
-    }
+    process::pin_to_last_core(options.processors)?;
     let report = options.peers.with_rounds(IN_FLIGHT, ROUNDS, ROUND_SECONDS).run(&options.server, options.processors)?;
     let Some(row) = report.rows.first() else {
         let reason = report.missing.first().map_or("no path given (--peer bun=PATH)", |(_, reason)| reason);

@@ -1,24 +1,20 @@
 //! A shortened `jitter` scenario of unreliable mobile clients. Every client is disconnected at least once and must receive every message.
 
-use anyhow::{Context, Result};
+use anyhow::Result;
 
-use super::{CheckResult, Node, Options, integrity_failure, runtime, scaled_scenario};
+use super::{CheckResult, Node, Options, runtime};
+use crate::scenario::{Scenario, Span};
 
-const DURATION: &str = "18s";
+const USERS: u32 = 500;
+const DURATION: Span = Span::from_us(18_000_000);
 
 pub fn check(options: &Options) -> Result<CheckResult> {
-    let duration = DURATION.parse().map_err(anyhow::Error::msg)?;
-    let scenario = scaled_scenario("jitter", |scenario| scenario.phase.iter_mut().for_each(|phase| phase.lasts = duration))?;
-    let users = u64::from(scenario.people.users);
-    let report = runtime()?.block_on(async {
-        let node = Node::start(&options.server).await?;
-        node.run_scenario(&scenario).await
-    })?;
-    if let Some(summary) = integrity_failure(&report) {
-        return Ok(CheckResult { kept: false, said: summary });
-    }
-    let reconnects = report.action("resume").and_then(|resume| resume.from_intended.as_ref()).context("no client reconnected")?.count;
+    let shorten = |scenario: &mut Scenario| {
+        scenario.people.users = USERS;
+        scenario.phase.iter_mut().for_each(|phase| phase.lasts = DURATION);
+    };
+    let (report, reconnects) = runtime()?.block_on(async { Node::start(&options.server).await?.run_scenario("jitter", shorten).await })?;
     let integrity = &report.integrity;
-    let summary = format!("{} of {} deliveries to {users} mobile clients with {reconnects} reconnects", integrity.delivered, integrity.due);
-    Ok(CheckResult { kept: reconnects >= users, said: summary })
+    let summary = format!("{} of {} deliveries to {USERS} mobile clients with {reconnects} reconnects", integrity.delivered, integrity.due);
+    Ok(CheckResult { kept: reconnects >= u64::from(USERS), said: summary })
 }

@@ -12,10 +12,11 @@ mod storm;
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Error, Result};
+use anyhow::{Context, Error, Result, ensure};
 
 use crate::peers;
-use crate::process;
+use crate::process::{self, runtime};
+use crate::report::{RunReport, Verdict, screen};
 use crate::run::{self, MonitoredNode};
 use crate::scenario::Scenario;
 
@@ -101,11 +102,6 @@ impl fmt::Display for CheckResult {
     }
 }
 
-fn runtime() -> Result<tokio::runtime::Runtime> {
-    process::raise_open_files();
-    Ok(tokio::runtime::Builder::new_current_thread().enable_all().build()?)
-}
-
 /// A temporary node for one check.
 struct Node {
     handle: MonitoredNode,
@@ -122,47 +118,23 @@ impl Node {
         Ok(Self { handle: MonitoredNode::started(process).await, pid, target, _folder: folder })
     }
 
-    async fn run_scenario(&self, scenario: &Scenario) -> Result<crate::report::RunReport> {
+    /// Runs a built-in scenario, modified by `change`, and fails unless every request was acknowledged and delivered. Returns the report
+    /// and the number of reconnects.
+    async fn run_scenario(&self, name: &str, change: impl FnOnce(&mut Scenario)) -> Result<(RunReport, u64)> {
+        let mut scenario = crate::scenario::built_in(name).with_context(|| format!("unknown scenario {name}"))?;
+        change(&mut scenario);
+        let scenario = Scenario::read(&scenario.to_toml()).map_err(|errors| Error::msg(errors[0].what.clone()))?;
         let options = run::Options { nodes: vec![self.handle.clone()], ..run::Options::new("guard", self.target.node) };
-        let report = run::run(scenario, &options, &|_| {}).await;
-        match report {
-            Ok(report) => Ok(report),
-            Err(error) => Err(error.context(format!("end of the node's log:\n{}", self.handle.log_tail().await))),
-        }
+        let report = match run::run(&scenario, &options, &|_| {}).await {
+            Ok(report) => report,
+            Err(error) => return Err(error.context(format!("end of the node's log:\n{}", self.handle.log_tail().await))),
+        };
+        let integrity = &report.integrity;
+        let is_complete = integrity.acked == integrity.asked && integrity.delivered == integrity.due && integrity.due > 0;
+        ensure!(report.verdict == Verdict::Green && is_complete, "not every request was delivered:\n{}", screen::screen(&report));
+        let reconnects = report.action("resume").and_then(|resume| resume.from_intended.as_ref()).context("no client reconnected")?.count;
+        Ok((report, reconnects))
     }
-}
-
-/// Returns a built-in scenario, modified by `change` and validated again.
-fn scaled_scenario(name: &str, change: impl FnOnce(&mut Scenario)) -> Result<Scenario> {
-    let mut scenario = crate::scenario::built_in(name).ok_or_else(|| Error::msg(format!("unknown scenario {name}")))?;
-    change(&mut scenario);
-    Scenario::read(&scenario.to_toml()).map_err(|errors| Error::msg(errors[0].what.clone()))
-}
-
-/// Describes why a run failed, or returns `None` if it passed.
-fn integrity_failure(report: &crate::report::RunReport) -> Option<String> {
-    let integrity = &report.integrity;
-    let first_violation = integrity.offences.first().map_or_else(String::new, |first| format!("; first violation: {}", first.what));
-    let describe = || {
-        format!(
-            "sent {}, acknowledged {}; deliveries expected {}, received {}; lost {}, duplicated {}, reordered {}, unauthorised \
-             {}, wrong {}{first_violation}",
-            integrity.asked,
-            integrity.acked,
-            integrity.due,
-            integrity.delivered,
-            integrity.lost,
-            integrity.doubled,
-            integrity.reordered,
-            integrity.unauthorised,
-            integrity.wrong
-        )
-    };
-    let is_intact = report.verdict == crate::report::Verdict::Green
-        && integrity.acked == integrity.asked
-        && integrity.delivered == integrity.due
-        && integrity.due > 0;
-    (!is_intact).then(describe)
 }
 
 #[cfg(test)]

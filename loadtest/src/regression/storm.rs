@@ -5,10 +5,11 @@ use anyhow::{Context, Result};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use schema::wire::Format;
 
-use super::{CheckResult, Node, Options, integrity_failure, runtime, scaled_scenario};
+use super::{CheckResult, Node, Options, runtime};
 use crate::client::Socket;
 use crate::process;
 use crate::report::headline;
+use crate::scenario::Scenario;
 
 const USERS: u32 = 2_000;
 const ACCOUNTS: u32 = 500;
@@ -16,18 +17,11 @@ const CONCURRENT_HANDSHAKES: usize = 64;
 const RATIO_MAX: f64 = 7.0;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
-    let scenario = scaled_scenario("storm", |scenario| {
-        (scenario.people.users, scenario.people.accounts) = (USERS, Some(ACCOUNTS));
-    })?;
-    let (report, handshake_us) = runtime()?.block_on(async {
+    let shrink = |scenario: &mut Scenario| (scenario.people.users, scenario.people.accounts) = (USERS, Some(ACCOUNTS));
+    let ((report, reconnects), handshake_us) = runtime()?.block_on(async {
         let node = Node::start(&options.server).await?;
-        let report = node.run_scenario(&scenario).await?;
-        anyhow::Ok((report, handshake_us(&node).await?))
+        anyhow::Ok((node.run_scenario("storm", shrink).await?, handshake_us(&node).await?))
     })?;
-    if let Some(summary) = integrity_failure(&report) {
-        return Ok(CheckResult { kept: false, said: summary });
-    }
-    let reconnects = report.action("resume").and_then(|resume| resume.from_intended.as_ref()).context("no client reconnected")?.count;
     let results = headline::storm(&report);
     let reconnect_us = results.iter().find(|measurement| measurement.unit == "CPU µs").context("the node's CPU time is unavailable")?.value;
     let (ratio, integrity) = (reconnect_us / handshake_us.max(1.0), &report.integrity);

@@ -6,7 +6,9 @@ use std::fmt;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::table::Table;
 use super::{RunReport, judge};
+use crate::measure::Samples;
 
 pub const STORE_MS_MAX: f64 = 50.0;
 pub const USED_PERCENT_MAX: f64 = 80.0;
@@ -132,8 +134,6 @@ fn onset(resource: Resource, samples: impl Iterator<Item = (f64, Option<String>)
 }
 
 impl Diagnosis {
-    pub const COLUMNS: [&str; 6] = ["node (mean / peak)", "CPU %", "memory MiB", "lag ms", "store ms", "fullest queue"];
-
     pub fn new(report: &RunReport, mut nodes: Vec<NodeMetrics>, mut warnings: Vec<String>) -> Self {
         // The audit that follows the phases is not part of the load.
         nodes.iter_mut().for_each(|node| node.samples.retain(|sample| sample.at_s.round() <= report.duration_s()));
@@ -179,31 +179,22 @@ impl Diagnosis {
         }
     }
 
-    /// One row of `COLUMNS` for each node.
-    pub fn rows(&self) -> Vec<[String; 6]> {
-        let row = |node: &NodeMetrics| {
-            let cell = |decimals: usize, value: fn(&NodeSample) -> Option<f64>| {
-                let values = || node.samples.iter().filter_map(value);
-                let mean = values().sum::<f64>() / values().count() as f64;
-                values().reduce(f64::max).map_or_else(|| "-".to_owned(), |peak| format!("{mean:.decimals$} / {peak:.decimals$}"))
-            };
-            let fullest = node.samples.iter().max_by(|a, b| a.queue_percent.total_cmp(&b.queue_percent));
-            let queue = fullest.map_or_else(|| "-".to_owned(), |it| format!("{} {:.0} %", it.queue, it.queue_percent));
-            let (cpu, memory) = (cell(0, |it| it.cpu_percent), cell(0, |it| Some((it.memory_bytes >> 20) as f64)));
-            [node.address.to_string(), cpu, memory, cell(1, |it| Some(it.lag_ms)), cell(1, |it| Some(it.store_ms)), queue]
+    pub fn table(&self) -> Table<&NodeMetrics> {
+        let mean_and_peak = |node: &NodeMetrics, decimals: usize, value: fn(&NodeSample) -> Option<f64>| {
+            let values: Samples = node.samples.iter().filter_map(value).collect();
+            if values.is_empty() { "–".to_owned() } else { format!("{:.decimals$} / {:.decimals$}", values.mean(), values.max()) }
         };
-        self.nodes.iter().map(row).collect()
-    }
-}
-
-impl fmt::Display for Diagnosis {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let header = (!self.nodes.is_empty()).then(|| Self::COLUMNS.map(str::to_owned));
-        for [node, cpu, memory, lag, store, queue] in header.into_iter().chain(self.rows()) {
-            writeln!(f, "{node:21} {cpu:>11} {memory:>13} {lag:>13} {store:>15}  {queue}")?;
-        }
-        let findings = self.findings();
-        if findings.is_empty() { Ok(()) } else { writeln!(f, "{}\n", findings.join("\n")) }
+        let fullest_queue = |node: &NodeMetrics| {
+            let fullest = node.samples.iter().max_by(|a, b| a.queue_percent.total_cmp(&b.queue_percent));
+            fullest.map_or_else(|| "–".to_owned(), |it| format!("{} {:.0} %", it.queue, it.queue_percent))
+        };
+        Table::of(&self.nodes)
+            .text("node (mean / peak)", |node| node.address)
+            .value("CPU %", |node| mean_and_peak(node, 0, |it| it.cpu_percent))
+            .value("memory MiB", |node| mean_and_peak(node, 0, |it| Some((it.memory_bytes >> 20) as f64)))
+            .value("lag ms", |node| mean_and_peak(node, 1, |it| Some(it.lag_ms)))
+            .value("store ms", |node| mean_and_peak(node, 1, |it| Some(it.store_ms)))
+            .text("fullest queue", fullest_queue)
     }
 }
 

@@ -5,6 +5,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::diagnosis::Diagnosis;
+use super::table::Table;
 use super::{FORMAT, Figure, Machine, RunReport, ScenarioEcho, Verdict};
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
@@ -64,6 +65,19 @@ impl Figure {
     pub(crate) fn cost(name: impl Into<String>, value: f64, unit: &str) -> Self {
         Self { name: name.into(), value, unit: unit.to_owned(), less_is_better: true, detail: String::new() }
     }
+
+    /// A result of which more is better.
+    pub(crate) fn gain(name: impl Into<String>, value: f64, unit: &str) -> Self {
+        Self { less_is_better: false, ..Self::cost(name, value, unit) }
+    }
+
+    pub(crate) fn with_detail(self, detail: impl Into<String>) -> Self {
+        Self { detail: detail.into(), ..self }
+    }
+
+    pub(crate) fn table(figures: &[Self]) -> Table<&Self> {
+        Table::of(figures).text("", |it| &it.name).number("", |it| it.value).text("", |it| &it.unit).text("", |it| &it.detail)
+    }
 }
 
 impl RunReport {
@@ -93,8 +107,8 @@ mod tests {
         let comparison = compare(&runs(1.0), &runs(2.0));
         assert_eq!(comparison.rows.iter().map(|row| row.change).collect::<Vec<_>>(), [Change::Better, Change::Worse]);
         assert!(comparison.caveats.is_empty(), "{comparison}");
-        for text in [screen::screen(&runs(7.0)[0]), html::page(&runs(7.0)[0])] {
-            assert!(text.contains("7.00") && !text.contains("expected"), "{text}");
+        for text in [screen::screen(&runs(7.25)[0]), html::page(&runs(7.25)[0])] {
+            assert!(text.contains("7.25") && !text.contains("expected"), "{text}");
         }
     }
 }

@@ -1,12 +1,9 @@
 //! Pure. Computes each subcommand's headline results from a report.
 
 use super::{Figure, Latency, Moment, RunReport};
+use crate::measure::Samples;
 
 pub use crate::compat::aliases::report_headline::*;
-
-fn figure(name: &str, value: f64, unit: &str, less_is_better: bool, detail: String) -> Figure {
-    Figure { name: name.to_owned(), value, unit: unit.to_owned(), less_is_better, detail }
-}
 
 fn from_intended<'a>(report: &'a RunReport, action: &str) -> Option<&'a Latency> {
     report.action(action)?.from_intended.as_ref()
@@ -17,11 +14,11 @@ pub fn storm(report: &RunReport) -> Vec<Figure> {
     let Some(resume) = from_intended(report, "resume") else { return Vec::new() };
     let resumed = resume.count;
     let detail = format!("{resumed} connections resumed; median {:.2} s", resume.p50_us as f64 / 1e6);
-    let mut results = vec![figure("until the last was back", resume.max_us as f64 / 1e6, "s", true, detail)];
+    let mut results = vec![Figure::cost("until the last was back", resume.max_us as f64 / 1e6, "s").with_detail(detail)];
     let Some(at_s) = report.faults.first().map(|fault| fault.at_s) else { return results };
     if let Some(cpu_us) = extra_cpu_us(&report.timeline, at_s, at_s + resume.max_us as f64 / 1e6 + 1.0) {
         let detail = "node CPU time above its earlier mean".to_owned();
-        results.push(figure("each reconnect", cpu_us / resumed.max(1) as f64, "CPU µs", true, detail));
+        results.push(Figure::cost("each reconnect", cpu_us / resumed.max(1) as f64, "CPU µs").with_detail(detail));
     }
     results
 }
@@ -30,13 +27,12 @@ pub fn storm(report: &RunReport) -> Vec<Figure> {
 fn extra_cpu_us(timeline: &[Moment], from_s: f64, to_s: f64) -> Option<f64> {
     let used = |moment: &Moment| moment.nodes.iter().map(|node| node.cpu_percent * 10_000.0).sum::<f64>();
     // A sample covers the second that ends at `at_s`.
-    let before: Vec<_> = timeline.iter().filter(|it| it.at_s > 1.0 && it.at_s <= from_s).map(used).collect();
+    let before: Samples = timeline.iter().filter(|it| it.at_s > 1.0 && it.at_s <= from_s).map(used).collect();
     let during: Vec<_> = timeline.iter().filter(|it| it.at_s > from_s && it.at_s - 1.0 < to_s).map(used).collect();
     if before.is_empty() || during.is_empty() || timeline.iter().all(|it| it.nodes.is_empty()) {
         return None;
     }
-    let mean = before.iter().sum::<f64>() / before.len() as f64;
-    Some((during.iter().sum::<f64>() - mean * during.len() as f64).max(0.0))
+    Some((during.iter().sum::<f64>() - before.mean() * during.len() as f64).max(0.0))
 }
 
 /// Returns private memory per idle user: the nodes' growth from before the first connection to the end of the first phase.
@@ -54,14 +50,14 @@ pub fn user_memory(report: &RunReport) -> Vec<Figure> {
         mebibytes(before),
         mebibytes(after)
     );
-    vec![figure("idle user", after.saturating_sub(before) as f64 / users as f64, "bytes", true, detail)]
+    vec![Figure::cost("idle user", after.saturating_sub(before) as f64 / users as f64, "bytes").with_detail(detail)]
 }
 
 /// Returns the share of expected deliveries that arrived, and the replay latency after a disconnect.
 pub fn jitter(report: &RunReport) -> Vec<Figure> {
     let integrity = &report.integrity;
     let share = integrity.delivered as f64 * 100.0 / integrity.due.max(1) as f64;
-    let mut results = vec![figure("delivered", share, "%", false, format!("{} of {}", integrity.delivered, integrity.due))];
+    let mut results = vec![Figure::gain("delivered", share, "%").with_detail(format!("{} of {}", integrity.delivered, integrity.due))];
     if let (Some(replay), Some(resume)) = (from_intended(report, "replay"), from_intended(report, "resume")) {
         let detail = format!(
             "from the intended time, for {} messages missed in {} disconnects; catch-up after a disconnect: p99 {:.2} s",
@@ -69,7 +65,7 @@ pub fn jitter(report: &RunReport) -> Vec<Figure> {
             resume.count,
             resume.p99_us as f64 / 1e6
         );
-        results.push(figure("replay p99", replay.p99_us as f64 / 1e6, "s", true, detail));
+        results.push(Figure::cost("replay p99", replay.p99_us as f64 / 1e6, "s").with_detail(detail));
     }
     results
 }
@@ -83,7 +79,7 @@ pub fn chaos(report: &RunReport) -> Vec<Figure> {
         let times = report.faults.iter().filter(|fault| fault.name == name);
         let times: Vec<_> = times.filter_map(|fault| Some(fault.until_s? - fault.at_s)).collect();
         let longest = times.iter().copied().reduce(f64::max)?;
-        Some(figure(&format!("{name}, until ready again"), longest, "s", true, format!("the longest of {}", times.len())))
+        Some(Figure::cost(format!("{name}, until ready again"), longest, "s").with_detail(format!("the longest of {}", times.len())))
     });
     recovery_times.collect()
 }
@@ -95,7 +91,7 @@ pub fn soak(report: &RunReport) -> Vec<Figure> {
     if tenth == 0 {
         return Vec::new();
     }
-    let mean = |samples: &[Moment], value_of: &dyn Fn(&Moment) -> f64| samples.iter().map(value_of).sum::<f64>() / samples.len() as f64;
+    let mean = |samples: &[Moment], value_of: &dyn Fn(&Moment) -> f64| Samples::from_iter(samples.iter().map(value_of)).mean();
     // The first tenth is still warming up.
     let (early, late) = (&timeline[tenth..2 * tenth], &timeline[timeline.len() - tenth..]);
     let hours = (late[0].at_s - early[0].at_s) / 3600.0;
@@ -104,13 +100,13 @@ pub fn soak(report: &RunReport) -> Vec<Figure> {
         let memory = |moment: &Moment| moment.nodes.iter().map(|node| node.memory_bytes as f64).sum::<f64>() / 1_048_576.0;
         let (first, last) = (mean(early, &memory), mean(late, &memory));
         let detail = format!("{first:.1} MiB in the second tenth of the run, {last:.1} MiB in the last");
-        results.push(figure("memory of the nodes", (last - first) / hours, "MiB/hour", true, detail));
+        results.push(Figure::cost("memory of the nodes", (last - first) / hours, "MiB/hour").with_detail(detail));
     }
     let p99 = |moment: &Moment| moment.actions.get("deliver").map_or(0.0, |stats| stats.p99_us as f64 / 1000.0);
     let (first, last) = (mean(early, &p99), mean(late, &p99));
     if first > 0.0 {
         let detail = format!("{first:.2} ms early in the run, {last:.2} ms at the end");
-        results.push(figure("delivery p99, last tenth over second", last / first, "×", true, detail));
+        results.push(Figure::cost("delivery p99, last tenth over second", last / first, "×").with_detail(detail));
     }
     results
 }
@@ -118,13 +114,13 @@ pub fn soak(report: &RunReport) -> Vec<Figure> {
 /// Returns the delivery rate of the highest step that met every threshold.
 pub fn capacity(report: &RunReport, loads: &[f64], last_passed: Option<usize>, reason: &str) -> Vec<Figure> {
     let Some(index) = last_passed else {
-        return vec![figure("capacity", 0.0, "deliveries/s", false, format!("the first step already failed: {reason}"))];
+        return vec![Figure::gain("capacity", 0.0, "deliveries/s").with_detail(format!("the first step already failed: {reason}"))];
     };
     let phase = &report.phases[index];
     let per_second = |name: &str| phase.actions.iter().find(|action| action.name == name).map_or(0.0, |action| action.per_second);
     let users = report.integrity.receivers;
     let detail = format!("{:.0} posts/s by {users} users at load {}; then {reason}", per_second("post"), loads[index]);
-    vec![figure("capacity", per_second("deliver"), "deliveries/s", false, detail)]
+    vec![Figure::gain("capacity", per_second("deliver"), "deliveries/s").with_detail(detail)]
 }
 
 #[cfg(test)]

@@ -10,7 +10,9 @@ pub mod limit;
 mod run;
 pub mod screen;
 pub(crate) mod search;
+mod sections;
 pub mod summary;
+pub(crate) mod table;
 
 pub use crate::compat::aliases::report::*;
 pub use run::*;

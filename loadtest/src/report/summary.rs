@@ -5,7 +5,8 @@ use std::fmt::Write;
 use super::diagnosis::Diagnosis;
 use super::limit::Limit;
 use super::screen::{grouped, ms};
-use super::{Integrity, Latency, RunReport, Verdict};
+use super::table::Table;
+use super::{Integrity, RunReport, Verdict, sections};
 
 pub use crate::compat::aliases::report_summary::*;
 pub use crate::compat::report::{sentence, summary, throughput_summary};
@@ -28,6 +29,9 @@ pub(crate) fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String
     match (&integrity.unfinished, report.verdict) {
         (Some(reason), _) => format!("RED: verification did not finish: {reason}"),
         (None, Verdict::Red) => format!("RED: integrity check failed: {}.", violation_summary(integrity)),
+        (None, Verdict::Green) if report.is_cut_short() => {
+            format!("NO RESULT: the run was interrupted after {:.0} s, so its thresholds were not judged.", report.stopped_s.unwrap_or(0.0))
+        }
         (None, Verdict::Green) => match throughput_with(report, diagnosis) {
             Some(throughput) => format!("GREEN: integrity checks passed at {throughput}."),
             None => "GREEN: integrity checks passed; nothing was posted during measurement.".to_owned(),
@@ -63,13 +67,8 @@ fn violation_summary(integrity: &Integrity) -> String {
 
 fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
     let integrity = &report.integrity;
-    for violation in integrity.offences.iter().take(VIOLATIONS_MAX) {
-        out.push_str(&wrap(&format!("{:?} in room {}: {}", violation.kind, violation.room, violation.what)));
-    }
-    if integrity.offences.len() > VIOLATIONS_MAX {
-        writeln!(out, "…and more; see the --json or --html report")?;
-    }
-    write_latencies(report, out)?;
+    out.extend(sections::violations(integrity, VIOLATIONS_MAX).iter().map(|violation| wrap(violation)));
+    out.push_str(&latencies(report));
     let total_s = report.duration_s();
     writeln!(
         out,
@@ -91,23 +90,18 @@ fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
     writeln!(out, "\nFind the maximum load:  hubbub-bench capacity --start --find-users")
 }
 
-fn write_latencies(report: &RunReport, out: &mut String) -> std::fmt::Result {
-    let measured_s = report.measured_s();
-    let rows = [("post", "messages acknowledged"), ("deliver", "deliveries")];
-    let measured = rows.iter().filter_map(|(name, label)| {
+fn latencies(report: &RunReport) -> String {
+    let rows = [("post", "messages acknowledged"), ("deliver", "deliveries")].into_iter().filter_map(|(name, label)| {
         let action = report.action(name)?;
-        Some((label, rate(action.per_second), action.from_intended.as_ref()?))
+        Some((label, action.per_second, action.from_intended.as_ref()?))
     });
-    for (index, (label, rate, latency)) in measured.enumerate() {
-        if index == 0 {
-            let header = format!("measured for {measured_s:.0} s");
-            writeln!(out, "{header:22} {:>10} {:>14} {:>14} {:>14}", "per second", "p50", "p99", "max")?;
-        }
-        let Latency { p50_us, p99_us, max_us, .. } = latency;
-        let [p50, p99, max] = [p50_us, p99_us, max_us].map(|us| format!("{} ms", ms(*us)));
-        writeln!(out, "{label:22} {rate:>10} {p50:>14} {p99:>14} {max:>14}")?;
-    }
-    Ok(())
+    Table::of(rows)
+        .text(&format!("measured for {:.0} s", report.measured_s()), |(label, ..)| label)
+        .value("per second", |(_, per_second, _)| rate(per_second))
+        .value("p50 ms", |(.., latency)| ms(latency.p50_us))
+        .value("p99 ms", |(.., latency)| ms(latency.p99_us))
+        .value("max ms", |(.., latency)| ms(latency.max_us))
+        .to_string()
 }
 
 fn rate(per_second: f64) -> String {

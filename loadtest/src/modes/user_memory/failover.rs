@@ -16,7 +16,7 @@ use tokio::time::{Instant, sleep, timeout};
 use super::batches::{self, Batch, WORKERS_PER_BATCH, first_target};
 use super::hold;
 use super::monitor::Monitor;
-use super::results::{Results, figure};
+use super::results::Results;
 use crate::client::Client;
 use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
@@ -159,7 +159,7 @@ impl Run<'_> {
         let held: Duration = phases[..kill_phase].iter().map(|phase| phase.lasts.duration()).sum();
         let elections = async {
             let count = hold::count_elections(&survivors[0], held).await;
-            (count.map(|count| figure("elections", count, "terms", "during the hold".to_owned())), Ok(()))
+            (count.map(|count| Figure::cost("elections", count, "terms").with_detail("during the hold")), Ok(()))
         };
         self.stage("hold", 0..kill_phase, elections, &mut connected, results).await?;
         let kill = self.kill(victim, kill_at.saturating_sub(held), probe, &rooms);
@@ -224,8 +224,7 @@ impl Run<'_> {
         self.check_nodes(name != "hold", results).await;
         self.print(results.add_stage(name, reports, Vec::from_iter(own), self.monitor.to_string()));
         if let (Some(file), Ok(report)) = (self.json, results.report()) {
-            let saved = output::write(file, &serde_json::to_vec_pretty(&ReportFile::from(&report))?);
-            saved.unwrap_or_else(|error| self.print(format!("{error:#}")));
+            output::write_json(file, &ReportFile::from(&report)).unwrap_or_else(|error| self.print(format!("{error:#}")));
         }
         Ok(())
     }
@@ -259,7 +258,7 @@ impl Run<'_> {
         let seconds = killed_at.elapsed().as_secs_f64();
         let detail = format!("{served} of {} rooms acknowledged a post", rooms.len());
         self.print(format!("{seconds:.2} s after the kill, {detail}"));
-        (Some(figure("failover", seconds, "s", detail)), outcome)
+        (Some(Figure::cost("failover", seconds, "s").with_detail(detail)), outcome)
     }
 
     /// The new node takes the killed node's client address, so that the users whom the others move can reach it.
@@ -272,6 +271,6 @@ impl Run<'_> {
         };
         let outcome = timeout(RECOVERY_TIMEOUT, join).await.context("the new node was not ready within two minutes").flatten();
         let detail = if outcome.is_ok() { "until a new node was ready" } else { "until the new node failed" };
-        (Some(figure("join", started.elapsed().as_secs_f64(), "s", detail.to_owned())), outcome)
+        (Some(Figure::cost("join", started.elapsed().as_secs_f64(), "s").with_detail(detail)), outcome)
     }
 }

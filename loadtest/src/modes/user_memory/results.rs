@@ -11,10 +11,6 @@ pub struct Results {
     failures: Vec<String>,
 }
 
-pub fn figure(name: &str, value: f64, unit: &str, detail: String) -> Figure {
-    Figure { name: name.to_owned(), value, unit: unit.to_owned(), less_is_better: true, detail }
-}
-
 impl Results {
     pub fn fail(&mut self, reason: String) {
         if !self.failures.contains(&reason) {
@@ -33,14 +29,14 @@ impl Results {
         );
         let violations = sum(|it| it.lost + it.doubled + it.reordered + it.unauthorised + it.wrong);
         let mut figures = vec![
-            Figure { less_is_better: false, ..figure("verified", sum(|it| it.receivers) as f64, "connections", detail) },
-            figure("integrity", violations as f64, "violations", totals),
+            Figure::gain("verified", sum(|it| it.receivers) as f64, "connections").with_detail(detail),
+            Figure::cost("integrity", violations as f64, "violations").with_detail(totals),
         ];
         for (action, name, counted) in [("deliver", "delivery p99", "deliveries"), ("resume", "reconnect p99", "reconnects")] {
             let latencies = latencies_of(&reports, action);
             if !latencies.is_empty() {
-                let detail = format!("{} {counted} during the {stage}, p50 {:.1} ms", latencies.count(), latencies.at(0.5) as f64 / 1e3);
-                figures.push(figure(name, latencies.at(0.99) as f64 / 1e3, "ms", detail));
+                let detail = format!("{} {counted} during the {stage}, p50 {:.1} ms", latencies.count(), latencies.ms(0.5));
+                figures.push(Figure::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
             }
         }
         if !self.figures.is_empty() {
@@ -52,7 +48,7 @@ impl Results {
         }
         self.worst = self.worst.take().into_iter().chain(reports).rev().max_by_key(|report| report.exit_code);
         let mut lines = vec![format!("after the {stage}:")];
-        lines.extend(figures.iter().map(|Figure { name, value, unit, detail, .. }| format!("{name}: {value:.2} {unit} {detail}")));
+        lines.extend(Figure::table(&figures).to_string().lines().map(str::to_owned));
         let violations = self.worst.iter().flat_map(|report| &report.integrity.offences).take(3);
         lines.extend(violations.map(|violation| format!("VIOLATION: {}", violation.what)));
         lines.extend(self.failures.iter().map(|reason| format!("FAILED: {reason}")));

@@ -9,6 +9,7 @@ use serde::Serialize;
 use super::{Count, Workload};
 use crate::report::Figure;
 use crate::report::file::Benchmark;
+use crate::report::table::Table;
 
 #[derive(Debug, Default, Serialize)]
 pub struct Report {
@@ -28,17 +29,6 @@ pub struct Idle {
 impl Report {
     pub(super) fn add(&mut self, workload: Workload, counts: BTreeMap<Count, f64>) {
         self.per_operation.entry(workload).or_default().extend(counts);
-    }
-}
-
-impl Count {
-    pub(crate) fn format(self, value: f64) -> String {
-        let decimals = match self {
-            Self::Instructions => 0,
-            Self::Allocations => 1,
-            Self::SystemCalls | Self::ContextSwitches => 2,
-        };
-        format!("{value:.decimals$}")
     }
 }
 
@@ -69,18 +59,13 @@ impl Benchmark for Report {
 
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        if !self.per_operation.is_empty() {
-            write!(f, "{:12} {:10}", "workload", "per")?;
-            Count::value_variants().iter().try_for_each(|count| write!(f, " {count:>17}"))?;
-            writeln!(f)?;
+        let mut table = Table::of(&self.per_operation)
+            .text("workload", |(workload, _)| workload)
+            .text("per", |(workload, _)| if *workload == Workload::Connect { "connection" } else { "post" });
+        for count in Count::value_variants() {
+            table = table.number(&count.to_string(), |(_, counts)| counts.get(count).copied().unwrap_or(f64::NAN));
         }
-        for (workload, counts) in &self.per_operation {
-            write!(f, "{workload:12} {:10}", if *workload == Workload::Connect { "connection" } else { "post" })?;
-            for count in Count::value_variants() {
-                write!(f, " {:>17}", counts.get(count).map_or("-".to_owned(), |value| count.format(*value)))?;
-            }
-            writeln!(f)?;
-        }
+        write!(f, "{table}")?;
         if let Some(Idle { cpu_ms_per_second, context_switches_per_second }) = self.idle {
             writeln!(f, "idle node: {cpu_ms_per_second:.2} ms of CPU and {context_switches_per_second:.1} context switches per second")?;
         }
@@ -101,7 +86,7 @@ mod tests {
 
         let text = report.to_string();
         let lines: Vec<_> = text.lines().map(|line| line.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
-        assert_eq!(lines[1..], ["small-rooms post 90000 - - 2.50", "system calls not measured: needs perf"]);
+        assert_eq!(lines[1..], ["small-rooms post 90,000 – – 2.50", "system calls not measured: needs perf"]);
         assert_eq!(serde_json::to_value(&report).unwrap()["per_operation"]["small-rooms"]["context_switches"], 2.5);
     }
 }

@@ -7,6 +7,7 @@ use serde::Serialize;
 use crate::measure::Latencies;
 use crate::report::Figure;
 use crate::report::file::Benchmark;
+use crate::report::table::Table;
 
 pub const SLICE_US: u64 = 250_000;
 /// A rate is sustained if nothing is refused and 99% of the posts are acknowledged within this time.
@@ -132,8 +133,8 @@ impl Benchmark for Report {
         for Run { server, phases, recovery_s, .. } in &self.runs {
             for phase in phases.iter().filter(|phase| phase.multiple >= 1.0) {
                 let name = |what: &str| format!("{server}: {what} at {}×", phase.multiple);
-                let deliveries = Figure::cost(name("live deliveries"), phase.live_deliveries_per_second, "/s");
-                figures.extend([Figure { less_is_better: false, ..deliveries }, Figure::cost(name("p99"), phase.delivery_p99_ms, "ms")]);
+                figures.push(Figure::gain(name("live deliveries"), phase.live_deliveries_per_second, "/s"));
+                figures.push(Figure::cost(name("p99"), phase.delivery_p99_ms, "ms"));
             }
             figures.extend(recovery_s.map(|seconds| Figure::cost(format!("{server}: recovery"), seconds, "s")));
         }
@@ -144,15 +145,18 @@ impl Benchmark for Report {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for run in &self.runs {
-            writeln!(f, "\n{}: {} rooms of 2, capacity {:.0} posts/s", run.server, self.rooms, run.capacity)?;
-            writeln!(f, "load  offered/s  accepted/s  refused/s  given up/s  deliveries/s  p50 ms  p99 ms  with retries  memory MB")?;
-            for phase in &run.phases {
-                let Phase { multiple, offered_per_second: offered, accepted_per_second: accepted, .. } = phase;
-                let Phase { refused_per_second: refused, given_up_per_second: given_up, live_deliveries_per_second: live, .. } = phase;
-                let Phase { delivery_p50_ms: p50, delivery_p99_ms: p99, wait_p99_ms: wait, resident_bytes, .. } = phase;
-                write!(f, "{multiple:>3}×{offered:>11.0}{accepted:>12.0}{refused:>11.0}{given_up:>12.0}{live:>14.0}")?;
-                writeln!(f, "{p50:>8.1}{p99:>8.1}{wait:>14.1}{:>11}", resident_bytes / 1_000_000)?;
-            }
+            let table = Table::of(&run.phases)
+                .value("load", |it| format!("{}×", it.multiple))
+                .number("offered/s", |it| it.offered_per_second)
+                .number("accepted/s", |it| it.accepted_per_second)
+                .number("refused/s", |it| it.refused_per_second)
+                .number("given up/s", |it| it.given_up_per_second)
+                .number("deliveries/s", |it| it.live_deliveries_per_second)
+                .number("p50 ms", |it| it.delivery_p50_ms)
+                .number("p99 ms", |it| it.delivery_p99_ms)
+                .number("with retries", |it| it.wait_p99_ms)
+                .value("memory MB", |it| it.resident_bytes / 1_000_000);
+            write!(f, "\n{}: {} rooms of 2, capacity {:.0} posts/s\n{table}", run.server, self.rooms, run.capacity)?;
             match run.recovery_s {
                 Some(seconds) => writeln!(f, "Latency was normal {seconds} s after the load dropped.")?,
                 None => writeln!(f, "Latency did not return to normal within the last phase.")?,

@@ -3,6 +3,7 @@
 //! slices are nearly independent. Resampling uses a fixed seed.
 
 use super::sample::Sample;
+use crate::measure::Samples;
 use crate::plan::Random;
 
 const RESAMPLES: usize = 1_000;
@@ -36,9 +37,8 @@ pub fn change<S: Sample>(first: &S, second: &S, statistic: impl Fn(&S, &[(usize,
     if changes.len() < RESAMPLES / 2 {
         return None;
     }
-    changes.sort_by(f64::total_cmp);
-    let at = |quantile: f64| changes[((changes.len() - 1) as f64 * quantile).round() as usize];
-    Some(Interval { low: at(0.025), high: at(0.975) })
+    let changes = Samples::from_iter(changes);
+    Some(Interval { low: changes.at(0.025), high: changes.at(0.975) })
 }
 
 /// Resamples the runs and then each run's slices, with replacement. Returns (run, slice) pairs.

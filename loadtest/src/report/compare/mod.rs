@@ -10,6 +10,7 @@ use bootstrap::Interval;
 use sample::{ActionSamples, CpuSamples};
 
 use super::{Action, RunReport, Verdict};
+use crate::measure::Samples;
 
 pub const METHOD: &str = "Method: the measured part of each run is split into up to 60 slices, each with its own histograms. Every result is \
  bootstrapped 1,000 times by resampling slices with replacement (with several runs per side, runs are resampled first). The \
@@ -143,7 +144,7 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
 /// Compares the rate and latency quantiles of one action.
 fn action_rows(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row> {
     let (a, b) = (ActionSamples::of(name, first), ActionSamples::of(name, second));
-    let rate = |runs: &[RunReport]| mean(runs.iter().filter_map(|run| run.action(name)).map(|action| action.per_second));
+    let rate = |runs: &[RunReport]| Samples::from_iter(runs.iter().filter_map(|run| Some(run.action(name)?.per_second))).mean();
     let rates = (rate(first), rate(second));
     // The rate gets no interval if the scenarios differ, or if the slices omit most occurrences, as they do for `connect`.
     let change = (rates.1 / rates.0 - 1.0) * 100.0;
@@ -169,7 +170,7 @@ fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
         let nodes = run.server.nodes.iter().filter_map(|node| node.cpu_us_per_delivery);
         (!run.server.nodes.is_empty()).then(|| nodes.sum::<f64>())
     };
-    let side_mean = |runs: &[RunReport]| Some(mean(runs.iter().map(cpu_per_delivery).collect::<Option<Vec<_>>>()?.into_iter()));
+    let side_mean = |runs: &[RunReport]| Some(runs.iter().map(cpu_per_delivery).collect::<Option<Samples>>()?.mean());
     let interval = bootstrap::change(&CpuSamples::of(first), &CpuSamples::of(second), CpuSamples::cpu_per_delivery);
     Some(row("node CPU per delivery".to_owned(), "CPU µs", (side_mean(first)?, side_mean(second)?), true, interval))
 }
@@ -191,7 +192,7 @@ fn headline_row(name: &str, first: &[RunReport], second: &[RunReport]) -> Option
         _ if is_below(&a, &b) => Change::of(Some(false), less_is_better),
         _ => Change::None,
     };
-    let (first, second) = (mean(a.into_iter()), mean(b.into_iter()));
+    let [first, second] = [a, b].map(|values| Samples::from_iter(values).mean());
     Some(Row { name: name.to_owned(), unit: "", first, second, interval: None, less_is_better, change })
 }
 
@@ -202,11 +203,6 @@ fn row(name: String, unit: &'static str, (first, second): (f64, f64), less_is_be
         Some(_) => Change::None,
     };
     Row { name, unit, first, second, interval, less_is_better, change }
-}
-
-fn mean(values: impl Iterator<Item = f64>) -> f64 {
-    let (sum, count) = values.fold((0.0, 0), |(sum, count), value| (sum + value, count + 1));
-    if count == 0 { 0.0 } else { sum / f64::from(count) }
 }
 
 #[cfg(test)]

@@ -1,26 +1,43 @@
-//! Pure. Renders a comparison as a text table.
+//! Pure. Renders a comparison as text or HTML.
 
 use std::fmt;
 
 use super::{Change, Comparison, METHOD, Row};
+use crate::report::sections::Page;
+use crate::report::table::Table;
+
+impl Comparison {
+    pub(crate) fn count(&self, change: Change) -> usize {
+        self.rows.iter().filter(|row| row.change == change).count()
+    }
+
+    pub(crate) fn write(&self, out: &mut impl Page) {
+        self.caveats.iter().for_each(|caveat| out.paragraph("note", format!("Warning: {caveat}")));
+        let side = |name: &str, runs: usize| if runs == 1 { name.to_owned() } else { format!("{name}, {runs} runs") };
+        let class = |change: Change| match change {
+            Change::Better => "better",
+            Change::Worse => "worse",
+            Change::None | Change::Unknown => "soft",
+        };
+        let table = Table::of(&self.rows)
+            .text("", |row| format!("{} {}", row.name, row.unit))
+            .number(&side("first", self.runs.0), |row| row.first)
+            .number(&side("second", self.runs.1), |row| row.second)
+            .value("change", |row| format!("{:+.1} %", row.change_percent()))
+            .value("95 % interval", interval)
+            .styled("", |row| (row.change.text(), class(row.change)));
+        out.table(&table);
+        let counts = [Change::Better, Change::Worse, Change::None, Change::Unknown].map(|it| format!("{} {}", self.count(it), it.text()));
+        out.heading(&counts.join(" · "));
+        out.paragraph("soft", METHOD);
+    }
+}
 
 impl fmt::Display for Comparison {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.caveats.iter().try_for_each(|caveat| writeln!(f, "warning: {caveat}"))?;
-        let side = |name: &str, runs: usize| if runs == 1 { name.to_owned() } else { format!("{name}, {runs} runs") };
-        let (first, second) = (side("first", self.runs.0), side("second", self.runs.1));
-        let width = self.rows.iter().map(|row| row.name.len() + 1 + row.unit.len()).fold(32, usize::max);
-        writeln!(f, "{:width$} {first:>16} {second:>16} {:>10} {:>22}", "", "change", "95 % interval")?;
-        for row in &self.rows {
-            let Row { name, unit, first, second, .. } = row;
-            let name = format!("{name} {unit}");
-            let (change, interval) = (format!("{:+.1} %", row.change_percent()), interval(row));
-            writeln!(f, "{name:width$} {first:>16.2} {second:>16.2} {change:>10} {interval:>22}  {}", row.change.text())?;
-        }
-        let count = |change: Change| self.rows.iter().filter(|row| row.change == change).count();
-        let counts =
-            [Change::Better, Change::Worse, Change::None, Change::Unknown].map(|change| format!("{} {}", count(change), change.text()));
-        writeln!(f, "\n{}\n\n{METHOD}", counts.join(" · "))
+        let mut text = String::new();
+        self.write(&mut text);
+        f.write_str(&text)
     }
 }
 

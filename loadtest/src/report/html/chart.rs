@@ -4,6 +4,7 @@ use std::fmt::Write;
 
 use super::axis::Axis;
 use super::markup::Markup;
+use crate::measure::Samples;
 
 pub struct Chart<'a> {
     pub title: &'a str,
@@ -141,24 +142,16 @@ impl Chart<'_> {
 pub const SERIES_COLOURS: usize = 5;
 
 /// Reduces `points` to at most `POINTS_MAX` by combining neighbours with `fold`.
-pub fn downsample(points: Vec<(f64, f64)>, fold: fn(&[f64]) -> f64) -> Vec<(f64, f64)> {
+pub fn downsample(points: Vec<(f64, f64)>, fold: fn(&Samples) -> f64) -> Vec<(f64, f64)> {
     let chunk_size = points.len().div_ceil(POINTS_MAX).max(1);
     if chunk_size == 1 {
         return points;
     }
     let downsampled = points.chunks(chunk_size).map(|chunk| {
-        let values: Vec<_> = chunk.iter().map(|(_, value)| *value).filter(|value| !value.is_nan()).collect();
+        let values: Samples = chunk.iter().map(|(_, value)| *value).filter(|value| !value.is_nan()).collect();
         (chunk[0].0, if values.is_empty() { f64::NAN } else { fold(&values) })
     });
     downsampled.collect()
-}
-
-pub fn max(values: &[f64]) -> f64 {
-    values.iter().copied().fold(f64::MIN, f64::max)
-}
-
-pub fn mean(values: &[f64]) -> f64 {
-    values.iter().sum::<f64>() / values.len() as f64
 }
 
 #[cfg(test)]
@@ -169,7 +162,7 @@ mod tests {
     fn downsampling_keeps_the_peak() {
         let mut points: Vec<_> = (0..30_000).map(|n| (f64::from(n), 1.0)).collect();
         points[12_345].1 = 99.0;
-        let downsampled = downsample(points, max);
+        let downsampled = downsample(points, Samples::max);
         assert!(downsampled.len() <= POINTS_MAX && downsampled.iter().any(|(_, value)| *value == 99.0));
     }
 

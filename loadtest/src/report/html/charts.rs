@@ -1,8 +1,9 @@
 //! Pure. The charts of the HTML report.
 
 use super::axis::{Axis, format_compact};
-use super::chart::{Chart, FaultMarker, Series, downsample, max, mean};
+use super::chart::{Chart, FaultMarker, Series, downsample};
 use super::markup::Markup;
+use crate::measure::Samples;
 use crate::report::diagnosis::{Diagnosis, NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
 use crate::report::{Beat, Moment, RunReport, judge};
 
@@ -64,16 +65,16 @@ fn over_time(report: &RunReport, action: &str, title: &str, out: &mut Markup) {
     if report.action(action).is_none() {
         return;
     }
-    let points_of = |value: fn(&Beat) -> u64, fold: fn(&[f64]) -> f64| {
+    let points_of = |value: fn(&Beat) -> u64, fold: fn(&Samples) -> f64| {
         let at = |moment: &Moment| {
             moment.actions.get(action).filter(has_latency).map_or(f64::NAN, |stats| (value(stats) as f64 / 1000.0).max(0.001))
         };
         downsample(report.timeline.iter().map(|moment| (moment.at_s, at(moment))).collect(), fold)
     };
     let series = vec![
-        Series { name: "p50".to_owned(), points: points_of(|stats| stats.p50_us, mean) },
-        Series { name: "p99".to_owned(), points: points_of(|stats| stats.p99_us, max) },
-        Series { name: "max".to_owned(), points: points_of(|stats| stats.max_us, max) },
+        Series { name: "p50".to_owned(), points: points_of(|stats| stats.p50_us, Samples::mean) },
+        Series { name: "p99".to_owned(), points: points_of(|stats| stats.p99_us, Samples::max) },
+        Series { name: "max".to_owned(), points: points_of(|stats| stats.max_us, Samples::max) },
     ];
     let y = Axis::logarithmic(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).filter(|value| !value.is_nan()));
     time_chart(report, title, "ms, each second", y, series, None, out);
@@ -103,7 +104,7 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
     ] {
         let lines = report.server.nodes.iter().enumerate().map(|(index, node)| {
             let points = samples_during_phases(report).map(|moment| (moment.at_s, value(moment, index).unwrap_or(f64::NAN)));
-            Series { name: node.name.clone(), points: downsample(points.collect(), mean) }
+            Series { name: node.name.clone(), points: downsample(points.collect(), Samples::mean) }
         });
         let series: Vec<_> = lines.collect();
         let y = Axis::from_zero(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).filter(|value| !value.is_nan()));
@@ -123,7 +124,7 @@ pub fn diagnosis(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
     let mut chart = |title, unit, threshold: Option<f64>, value: fn(&NodeSample) -> Option<f64>| {
         let lines = diagnosis.nodes.iter().map(|node| {
             let points = node.samples.iter().filter_map(|sample| Some((sample.at_s.round(), value(sample)?)));
-            Series { name: node.address.to_string(), points: downsample(points.collect(), max) }
+            Series { name: node.address.to_string(), points: downsample(points.collect(), Samples::max) }
         });
         let series: Vec<_> = lines.collect();
         let y = Axis::from_zero(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).chain(threshold));
@@ -153,7 +154,7 @@ fn samples_during_phases(report: &RunReport) -> impl Iterator<Item = &Moment> {
 
 /// Draws a time chart with one series.
 fn plot(report: &RunReport, title: &str, unit: &str, name: &str, value: impl Fn(&Moment) -> f64, threshold: Option<f64>, out: &mut Markup) {
-    let points = downsample(samples_during_phases(report).map(|moment| (moment.at_s, value(moment))).collect(), mean);
+    let points = downsample(samples_during_phases(report).map(|moment| (moment.at_s, value(moment))).collect(), Samples::mean);
     let y = Axis::from_zero(points.iter().map(|point| point.1).chain(threshold));
     time_chart(report, title, unit, y, vec![Series { name: name.to_owned(), points }], threshold, out);
 }

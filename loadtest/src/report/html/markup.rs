@@ -2,17 +2,11 @@
 
 use std::fmt::{Display, Write};
 
+use crate::report::sections::Page;
+use crate::report::table::{Cell, Table};
+
 #[derive(Debug, Default)]
 pub struct Markup(String);
-
-/// A table cell. Numbers are right-aligned.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Cell<'a> {
-    Text(&'a str),
-    Number(&'a str),
-    /// A status word and its CSS class.
-    Status(&'a str, &'static str),
-}
 
 impl Markup {
     /// Appends unescaped HTML. It must never contain data from a run.
@@ -59,30 +53,48 @@ impl Markup {
         self
     }
 
-    /// Appends a table that scrolls horizontally if it is too wide.
-    pub fn table<'a>(&mut self, headers: &[&str], rows: impl IntoIterator<Item = Vec<Cell<'a>>>) -> &mut Self {
-        // A scrollable region must be reachable by keyboard.
-        self.raw("<div class=\"wide\" tabindex=\"0\" role=\"group\">").open("table", "").raw("<thead><tr>");
-        for (index, header) in headers.iter().enumerate() {
-            self.element("th", if index == 0 { "" } else { "number" }, header);
+    fn row(&mut self, element: &'static str, cells: &[Cell]) -> &mut Self {
+        self.open("tr", "");
+        for Cell { text, class } in cells {
+            self.element(element, class, text);
         }
-        self.raw("</tr></thead><tbody>");
-        for row in rows {
-            self.open("tr", "");
-            for cell in row {
-                match cell {
-                    Cell::Text(text) => self.element("td", "", text),
-                    Cell::Number(text) => self.element("td", "number", text),
-                    Cell::Status(text, class) => self.element("td", class, text),
-                };
-            }
-            self.close("tr");
-        }
-        self.raw("</tbody>").close("table").close("div")
+        self.close("tr")
     }
 
     pub fn into_string(self) -> String {
         self.0
+    }
+}
+
+impl Page for Markup {
+    fn heading(&mut self, text: &str) {
+        self.element("h2", "", text);
+    }
+
+    fn paragraph(&mut self, class: &'static str, text: impl Display) {
+        self.element("p", class, text);
+    }
+
+    fn facts(&mut self, facts: &[(&str, String)]) {
+        self.raw("<dl>");
+        for (name, value) in facts {
+            self.element("dt", "", name).element("dd", "", value);
+        }
+        self.raw("</dl>");
+    }
+
+    /// The table scrolls horizontally if it is too wide.
+    fn table<R>(&mut self, table: &Table<R>) {
+        if table.rows.is_empty() {
+            return;
+        }
+        // A scrollable region must be reachable by keyboard.
+        self.raw("<div class=\"wide\" tabindex=\"0\" role=\"group\"><table><thead>");
+        self.row("th", &table.header).raw("</thead><tbody>");
+        for row in &table.rows {
+            self.row("td", row);
+        }
+        self.raw("</tbody>").close("table").close("div");
     }
 }
 

@@ -5,12 +5,13 @@ mod chart;
 mod charts;
 mod comparison;
 mod markup;
-mod sections;
+mod tiles;
 
 use markup::Markup;
 
 use super::diagnosis::Diagnosis;
 use super::screen::grouped;
+use super::sections::{self, Page};
 use super::{RunReport, Verdict, judge, summary};
 
 pub use crate::compat::report::page;
@@ -18,20 +19,18 @@ pub use comparison::page as comparison;
 
 pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut out = Markup::default();
-    let colour = if report.verdict == Verdict::Green { "GREEN" } else { "RED" };
-    write_head(&mut out, &format!("{colour}: {} · Hubbub load run", report.scenario.name));
+    write_head(&mut out, &format!("{} · {} · Hubbub load run", title(report), report.scenario.name));
     if report.has_only_figures() {
-        let meta = format!("{} · {} · exit code {}", format_utc(report.started_ms), report.machine.model, report.exit_code);
-        out.raw("<header><div>").element("h1", "", &report.mode).element("p", "meta", meta).raw("</div></header><main>");
-        sections::tiles(report, &mut out);
+        out.raw("<header><div>").element("h1", "", &report.mode).element("p", "meta", meta(report)).raw("</div></header><main>");
+        tiles::write(report, &mut out);
         out.raw("</main></body></html>\n");
         return out.into_string();
     }
     banner(report, diagnosis, &mut out);
     out.raw("<main>");
-    sections::violations(report, &mut out);
+    violations(report, &mut out);
     sections::notes(report, &mut out);
-    sections::tiles(report, &mut out);
+    tiles::write(report, &mut out);
     sections::thresholds(report, &mut out);
     sections::diagnosis(diagnosis, &mut out);
     charts::diagnosis(report, diagnosis, &mut out);
@@ -41,9 +40,13 @@ pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     sections::nodes(report, &mut out);
     charts::nodes(report, &mut out);
     sections::generator(report, &mut out);
+    out.paragraph("soft", format!("Criterion: {}.", report.generator.rule));
     charts::generator(report, &mut out);
-    sections::integrity(report, &mut out);
+    sections::integrity(&report.integrity, &mut out);
+    out.heading("Environment");
     sections::environment(report, &mut out);
+    out.raw("<details><summary>Full scenario</summary>").element("pre", "", report.scenario.toml.trim_end()).raw("</details>");
+    out.paragraph("soft", "Generated from run.json; regenerate with `hubbub-bench report`.");
     out.raw("</main></body></html>\n");
     out.into_string()
 }
@@ -56,55 +59,45 @@ fn write_head(out: &mut Markup, title: &str) {
     out.element("title", "", title).raw("\n<style>").raw(include_str!("style.css")).raw("</style></head><body>\n");
 }
 
-fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
-    let integrity = &report.integrity;
-    let missed = report.thresholds.iter().filter(|threshold| threshold.met == Some(false)).count();
-    out.raw(if report.verdict == Verdict::Red { "<header class=\"red\"><div>" } else { "<header><div>" });
+fn title(report: &RunReport) -> &'static str {
     match report.verdict {
-        Verdict::Red if integrity.unfinished.is_some() => out.element("h1", "", "RED: verification did not finish"),
-        Verdict::Red => out.element("h1", "", "RED: integrity check failed"),
-        Verdict::Green if missed > 0 => out.element("h1", "", "GREEN, but a threshold was missed"),
-        Verdict::Green => out.element("h1", "", "GREEN: nothing was lost"),
-    };
-    let message = match report.verdict {
-        Verdict::Red if integrity.unfinished.is_some() => integrity.unfinished.clone().unwrap_or_default(),
-        Verdict::Green => format!(
-            "All {} expected deliveries arrived once and in order. {} requests were acknowledged.",
-            grouped(integrity.due),
-            grouped(integrity.acked)
-        ),
-        Verdict::Red => format!(
-            "Lost {}, duplicated {}, reordered {}, unauthorised {}, other errors {}. Of {} expected deliveries, {} arrived.",
-            integrity.lost,
-            integrity.doubled,
-            integrity.reordered,
-            integrity.unauthorised,
-            integrity.wrong,
-            grouped(integrity.due),
-            grouped(integrity.delivered)
-        ),
-    };
-    out.element("p", "", message);
-    if let (Verdict::Green, Some(throughput)) = (report.verdict, summary::throughput_with(report, diagnosis)) {
-        out.element("p", "", format!("The node handled {throughput}."));
+        Verdict::Red if report.integrity.unfinished.is_some() => "RED: verification did not finish",
+        Verdict::Red => "RED: integrity check failed",
+        Verdict::Green if report.is_cut_short() => "NO RESULT: the run was interrupted",
+        Verdict::Green if report.thresholds.iter().any(|threshold| threshold.met == Some(false)) => "GREEN, but a threshold was missed",
+        Verdict::Green => "GREEN: nothing was lost",
     }
-    let version = report.server.version.as_deref().unwrap_or("version unknown");
-    let meta = format!(
-        "{} ({}) · {} · {} users in {} rooms · {} · {:.0} s · exit code {}",
-        report.scenario.name,
-        report.mode,
-        version,
-        integrity.receivers,
-        integrity.rooms,
-        format_utc(report.started_ms),
-        report.elapsed_s,
-        report.exit_code
-    );
-    out.element("p", "meta", meta);
+}
+
+fn banner(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
+    let is_green = report.verdict == Verdict::Green && !report.is_cut_short();
+    out.open("header", if is_green { "" } else { "red" }).raw("<div>").element("h1", "", title(report));
+    if is_green {
+        out.paragraph("", format!("All {} expected deliveries arrived once and in order.", grouped(report.integrity.due)));
+    }
+    out.paragraph("", summary::sentence_with(report, diagnosis));
+    out.paragraph("meta", meta(report));
     if report.exit_code == judge::NOT_CERTIFIED {
         out.element("p", "", "A latency threshold was missed, but the harness was too slow to attribute that to the server.");
     }
     out.raw("</div></header>\n");
+}
+
+fn meta(report: &RunReport) -> String {
+    let RunReport { scenario, mode, machine, elapsed_s, exit_code, .. } = report;
+    format!("{} ({mode}) · {} · {elapsed_s:.0} s · {} · exit code {exit_code}", scenario.name, format_utc(report.started_ms), machine.model)
+}
+
+fn violations(report: &RunReport, out: &mut Markup) {
+    let violations = sections::violations(&report.integrity, usize::MAX);
+    if violations.is_empty() {
+        return;
+    }
+    out.open("section", "offences").element("h3", "", "Violations").raw("<ul>");
+    for violation in violations {
+        out.element("li", "", violation);
+    }
+    out.raw("</ul>").close("section");
 }
 
 /// Formats Unix milliseconds as UTC, using civil-from-days (H. Hinnant, "chrono-Compatible Low-Level Date Algorithms").

@@ -56,7 +56,7 @@ fn page_loads_nothing_and_escapes_run_data() {
 fn failed_run_shows_the_verdict_and_message_first() {
     let page = page(&failed_report());
     let at = |text: &str| page.find(text).unwrap_or_else(|| panic!("the page has no {text}"));
-    assert!(page.contains("<title>RED: ") && at("<header class=\"red\">") < at("RED: integrity check failed"));
+    assert!(page.contains("<title>RED: ") && at("<header class=\"red\">") < at("<h1>RED: integrity check failed"));
     assert!(
         at("RED: integrity check failed") < at("user 7 never got seq 41") && at("user 7 never got seq 41") < at("Latency by percentile")
     );
@@ -79,6 +79,15 @@ fn passing_run_shows_charts_faults_thresholds_and_certification() {
         assert!(page.contains(text), "the page has no {text}");
     }
     assert!(!page.contains("header class=\"red\"") && !page.contains("NaN") && !page.contains("inf"));
+}
+
+#[test]
+fn run_that_was_cut_short_has_no_result_in_any_format() {
+    let mut report = RunReport { stopped_s: Some(4.0), ..report() };
+    report.thresholds[0].met = None;
+    for text in [page(&report), crate::report::screen::screen(&report), summary::summary(&report)] {
+        assert!(text.contains("NO RESULT") && !text.contains("GREEN") && !text.contains("MISSED"), "{text}");
+    }
 }
 
 #[test]

@@ -1,0 +1,92 @@
+//! What the commands that benchmark Hubbub itself share: the report, the exit code and interruption.
+
+use std::fmt::Display;
+use std::path::PathBuf;
+
+use anyhow::{Context, Result, bail, ensure};
+use tokio::signal::unix::{SignalKind, signal};
+
+use super::output;
+use crate::process;
+use crate::report::file::Benchmark;
+use crate::report::judge;
+
+#[derive(Clone, Debug, clap::Args)]
+pub struct BenchmarkCommand<O: clap::Args> {
+    #[command(flatten)]
+    pub options: O,
+    /// Also write the results to this JSON file
+    #[arg(long, value_name = "FILE")]
+    json: Option<PathBuf>,
+}
+
+impl<O: clap::Args> BenchmarkCommand<O> {
+    /// Checks the report file, runs `measure`, writes its results and returns the exit code. With the results, `measure` returns a
+    /// description of each limit that they exceed.
+    pub fn run<R: Benchmark + Display>(&self, mode: &str, measure: impl FnOnce(&O) -> Result<(R, Vec<String>)>) -> Result<u8> {
+        self.json.iter().try_for_each(|file| output::check_writable(file))?;
+        let started_us = crate::run::unix_us();
+        let (results, exceeded) = measure(&self.options)?;
+        output::print(&results.to_string());
+        exceeded.iter().for_each(|limit| eprintln!("{limit}"));
+        let exit_code = match results.figures().iter().any(|figure| figure.value.is_finite()) {
+            _ if !exceeded.is_empty() => judge::THRESHOLD_MISSED,
+            true => judge::GREEN,
+            false => judge::RED,
+        };
+        if let Some(file) = &self.json {
+            output::write_json(file, &results.to_report(mode, started_us, exit_code))?;
+        }
+        ensure!(exit_code != judge::RED, "the benchmark measured nothing");
+        Ok(exit_code)
+    }
+}
+
+/// Runs `work`, and fails on SIGINT or SIGTERM. Dropping the work stops its servers and removes their data. A benchmark that blocks its
+/// thread must not use this, so that the signal ends the process.
+pub(crate) fn interruptible<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
+    process::runtime()?.block_on(async {
+        let mut interrupt = signal(SignalKind::interrupt())?;
+        let mut terminate = signal(SignalKind::terminate())?;
+        tokio::select! {
+            biased;
+            _ = interrupt.recv() => bail!("interrupted"),
+            _ = terminate.recv() => bail!("terminated"),
+            result = work => result,
+        }
+    })
+}
+
+/// Pins this process to the last core and returns the first, for the servers. With one core it pins nothing.
+pub fn pin_generator() -> Result<Option<usize>> {
+    let [server_core, .., generator_core] = process::allowed_cpus()?[..] else { return Ok(None) };
+    process::pin(&[generator_core]).context("cannot pin the generator to one core")?;
+    Ok(Some(server_core))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::load::{Measurement, Report};
+    use crate::report::file::ReportFile;
+
+    #[derive(clap::Args)]
+    struct NoOptions {}
+
+    #[test]
+    fn the_exit_code_follows_the_results_and_an_interrupted_run_keeps_the_earlier_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join("results.json");
+        let command = BenchmarkCommand { options: NoOptions {}, json: Some(file.clone()) };
+        let written_code = || ReportFile::parse(&std::fs::read(&file).unwrap()).unwrap().run.exit_code;
+        let run = |value: f64, exceeded: Vec<String>| {
+            let figures = vec![Measurement::new("delivery", value, "CPU µs", String::new())];
+            command.run("test", |_| Ok((Report { machine: String::new(), changed: Vec::new(), figures }, exceeded))).ok()
+        };
+        assert_eq!((run(f64::NAN, Vec::new()), written_code()), (None, judge::RED));
+        assert_eq!((run(1.0, vec!["too slow".to_owned()]), written_code()), (Some(99), 99));
+        assert_eq!((run(1.0, Vec::new()), written_code()), (Some(0), 0));
+        assert!(command.run::<Report>("test", |_| bail!("interrupted")).is_err());
+        assert_eq!((written_code(), std::fs::read_dir(folder.path()).unwrap().count()), (0, 1));
+    }
+}

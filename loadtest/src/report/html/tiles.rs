@@ -1,0 +1,46 @@
+//! Pure. The tiles at the top of the HTML report: the subcommand's headline results and the main latencies and rates.
+
+use super::markup::Markup;
+use crate::report::screen::{grouped, ms};
+use crate::report::table::number;
+use crate::report::{Figure, RunReport};
+
+pub fn write(report: &RunReport, out: &mut Markup) {
+    out.open("div", "tiles");
+    for Figure { name, value, unit, detail, .. } in &report.figures {
+        tile(out, "tile", name, &number(*value), unit, detail);
+    }
+    for (action, name) in [("deliver", "Delivery"), ("post", "Acknowledgement")] {
+        let Some(latency) = report.action(action).and_then(|it| it.from_intended.as_ref()) else { continue };
+        let detail = format!("p50 {} ms, p99.9 {} ms, max {} ms", ms(latency.p50_us), ms(latency.p999_us), ms(latency.max_us));
+        tile(out, "tile", &format!("{name}, p99"), &ms(latency.p99_us), "ms", &detail);
+    }
+    for (action, name) in [("deliver", "Deliveries"), ("post", "Posts")] {
+        let Some(stats) = report.action(action) else { continue };
+        let refused = match (stats.refused, stats.put_off) {
+            (0, 0) => String::new(),
+            (refused, deferred) => format!(", {refused} refused, {deferred} retried"),
+        };
+        let detail = format!("{} in the measured {:.0} s{refused}", grouped(stats.done), report.measured_s());
+        tile(out, "tile", name, &grouped(stats.per_second.round() as u64), "per second", &detail);
+    }
+    let integrity = &report.integrity;
+    let lost = integrity.due.saturating_sub(integrity.delivered);
+    if !report.has_only_figures() {
+        let detail = format!("of {} in the whole run", grouped(integrity.due));
+        tile(out, if lost > 0 { "tile missed" } else { "tile" }, "Missing deliveries", &grouped(lost), "", &detail);
+    }
+    if let Some((node, per_delivery)) = report.server.nodes.iter().find_map(|node| Some((node, node.cpu_us_per_delivery?))) {
+        let detail = format!("peak memory {} MiB", node.memory_bytes_max >> 20);
+        tile(out, "tile", "Node CPU per delivery", &number(per_delivery), "µs", &detail);
+    }
+    out.close("div");
+}
+
+fn tile(out: &mut Markup, class: &'static str, name: &str, value: &str, unit: &str, detail: &str) {
+    out.open("div", class).element("div", "name", name).open("div", "value").text(value);
+    if !unit.is_empty() {
+        out.raw(" ").element("small", "", unit);
+    }
+    out.close("div").element("div", "detail", detail).close("div");
+}
