@@ -1,15 +1,11 @@
-"""Checks the Helm chart's support for scaling, offline commands, other platforms and parent charts."""
+"""Checks the Helm chart's support for scaling, offline commands and other platforms."""
 
-import pathlib
-import shutil
-import tempfile
 import unittest
 
 import helm_python
 import kubernetes_validate
-import yaml
 from chart_settings_test import CLUSTER, pod
-from chart_test import CHART, KUBERNETES, one, rendered
+from chart_test import KUBERNETES, one, rendered
 from settings import complaints
 
 RELEASE = {"maintenance": {"enabled": True, "args": ["store", "release"]}}
@@ -105,18 +101,10 @@ class Platforms(unittest.TestCase):
             found = [spec["securityContext"], spec["containers"][0]["securityContext"], spec["priorityClassName"]]
             self.assertEqual(found, list(values.values()))
 
-    def test_a_parent_chart_can_include_it_under_another_name(self) -> None:
-        dependency = {"name": "hubbub", "version": "*", "condition": "hubbub.enabled"}
-        with tempfile.TemporaryDirectory() as folder:
-            shutil.copytree(CHART, f"{folder}/charts/hubbub")
-            parent = {"apiVersion": "v2", "name": "shop", "version": "1.0.0", "dependencies": [dependency]}
-            pathlib.Path(folder, "Chart.yaml").write_text(yaml.safe_dump(parent), encoding="utf-8")
-            for override, name in (({"nameOverride": "chat"}, "shop-chat"), ({"fullnameOverride": "talk"}, "talk")):
-                with helm_python.Chart.load(folder) as chart:
-                    files = chart.render({"global": {"a": "b"}, "hubbub": CLUSTER | override | {"enabled": True}}, name="shop")
-                objects = [each for path, text in files.items() if path.endswith(".yaml") for each in yaml.safe_load_all(text) if each]
-                self.assertEqual([each for each in objects if not each["metadata"]["name"].startswith(name)], [])
-                self.assertEqual(one("StatefulSet", objects)["spec"]["selector"]["matchLabels"]["app.kubernetes.io/instance"], name)
+    def test_a_load_test_can_listen_on_ipv6(self) -> None:
+        objects = rendered({"loadTest": {"enabled": True, "secret": "keys", "args": ["--listen=[::]:7100"]}})
+        args = one("Job", objects)["spec"]["template"]["spec"]["containers"][0]["args"]
+        self.assertEqual([each for each in args if each.startswith("--listen")], ["--listen=[::]:7100"])
 
 
 if __name__ == "__main__":

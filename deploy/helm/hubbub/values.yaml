@@ -30,6 +30,8 @@ store:
     tls: false
     # Replication factor of a newly created keyspace.
     replication: 3
+    # A hook migrates the schema before anything is installed. Set false if a parent chart creates the database or its Secret.
+    migrateInHook: true
 
 redis:
   url: ""

@@ -106,7 +106,17 @@ pub fn clients() -> Result<Tally> {
 pub fn deploy() -> Result<Tally> {
     let (node, python) = (build::server()?, venv::python("tests/deploy/requirements.txt")?);
     let mut tally = run_and_tally(browser_suite("deploy")?.env("HUBBUB_BIN", &node))?;
-    for name in ["machine", "backup", "chart", "chart_settings", "chart_load", "chart_monitoring", "chart_operations", "release"] {
+    for name in [
+        "machine",
+        "backup",
+        "chart",
+        "chart_settings",
+        "chart_load",
+        "chart_monitoring",
+        "chart_operations",
+        "chart_dependency",
+        "release",
+    ] {
         let script = format!("tests/deploy/{name}_test.py");
         tally.add(run_and_tally(Command::new(&python).arg(script).env("HUBBUB_BIN", &node))?);
     }

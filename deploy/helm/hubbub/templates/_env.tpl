@@ -1,22 +1,22 @@
 {{/* The environment variables of a node. They override hubbub.toml. */}}
-{{- define "hubbub.env" -}}
+{{- define "hubbub.chart.env" -}}
 {{- $extra := .Values.extraEnv | default list }}
 {{- $replaced := list }}
 {{- range $extra }}{{ $replaced = append $replaced .name }}{{ end }}
-{{- range include "hubbub.store" . | fromYamlArray }}
+{{- range include "hubbub.chart.store" . | fromYamlArray }}
   {{- if has .name $replaced }}
     {{- fail (printf "%s is already set; move it from extraEnv to `store`, which the migration job also reads" .name) }}
   {{- end }}
 {{- end }}
 {{- $variables := list }}
-{{- range include "hubbub.defaultEnv" . | fromYamlArray }}
+{{- range include "hubbub.chart.defaultEnv" . | fromYamlArray }}
   {{- if not (has .name $replaced) }}{{ $variables = append $variables . }}{{ end }}
 {{- end }}
 {{- concat $variables $extra | toYaml }}
 {{- end }}
 
-{{- define "hubbub.defaultEnv" -}}
-{{- $name := include "hubbub.name" . }}
+{{- define "hubbub.chart.defaultEnv" -}}
+{{- $name := include "hubbub.chart.name" . }}
 {{- $domain := printf "%s-nodes.%s.svc" $name .Release.Namespace }}
 - name: POD_NAME
   valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -25,13 +25,13 @@
 - {name: HUBBUB_NODE_DATA_DIR, value: /data/hubbub}
 - {name: HUBBUB_NODE_DRAIN_MS, value: "{{ mul .Values.stop.drainSeconds 1000 }}"}
 - {name: HUBBUB_LISTEN_ADMIN, value: "0.0.0.0:9090"}
-{{- include "hubbub.store" . }}
+{{- include "hubbub.chart.store" . }}
 {{- if eq .Values.store.backend "cql" }}
 - {name: HUBBUB_CLUSTER_LISTEN, value: "0.0.0.0:7000"}
 # The pod's DNS name is stable; its IP address is not.
 - {name: HUBBUB_CLUSTER_ADVERTISE, value: "$(POD_NAME).{{ $domain }}:7000"}
 {{- end }}
-{{- if include "hubbub.readsScale" . }}
+{{- if include "hubbub.chart.readsScale" . }}
 - name: HUBBUB_CLUSTER_SCALE_URL
   value: https://kubernetes.default.svc/apis/apps/v1/namespaces/{{ .Release.Namespace }}/statefulsets/{{ $name }}/scale
 - {name: HUBBUB_CLUSTER_SCALE_HOSTS, value: "{{ $name }}-*.{{ $domain }}"}
@@ -67,7 +67,7 @@
 {{- end }}
 
 {{/* The store's settings, for the nodes and the migration job. */}}
-{{- define "hubbub.store" -}}
+{{- define "hubbub.chart.store" -}}
 {{- with .Values.store }}
 - {name: HUBBUB_STORE_BACKEND, value: {{ .backend }}}
 {{- if eq .backend "cql" }}

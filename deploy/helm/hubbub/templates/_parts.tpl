@@ -1,46 +1,49 @@
-{{/* What several objects have in common. */}}
+{{/*
+What several objects have in common. Template names are shared with a parent chart, whose definitions win. The prefix `hubbub.chart`
+keeps these apart from the helpers of a parent that is also called hubbub.
+*/}}
 
 {{/* The release's name, unless it is overridden. */}}
-{{- define "hubbub.instance" -}}
+{{- define "hubbub.chart.instance" -}}
 {{ .Values.fullnameOverride | default (list .Release.Name .Values.nameOverride | compact | join "-") | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
-{{- define "hubbub.name" -}}
-{{ include "hubbub.instance" . | trunc 52 | trimSuffix "-" }}
+{{- define "hubbub.chart.name" -}}
+{{ include "hubbub.chart.instance" . | trunc 52 | trimSuffix "-" }}
 {{- end }}
 
 {{/* Not empty while no node may run. */}}
-{{- define "hubbub.isOffline" -}}
+{{- define "hubbub.chart.isOffline" -}}
 {{ if or (.Values.restore).from (.Values.maintenance).enabled }}true{{ end }}
 {{- end }}
 
 {{/* Not empty if nodes read their replica count. The value is absent after an upgrade with --reuse-values. */}}
-{{- define "hubbub.readsScale" -}}
+{{- define "hubbub.chart.readsScale" -}}
 {{ if and (eq .Values.store.backend "cql") (ne (toString .Values.retireOnScaleIn) "false") }}true{{ end }}
 {{- end }}
 
-{{- define "hubbub.selector" -}}
+{{- define "hubbub.chart.selector" -}}
 app.kubernetes.io/name: hubbub
-app.kubernetes.io/instance: {{ include "hubbub.instance" . }}
+app.kubernetes.io/instance: {{ include "hubbub.chart.instance" . }}
 {{- end }}
 
-{{- define "hubbub.loadSelector" -}}
+{{- define "hubbub.chart.loadSelector" -}}
 app.kubernetes.io/name: hubbub-load
-app.kubernetes.io/instance: {{ include "hubbub.instance" . }}
+app.kubernetes.io/instance: {{ include "hubbub.chart.instance" . }}
 {{- end }}
 
-{{- define "hubbub.labels" -}}
-{{ include "hubbub.selector" . }}
+{{- define "hubbub.chart.labels" -}}
+{{ include "hubbub.chart.selector" . }}
 app.kubernetes.io/version: {{ .Chart.AppVersion | quote }}
 app.kubernetes.io/managed-by: {{ .Release.Service }}
 helm.sh/chart: {{ .Chart.Name }}-{{ .Chart.Version }}
 {{- end }}
 
-{{- define "hubbub.image" -}}
+{{- define "hubbub.chart.image" -}}
 {{ .Values.image.repository }}:{{ .Values.image.tag | default .Chart.AppVersion }}
 {{- end }}
 
-{{- define "hubbub.confined" -}}
+{{- define "hubbub.chart.confined" -}}
 {{- with .Values.securityContext }}{{ toYaml . }}{{ else -}}
 allowPrivilegeEscalation: false
 readOnlyRootFilesystem: true
@@ -48,7 +51,7 @@ capabilities: {drop: [ALL]}
 {{- end }}
 {{- end }}
 
-{{- define "hubbub.nobody" -}}
+{{- define "hubbub.chart.nobody" -}}
 {{- with .Values.podSecurityContext }}{{ toYaml . }}{{ else -}}
 runAsNonRoot: true
 runAsUser: 65532
@@ -60,12 +63,12 @@ seccompProfile: {type: RuntimeDefault}
 {{- end }}
 
 {{/* Empty for the namespace's default account. */}}
-{{- define "hubbub.serviceAccount" -}}
-{{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "hubbub.name" $ }}{{ end }}{{ end }}
+{{- define "hubbub.chart.serviceAccount" -}}
+{{- with .Values.serviceAccount }}{{ if .name }}{{ .name }}{{ else if .create }}{{ include "hubbub.chart.name" $ }}{{ end }}{{ end }}
 {{- end }}
 
 {{/* The machines that may run the image. */}}
-{{- define "hubbub.placement" -}}
+{{- define "hubbub.chart.placement" -}}
 {{- range $key, $value := pick .Values "imagePullSecrets" "nodeSelector" "tolerations" "priorityClassName" }}
 {{- if $value }}
 {{ toYaml (dict $key $value) }}

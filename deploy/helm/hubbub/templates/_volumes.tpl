@@ -1,6 +1,6 @@
 {{/* The volumes of a node, which its jobs share. */}}
 
-{{- define "hubbub.mounts" -}}
+{{- define "hubbub.chart.mounts" -}}
 - {name: data, mountPath: /data}
 - {name: config, mountPath: /run/hubbub/config, readOnly: true}
 {{- if .Values.store.cql.secret }}
@@ -17,16 +17,16 @@
 {{- if .Values.service.tlsSecret }}
 - {name: tls, mountPath: /run/hubbub/tls, readOnly: true}
 {{- end }}
-{{- if include "hubbub.readsScale" . }}
+{{- if include "hubbub.chart.readsScale" . }}
 - {name: kubernetes, mountPath: /run/hubbub/kubernetes, readOnly: true}
 {{- end }}
 {{- with .Values.extraVolumeMounts }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end }}
 
 {{/* All but `data`. */}}
-{{- define "hubbub.volumes" -}}
+{{- define "hubbub.chart.volumes" -}}
 - name: config
-  configMap: {name: {{ include "hubbub.name" . }}}
+  configMap: {name: {{ include "hubbub.chart.name" . }}}
 {{- with .Values.store.cql.secret }}
 - {name: cql, secret: {secretName: {{ . }}}}
 {{- end }}
@@ -41,7 +41,7 @@
 {{- with .Values.service.tlsSecret }}
 - {name: tls, secret: {secretName: {{ . }}}}
 {{- end }}
-{{- if include "hubbub.readsScale" . }}
+{{- if include "hubbub.chart.readsScale" . }}
 - name: kubernetes
   projected:
     sources: [{serviceAccountToken: {path: token}}, {configMap: {name: kube-root-ca.crt}}]
@@ -49,7 +49,7 @@
 {{- with .Values.extraVolumes }}{{ toYaml . | nindent 0 }}{{ end }}
 {{- end }}
 
-{{- define "hubbub.claim" -}}
+{{- define "hubbub.chart.claim" -}}
 accessModes: [ReadWriteOnce]
 {{- with .Values.persistence.storageClass }}
 storageClassName: {{ . }}

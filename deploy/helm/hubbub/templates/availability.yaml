@@ -1,20 +1,20 @@
-{{- $name := include "hubbub.name" . }}
+{{- $name := include "hubbub.chart.name" . }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 spec:
   maxUnavailable: 1
   selector:
-    matchLabels: {{- include "hubbub.selector" . | nindent 6 }}
+    matchLabels: {{- include "hubbub.chart.selector" . | nindent 6 }}
 {{- if .Values.autoscaling.enabled }}
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 spec:
   scaleTargetRef: {apiVersion: apps/v1, kind: StatefulSet, name: {{ $name }}}
   minReplicas: {{ .Values.replicaCount }}

@@ -1,5 +1,5 @@
-{{- if and (.Values.backup).to (not (include "hubbub.isOffline" .)) }}
-{{- $name := include "hubbub.name" . }}
+{{- if and (.Values.backup).to (not (include "hubbub.chart.isOffline" .)) }}
+{{- $name := include "hubbub.chart.name" . }}
 # Asks the first node for a backup through the admin socket on its volume. It has the node's settings for the case that an
 # embedded store is stopped, when the command writes the backup itself.
 apiVersion: batch/v1
@@ -7,7 +7,7 @@ kind: CronJob
 metadata:
   # The name of a CronJob has at most 52 characters.
   name: {{ $name | trunc 45 | trimSuffix "-" }}-backup
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 spec:
   schedule: {{ .Values.backup.schedule | default "0 3 * * *" | quote }}
   timeZone: Etc/UTC
@@ -21,16 +21,16 @@ spec:
         metadata:
           labels:
             app.kubernetes.io/name: hubbub-backup
-            app.kubernetes.io/instance: {{ include "hubbub.instance" . }}
+            app.kubernetes.io/instance: {{ include "hubbub.chart.instance" . }}
         spec:
           restartPolicy: Never
-          {{- with include "hubbub.serviceAccount" . }}
+          {{- with include "hubbub.chart.serviceAccount" . }}
           serviceAccountName: {{ . | quote }}
           {{- end }}
           automountServiceAccountToken: false
           enableServiceLinks: false
-          securityContext: {{- include "hubbub.nobody" . | nindent 12 }}
-          {{- include "hubbub.placement" . | nindent 10 }}
+          securityContext: {{- include "hubbub.chart.nobody" . | nindent 12 }}
+          {{- include "hubbub.chart.placement" . | nindent 10 }}
           # Both the socket and a ReadWriteOnce volume work only on the node's machine.
           affinity:
             podAffinity:
@@ -40,18 +40,18 @@ spec:
                     matchLabels: {statefulset.kubernetes.io/pod-name: {{ $name }}-0}
           containers:
             - name: backup
-              image: {{ include "hubbub.image" . }}
+              image: {{ include "hubbub.chart.image" . }}
               imagePullPolicy: {{ .Values.image.pullPolicy }}
               args: [backup, {{ printf "%s/$(POD_NAME)" (trimSuffix "/" .Values.backup.to) | quote }}]
-              securityContext: {{- include "hubbub.confined" . | nindent 16 }}
-              env: {{- include "hubbub.env" . | nindent 16 }}
+              securityContext: {{- include "hubbub.chart.confined" . | nindent 16 }}
+              env: {{- include "hubbub.chart.env" . | nindent 16 }}
               {{- with .Values.envSecret }}
               envFrom: [{secretRef: {name: {{ . | quote }}}}]
               {{- end }}
               resources:
                 requests: {cpu: 10m, memory: 64Mi}
-              volumeMounts: {{- include "hubbub.mounts" . | nindent 16 }}
+              volumeMounts: {{- include "hubbub.chart.mounts" . | nindent 16 }}
           volumes:
             - {name: data, persistentVolumeClaim: {claimName: data-{{ $name }}-0}}
-            {{- include "hubbub.volumes" . | nindent 12 }}
+            {{- include "hubbub.chart.volumes" . | nindent 12 }}
 {{- end }}

@@ -15,8 +15,8 @@
 apiVersion: v1
 kind: ConfigMap
 metadata:
-  name: {{ include "hubbub.name" . }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  name: {{ include "hubbub.chart.name" . }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 data:
   hubbub.toml: |
-    {{- include "hubbub.toml" . | trim | nindent 4 }}
+    {{- include "hubbub.chart.toml" . | trim | nindent 4 }}

@@ -1,11 +1,11 @@
 {{- if (.Values.ingress).enabled }}
-{{- $name := include "hubbub.name" . }}
+{{- $name := include "hubbub.chart.name" . }}
 {{- $host := required "ingress.host is required when the ingress is enabled" .Values.ingress.host | quote }}
 apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
   {{- with .Values.ingress.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}

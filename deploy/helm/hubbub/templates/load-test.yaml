@@ -1,6 +1,6 @@
 {{- if (.Values.loadTest).enabled }}
 {{- $test := .Values.loadTest }}
-{{- $release := include "hubbub.name" . }}
+{{- $release := include "hubbub.chart.name" . }}
 {{- $name := printf "%s-load" ($release | trunc 40 | trimSuffix "-") }}
 {{- $scheme := ternary "https" "http" (not (empty .Values.service.tlsSecret)) }}
 # Workers find the coordinator through this service.
@@ -8,11 +8,11 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 spec:
   clusterIP: None
   selector:
-    {{- include "hubbub.loadSelector" . | nindent 4 }}
+    {{- include "hubbub.chart.loadSelector" . | nindent 4 }}
     app.kubernetes.io/component: coordinator
   ports: [{name: workers, port: 7100}]
 {{- with $test.scenarioToml }}
@@ -21,7 +21,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" $ | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" $ | nindent 4 }}
 data:
   scenario.toml: {{ quote . }}
 {{- end }}
@@ -32,7 +32,7 @@ kind: Job
 metadata:
   # A job cannot be changed, so each revision replaces it.
   name: {{ $name }}-{{ $role }}-{{ $.Release.Revision }}
-  labels: {{- include "hubbub.labels" $ | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" $ | nindent 4 }}
 spec:
   completions: {{ $pods }}
   parallelism: {{ $pods }}
@@ -40,14 +40,14 @@ spec:
   template:
     metadata:
       labels:
-        {{- include "hubbub.loadSelector" $ | nindent 8 }}
+        {{- include "hubbub.chart.loadSelector" $ | nindent 8 }}
         app.kubernetes.io/component: {{ $role }}
     spec:
       restartPolicy: Never
       automountServiceAccountToken: false
       enableServiceLinks: false
-      securityContext: {{- include "hubbub.nobody" $ | nindent 8 }}
-      {{- include "hubbub.placement" $ | nindent 6 }}
+      securityContext: {{- include "hubbub.chart.nobody" $ | nindent 8 }}
+      {{- include "hubbub.chart.placement" $ | nindent 6 }}
       affinity:
         {{- with ($.Values.affinity).nodeAffinity }}
         nodeAffinity: {{- toYaml . | nindent 10 }}
@@ -59,12 +59,12 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector:
-                  matchLabels: {{- include "hubbub.selector" $ | nindent 20 }}
+                  matchLabels: {{- include "hubbub.chart.selector" $ | nindent 20 }}
       containers:
         - name: {{ $role }}
-          image: {{ include "hubbub.image" $ }}
+          image: {{ include "hubbub.chart.image" $ }}
           imagePullPolicy: {{ $.Values.image.pullPolicy }}
-          securityContext: {{- include "hubbub.confined" $ | nindent 12 }}
+          securityContext: {{- include "hubbub.chart.confined" $ | nindent 12 }}
           resources: {{- toYaml $test.resources | nindent 12 }}
           env:
             - name: HUBBUB_BENCH_KEY
@@ -82,7 +82,9 @@ spec:
             - --api-key-file=/run/hubbub-bench/api-key
             - --workers=0
             - --join={{ $test.workers }}
+            {{- if not (regexMatch "(^| )--listen[= ]" (join " " $test.args)) }}
             - --listen=0.0.0.0:7100
+            {{- end }}
             {{- range $test.args }}
             - {{ quote . }}
             {{- end }}

@@ -1,17 +1,17 @@
-{{- $name := include "hubbub.name" . }}
-{{- $installation := .Values.serviceMonitor.installation | default (printf "%s/%s" .Release.Namespace (include "hubbub.instance" .)) }}
+{{- $name := include "hubbub.chart.name" . }}
+{{- $installation := .Values.serviceMonitor.installation | default (printf "%s/%s" .Release.Namespace (include "hubbub.chart.instance" .)) }}
 {{- if .Values.serviceMonitor.enabled }}
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
   name: {{ $name }}
   labels:
-    {{- include "hubbub.labels" . | nindent 4 }}
+    {{- include "hubbub.chart.labels" . | nindent 4 }}
     {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   selector:
     matchLabels:
-      {{- include "hubbub.selector" . | nindent 6 }}
+      {{- include "hubbub.chart.selector" . | nindent 6 }}
       hubbub/for: nodes
   # Alerts and dashboards select the job `hubbub`.
   jobLabel: app.kubernetes.io/name
@@ -28,7 +28,7 @@ kind: PrometheusRule
 metadata:
   name: {{ $name }}
   labels:
-    {{- include "hubbub.labels" . | nindent 4 }}
+    {{- include "hubbub.chart.labels" . | nindent 4 }}
     {{- with .Values.prometheusRule.labels }}{{ toYaml . | nindent 4 }}{{ end }}
 spec:
   groups:
@@ -61,7 +61,7 @@ metadata:
   name: {{ $name }}-dashboard-{{ base $path | trimSuffix ".json" }}
   namespace: {{ $.Values.grafanaDashboards.namespace | default $.Release.Namespace | quote }}
   labels:
-    {{- include "hubbub.labels" $ | nindent 4 }}
+    {{- include "hubbub.chart.labels" $ | nindent 4 }}
     {{- toYaml ($.Values.grafanaDashboards.labels | default (dict "grafana_dashboard" "1")) | nindent 4 }}
   {{- with $.Values.grafanaDashboards.annotations }}
   annotations: {{- toYaml . | nindent 4 }}

@@ -4,24 +4,24 @@
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:
-  name: {{ include "hubbub.name" . }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  name: {{ include "hubbub.chart.name" . }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 spec:
   podSelector:
-    matchLabels: {{- include "hubbub.selector" . | nindent 6 }}
+    matchLabels: {{- include "hubbub.chart.selector" . | nindent 6 }}
   policyTypes: [Ingress]
   ingress:
     - ports: [{port: http}]
     - ports: [{port: nodes}]
       from:
         - podSelector:
-            matchLabels: {{- include "hubbub.selector" . | nindent 14 }}
+            matchLabels: {{- include "hubbub.chart.selector" . | nindent 14 }}
     {{- if (.Values.loadTest).enabled }}
     - ports: [{port: admin}]
       from:
         - podSelector:
             matchLabels:
-              {{- include "hubbub.loadSelector" . | nindent 14 }}
+              {{- include "hubbub.chart.loadSelector" . | nindent 14 }}
               app.kubernetes.io/component: coordinator
     {{- end }}
     {{- with .Values.networkPolicy.metricsFrom }}

@@ -1,4 +1,4 @@
-{{- $name := include "hubbub.name" . }}
+{{- $name := include "hubbub.chart.name" . }}
 {{- /* The autoscaler's count, or the one before maintenance. Dropping the field from a release would reset it to 1. */}}
 {{- $autoscaled := 0 }}
 {{- if .Values.autoscaling.enabled }}
@@ -7,18 +7,18 @@
   {{- end }}
 {{- end }}
 {{- /* Covers the API requests, and a retiring node's wait for the remaining pods. */}}
-{{- $retireSeconds := ternary 0 110 (empty (include "hubbub.readsScale" .)) }}
+{{- $retireSeconds := ternary 0 110 (empty (include "hubbub.chart.readsScale" .)) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
-  {{- if include "hubbub.isOffline" . }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
+  {{- if include "hubbub.chart.isOffline" . }}
   annotations: {hubbub/replicas: "{{ $autoscaled | default .Values.replicaCount }}"}
   {{- end }}
 spec:
   serviceName: {{ $name }}-nodes
-  {{- if include "hubbub.isOffline" . }}
+  {{- if include "hubbub.chart.isOffline" . }}
   replicas: 0
   {{- else if not .Values.autoscaling.enabled }}
   replicas: {{ .Values.replicaCount }}
@@ -30,23 +30,23 @@ spec:
   # Lets slots return to a restarted pod before the next one stops.
   minReadySeconds: 10
   selector:
-    matchLabels: {{- include "hubbub.selector" . | nindent 6 }}
+    matchLabels: {{- include "hubbub.chart.selector" . | nindent 6 }}
   template:
     metadata:
-      labels: {{- merge (include "hubbub.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
+      labels: {{- merge (include "hubbub.chart.labels" . | fromYaml) (.Values.podLabels | default dict) | toYaml | nindent 8 }}
       annotations:
-        checksum/config: {{ include "hubbub.toml" . | sha256sum }}
+        checksum/config: {{ include "hubbub.chart.toml" . | sha256sum }}
         {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
-      {{- with include "hubbub.serviceAccount" . }}
+      {{- with include "hubbub.chart.serviceAccount" . }}
       serviceAccountName: {{ . | quote }}
       {{- end }}
       automountServiceAccountToken: false
       # Service links would set HUBBUB_PORT and other variables that are not configuration keys.
       enableServiceLinks: false
-      securityContext: {{- include "hubbub.nobody" . | nindent 8 }}
+      securityContext: {{- include "hubbub.chart.nobody" . | nindent 8 }}
       terminationGracePeriodSeconds: {{ add .Values.stop.pauseSeconds (mul 2 .Values.stop.drainSeconds) .Values.stop.storeSeconds $retireSeconds 5 }}
-      {{- include "hubbub.placement" . | nindent 6 }}
+      {{- include "hubbub.chart.placement" . | nindent 6 }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -56,14 +56,14 @@ spec:
           topologyKey: {{ . }}
           whenUnsatisfiable: ScheduleAnyway
           labelSelector:
-            matchLabels: {{- include "hubbub.selector" $ | nindent 14 }}
+            matchLabels: {{- include "hubbub.chart.selector" $ | nindent 14 }}
         {{- end }}
       containers:
         - name: hubbub
-          image: {{ include "hubbub.image" . }}
+          image: {{ include "hubbub.chart.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          securityContext: {{- include "hubbub.confined" . | nindent 12 }}
-          env: {{- include "hubbub.env" . | nindent 12 }}
+          securityContext: {{- include "hubbub.chart.confined" . | nindent 12 }}
+          env: {{- include "hubbub.chart.env" . | nindent 12 }}
           {{- with .Values.envSecret }}
           envFrom: [{secretRef: {name: {{ . | quote }}}}]
           {{- end }}
@@ -89,8 +89,8 @@ spec:
             # Wait until the pod is removed from the endpoints.
             preStop: {sleep: {seconds: {{ .Values.stop.pauseSeconds }}}}
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          volumeMounts: {{- include "hubbub.mounts" . | nindent 12 }}
-      volumes: {{- include "hubbub.volumes" . | nindent 8 }}
+          volumeMounts: {{- include "hubbub.chart.mounts" . | nindent 12 }}
+      volumes: {{- include "hubbub.chart.volumes" . | nindent 8 }}
   volumeClaimTemplates:
     - metadata: {name: data}
-      spec: {{- include "hubbub.claim" . | nindent 8 }}
+      spec: {{- include "hubbub.chart.claim" . | nindent 8 }}

@@ -1,5 +1,5 @@
 {{- /* Runs one command while no node runs: a restore, or maintenance.args. */}}
-{{- $name := include "hubbub.name" . }}
+{{- $name := include "hubbub.chart.name" . }}
 {{- $isShared := eq .Values.store.backend "cql" }}
 {{- $maintenance := .Values.maintenance | default dict }}
 {{- $firstClaim := printf "data-%s-0" $name }}
@@ -14,10 +14,10 @@ apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
   name: {{ $firstClaim }}
-  labels: {{- include "hubbub.selector" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.selector" . | nindent 4 }}
   annotations:
     helm.sh/resource-policy: keep
-spec: {{- include "hubbub.claim" . | nindent 2 }}
+spec: {{- include "hubbub.chart.claim" . | nindent 2 }}
 {{- else if $maintenance.args }}
 {{- if or (not $maintenance.enabled) (dig "status" "replicas" 0 (lookup "apps/v1" "StatefulSet" .Release.Namespace $name)) }}
   {{- fail "maintenance.args needs stopped pods; first upgrade with only maintenance.enabled=true, and wait until they are gone" }}
@@ -36,7 +36,7 @@ apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ $job.name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
 spec:
   # A second attempt would find the first one's data.
   backoffLimit: 0
@@ -44,36 +44,36 @@ spec:
     metadata:
       labels:
         app.kubernetes.io/name: hubbub-{{ $job.role }}
-        app.kubernetes.io/instance: {{ include "hubbub.instance" . }}
+        app.kubernetes.io/instance: {{ include "hubbub.chart.instance" . }}
     spec:
       restartPolicy: Never
-      {{- with include "hubbub.serviceAccount" . }}
+      {{- with include "hubbub.chart.serviceAccount" . }}
       serviceAccountName: {{ . | quote }}
       {{- end }}
       automountServiceAccountToken: false
       enableServiceLinks: false
-      securityContext: {{- include "hubbub.nobody" . | nindent 8 }}
-      {{- include "hubbub.placement" . | nindent 6 }}
+      securityContext: {{- include "hubbub.chart.nobody" . | nindent 8 }}
+      {{- include "hubbub.chart.placement" . | nindent 6 }}
       {{- with .Values.affinity }}
       affinity: {{- toYaml . | nindent 8 }}
       {{- end }}
       containers:
         - name: {{ $job.role }}
-          image: {{ include "hubbub.image" . }}
+          image: {{ include "hubbub.chart.image" . }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
           args: {{- toYaml $job.args | nindent 12 }}
-          securityContext: {{- include "hubbub.confined" . | nindent 12 }}
-          env: {{- include "hubbub.env" . | nindent 12 }}
+          securityContext: {{- include "hubbub.chart.confined" . | nindent 12 }}
+          env: {{- include "hubbub.chart.env" . | nindent 12 }}
           {{- with .Values.envSecret }}
           envFrom: [{secretRef: {name: {{ . | quote }}}}]
           {{- end }}
           resources: {{- toYaml .Values.resources | nindent 12 }}
-          volumeMounts: {{- include "hubbub.mounts" . | nindent 12 }}
+          volumeMounts: {{- include "hubbub.chart.mounts" . | nindent 12 }}
       volumes:
         {{- with $job.claim }}
         - {name: data, persistentVolumeClaim: {claimName: {{ quote . }}}}
         {{- else }}
         - {name: data, emptyDir: {}}
         {{- end }}
-        {{- include "hubbub.volumes" . | nindent 8 }}
+        {{- include "hubbub.chart.volumes" . | nindent 8 }}
 {{- end }}

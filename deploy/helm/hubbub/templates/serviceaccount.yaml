@@ -2,8 +2,8 @@
 apiVersion: v1
 kind: ServiceAccount
 metadata:
-  name: {{ include "hubbub.serviceAccount" . | quote }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  name: {{ include "hubbub.chart.serviceAccount" . | quote }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
   {{- with .Values.serviceAccount.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}

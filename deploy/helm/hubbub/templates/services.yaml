@@ -1,10 +1,10 @@
-{{- $name := include "hubbub.name" . }}
+{{- $name := include "hubbub.chart.name" . }}
 # Client traffic. No session affinity is needed.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.labels" . | nindent 4 }}
+  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
   {{- with .Values.service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
@@ -14,7 +14,7 @@ spec:
   # Preserves client addresses for the per-address limits.
   externalTrafficPolicy: Local
   {{- end }}
-  selector: {{- include "hubbub.selector" . | nindent 4 }}
+  selector: {{- include "hubbub.chart.selector" . | nindent 4 }}
   ports:
     - {name: http, port: {{ .Values.service.port }}, targetPort: http}
 ---
@@ -24,12 +24,12 @@ kind: Service
 metadata:
   name: {{ $name }}-nodes
   labels:
-    {{- include "hubbub.labels" . | nindent 4 }}
+    {{- include "hubbub.chart.labels" . | nindent 4 }}
     hubbub/for: nodes
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
-  selector: {{- include "hubbub.selector" . | nindent 4 }}
+  selector: {{- include "hubbub.chart.selector" . | nindent 4 }}
   ports:
     - {name: nodes, port: 7000, targetPort: nodes}
     - {name: admin, port: 9090, targetPort: admin}
