@@ -42,7 +42,10 @@ test.concurrent.each(['fcm', 'apns'] as const)('%s: payloads, token refresh, Ret
     fcm: [
       {
         notification: alert,
-        apns: { headers: { 'apns-expiration': expect.stringMatching(/^\d{10}$/) }, payload: { aps: { sound: 'default', 'mutable-content': 1 } } },
+        apns: {
+          headers: { 'apns-expiration': expect.stringMatching(/^\d{10}$/) },
+          payload: { aps: { sound: 'default', 'mutable-content': 1 } },
+        },
         data: { type: 'message', room, seq: String(seq), user: ben.id },
       },
       { data: { type: 'clear' } },
