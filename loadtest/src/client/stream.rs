@@ -31,18 +31,11 @@ impl Stream {
     pub async fn secure(tcp: TcpStream, tls: &Tls) -> io::Result<Self> {
         let connection = ClientConnection::new(tls.config.clone(), tls.name.clone()).map_err(io::Error::other)?;
         let stream = Self { tcp, tls: Some(Box::new(Mutex::new(connection))) };
-        loop {
-            let (is_handshaking, wants_write) = match &stream.tls {
-                Some(tls) => {
-                    let mut tls = lock(tls);
-                    flush(&stream.tcp, &mut tls)?;
-                    (tls.is_handshaking(), tls.wants_write())
-                }
-                None => (false, false),
-            };
-            if wants_write {
+        while let Some(tls) = &stream.tls {
+            flush(&stream.tcp, &mut lock(tls))?;
+            if stream.has_pending_writes() {
                 stream.tcp.writable().await?;
-            } else if is_handshaking {
+            } else if lock(tls).is_handshaking() {
                 stream.tcp.readable().await?;
                 match stream.read_tls() {
                     // A closed socket stays readable, so the loop would never yield, not even to a timeout.
@@ -51,9 +44,10 @@ impl Stream {
                     _ => {}
                 }
             } else {
-                return Ok(stream);
+                break;
             }
         }
+        Ok(stream)
     }
 
     /// Returns the TCP stream. Fails on a TLS connection.

@@ -69,29 +69,12 @@ pub struct Connection {
 }
 
 impl Connection {
-    fn has_unsent_bytes(&self) -> bool {
-        !self.out.is_empty() || self.stream.as_ref().is_some_and(Stream::has_pending_writes)
-    }
-
-    fn stream(&self) -> io::Result<&Stream> {
-        self.stream.as_ref().ok_or_else(|| io::ErrorKind::NotConnected.into())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        let Some(stream) = &self.stream else { return Ok(()) };
-        stream.send_available(&mut self.out)?;
-        if self.out.is_empty() {
-            self.out = BytesMut::new();
-        }
-        Ok(())
-    }
-
     /// Writes what the socket accepts, and is ready after one read.
     fn poll_io(&mut self, incoming: &mut Incoming, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        while self.has_unsent_bytes() && self.stream()?.poll_writable(context)?.is_ready() {
-            self.flush()?;
+        let stream = self.stream.as_ref().ok_or(io::ErrorKind::NotConnected)?;
+        while (!self.out.is_empty() || stream.has_pending_writes()) && stream.poll_writable(context)?.is_ready() {
+            stream.send_available(&mut self.out)?;
         }
-        let stream = self.stream()?;
         ready!(stream.poll_readable(context))?;
         Poll::Ready(incoming.fill(|buffer| stream.try_read_buf(buffer)))
     }
@@ -118,11 +101,6 @@ impl Open<'_> {
         }
         self.timer.as_mut().map_or(Poll::Pending, |timer| timer.as_mut().poll(context))
     }
-}
-
-pub(super) struct Disconnect {
-    pub reason: DisconnectReason,
-    pub was_ready: bool,
 }
 
 pub(super) enum DisconnectReason {
@@ -188,7 +166,7 @@ impl User {
     }
 
     pub fn checkpoint(&self, shared: &Shared) {
-        self.core.borrow_mut().checkpoint(&mut shared.accounting.borrow_mut());
+        self.core.borrow_mut().report_skipped(&mut shared.accounting.borrow_mut());
     }
 
     /// Ends the run for this user and returns the number of unanswered requests.
@@ -201,8 +179,8 @@ impl User {
         unknown
     }
 
-    /// Opens a connection and runs it until it ends. Fails if it cannot be opened.
-    pub(super) async fn connect(&self, intended_us: u64, shared: &Shared) -> Result<Disconnect, Error> {
+    /// Opens a connection and runs it until it ends. Returns why, and whether it had become ready.
+    pub(super) async fn connect(&self, intended_us: u64, shared: &Shared) -> Result<(DisconnectReason, bool), Error> {
         // Boxed, because the task would otherwise keep the memory of the handshakes for as long as it is connected.
         let mut open = Box::pin(self.open(intended_us, shared)).await?;
         let reason = poll_fn(|context| self.poll_connection(&mut open, shared, context)).await;
@@ -215,7 +193,7 @@ impl User {
         let mut fx = Effects::default();
         self.core.borrow_mut().on_disconnect(shared.clock.now_us(), &mut shared.accounting.borrow_mut(), &mut fx);
         self.apply_effects(fx, shared);
-        Ok(Disconnect { reason, was_ready })
+        Ok((reason, was_ready))
     }
 
     /// Connects and sends `hello`.
@@ -329,15 +307,14 @@ impl User {
         if !fx.record.is_empty() {
             self.record_history(&fx.record, shared);
         }
-        let mut connection = self.connection.borrow_mut();
-        if connection.stream.is_none() {
-            return;
-        }
+        let Connection { stream: Some(stream), out, .. } = &mut *self.connection.borrow_mut() else { return };
         let format = self.core().format;
-        fx.send.iter().for_each(|event| frame::write_event(&mut connection.out, format, event));
+        fx.send.iter().for_each(|event| frame::write_event(out, format, event));
         // The connection task handles unsent bytes and write errors.
-        if connection.flush().is_err() || connection.has_unsent_bytes() {
+        if stream.send_available(out).is_err() || !out.is_empty() || stream.has_pending_writes() {
             self.wake();
+        } else {
+            *out = BytesMut::new();
         }
     }
 

@@ -359,7 +359,8 @@ impl Core {
         for (_, cmid, seq) in self.outbox.on_disconnect() {
             self.on_committed(cmid, Some(seq), now_us, accounting, fx);
         }
-        self.report_skipped(RoomCursor::on_disconnect, accounting);
+        self.report_skipped(accounting);
+        self.rooms.iter_mut().for_each(|room| room.cursor.on_disconnect());
         // Queries are not resent after a disconnect; they count as deferred.
         for (_, query) in self.queries.drain() {
             match query {
@@ -372,9 +373,9 @@ impl Core {
     }
 
     /// Reports the seqs that were skipped on this connection and never arrived late.
-    fn report_skipped(&mut self, take_holes: fn(&mut RoomCursor) -> Vec<(u64, u64)>, accounting: &mut Accounting) {
+    pub fn report_skipped(&mut self, accounting: &mut Accounting) {
         for room in &mut self.rooms {
-            for (from, to) in take_holes(&mut room.cursor) {
+            for (from, to) in room.cursor.take_holes() {
                 for seq in from..=to.min(from + 100) {
                     let description = format!("seq {seq} was not sent to user {}, while the one after {to} was", self.number);
                     accounting.ledger.violations.add(Offending::Lost, room.id, Some(seq), description);
@@ -383,14 +384,9 @@ impl Core {
         }
     }
 
-    /// Reports the seqs that were skipped so far. The connection stays in use.
-    pub fn checkpoint(&mut self, accounting: &mut Accounting) {
-        self.report_skipped(RoomCursor::take_holes, accounting);
-    }
-
     /// Ends the run for this user and returns the number of unanswered requests.
     pub fn end(&mut self, accounting: &mut Accounting, fx: &mut Effects) -> u64 {
-        self.report_skipped(RoomCursor::on_disconnect, accounting);
+        self.report_skipped(accounting);
         let mut unknown: Vec<_> = self.outbox.unanswered().map(|(room, cmid)| RequestKey { room, cmid }).collect();
         unknown.sort();
         let count = unknown.len() as u64;

@@ -408,7 +408,7 @@ fn checkpoint_reports_a_skipped_event_once() {
     let events = [1, 2, 3].map(|number| fixture.message_from_other_user(number));
     fixture.receive(ServerEvent::Event(events[0].clone()));
     fixture.receive(ServerEvent::Event(events[2].clone()));
-    fixture.core.checkpoint(&mut fixture.accounting);
+    fixture.core.report_skipped(&mut fixture.accounting);
     assert_eq!(fixture.accounting.ledger.violations.count(Offending::Lost), 1);
     fixture.disconnect();
     assert_eq!((fixture.violations().len(), fixture.accounting.ledger.last_seq(0)), (1, 4));

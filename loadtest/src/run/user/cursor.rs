@@ -80,10 +80,8 @@ impl RoomCursor {
         self.next = Next::Exactly(self.received + 1);
     }
 
-    /// Returns the ranges that were skipped on the closed connection and never sent.
-    pub fn on_disconnect(&mut self) -> Vec<(u64, u64)> {
+    pub fn on_disconnect(&mut self) {
         (self.next, self.ahead, self.filling, self.fill_at_us) = (Next::Anything, None, false, None);
-        self.take_holes()
     }
 
     /// Returns the ranges that were skipped and have not been sent so far.
@@ -200,7 +198,7 @@ mod tests {
         let mut cursor = cursor();
         cursor.on_delivery(5);
         assert_eq!([7, 6].map(|seq| cursor.on_delivery(seq)), [Delivery::Skipped { from: 6 }, Delivery::Reordered]);
-        assert_eq!((cursor.received(), cursor.on_disconnect()), (7, vec![]));
+        assert_eq!((cursor.received(), cursor.take_holes()), (7, vec![]));
     }
 
     #[test]
@@ -210,7 +208,7 @@ mod tests {
         assert!(cursor.needs_page(0));
         assert_eq!([5, 6, 7].map(|seq| cursor.on_paged_event(seq)), [true, true, true]);
         assert_eq!(cursor.received(), 8);
-        assert_eq!(cursor.on_disconnect(), [(5, 5), (7, 7)]);
+        assert_eq!(cursor.take_holes(), [(5, 5), (7, 7)]);
     }
 
     #[test]

@@ -8,7 +8,7 @@ use std::time::Duration;
 use schema::RoomId;
 use tokio::time::{sleep_until, timeout};
 
-use super::connection::{Disconnect, DisconnectReason, Shared, User};
+use super::connection::{DisconnectReason, Shared, User};
 use super::reconnect::{AttemptOutcome, ReconnectBackoff};
 use crate::client::Error;
 use crate::measure::ActionKind;
@@ -39,12 +39,12 @@ impl User {
                 return;
             }
             let (outcome, try_next_node) = match self.connect(backoff.intended_us, &shared).await {
-                Ok(Disconnect { reason: DisconnectReason::Fatal(code), .. }) => {
+                Ok((DisconnectReason::Fatal(code), _)) => {
                     let description = format!("user {} was disconnected with {code}, which forbids reconnecting", self.core().number);
                     shared.accounting.borrow_mut().ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
                     return;
                 }
-                Ok(Disconnect { reason, was_ready }) => {
+                Ok((reason, was_ready)) => {
                     let is_unauthenticated = matches!(reason, DisconnectReason::Unauthenticated);
                     if is_unauthenticated && let Err(error) = Box::pin(shared.accounts.renew(self.account, self.target.get())).await {
                         shared.last_error.replace(Some(format!("signing in again: {}", describe(&error))));
