@@ -92,11 +92,8 @@ impl Socket {
         if let Some(received) = self.try_receive()? {
             return Ok(Some(received));
         }
-        let interest = if self.out.is_empty() && !self.stream.has_pending_writes() {
-            Interest::READABLE
-        } else {
-            Interest::READABLE | Interest::WRITABLE
-        };
+        let has_output = !self.out.is_empty() || self.stream.has_pending_writes();
+        let interest = if has_output { Interest::READABLE | Interest::WRITABLE } else { Interest::READABLE };
         let ready = self.stream.ready(interest).await.map_err(Error::Lost)?;
         if ready.is_writable() {
             self.stream.send_available(&mut self.out).map_err(Error::Lost)?;

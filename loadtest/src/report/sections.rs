@@ -5,7 +5,7 @@ use std::fmt::Display;
 use super::diagnosis::Diagnosis;
 use super::screen::{grouped, ms};
 use super::table::Table;
-use super::{Integrity, Latency, RunReport, Threshold};
+use super::{Integrity, Latency, Phase, RunReport, Threshold};
 
 /// A report's output format. Classes are those of the HTML page's style sheet.
 pub trait Page {
@@ -112,6 +112,14 @@ pub fn latencies(report: &RunReport, out: &mut impl Page) {
     out.table(&table);
     out.paragraph("soft", "Milliseconds from the intended send time, including retries; `sent p99` is from the actual send time.");
     out.paragraph("soft", "Late actions finished after the last phase and are not in the rate. Connect and resume cover the whole run.");
+    let connections = |at_s: f64| report.timeline.iter().rfind(|moment| moment.at_s <= at_s).map_or(0, |moment| moment.connections);
+    let delivery = |phase: &Phase| phase.actions.iter().find(|it| it.name == "deliver").and_then(|it| it.from_intended.clone());
+    let phases = Table::of(&report.phases)
+        .text("phase", |it| &it.name)
+        .value("connections after 1 s", |it| grouped(connections(it.from_s + 1.0)))
+        .value("at the end", |it| grouped(connections(it.to_s)))
+        .value("delivery p99", |it| at(&delivery(it), |it| it.p99_us));
+    out.table(&phases);
 }
 
 pub fn nodes(report: &RunReport, out: &mut impl Page) {

@@ -93,11 +93,9 @@ impl Core {
                 room.ordinal = state.ordinal;
             }
         }
-        for room in &self.rooms {
-            if !ready.rooms.iter().any(|state| state.room == room.id) {
-                let description = format!("user {} is a member, but `ready` did not list the room", self.number);
-                accounting.ledger.violations.add(Offending::Lost, room.id, None, description);
-            }
+        for room in self.rooms.iter().filter(|room| !ready.rooms.iter().any(|state| state.room == room.id)) {
+            let description = format!("user {} is a member, but `ready` did not list the room", self.number);
+            accounting.ledger.violations.add(Offending::Lost, room.id, None, description);
         }
         self.check_caught_up(now_us, accounting);
         self.pump(now_us, fx);
