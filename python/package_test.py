@@ -150,6 +150,14 @@ class PackageTest(unittest.TestCase):
             secret = client.create_webhook(f"http://127.0.0.1:{server.server_port}", events=["message.created"], rooms=[room])["secret"]
             client.post(room, user, "grüß 👋")
             server.handle_request()
+            other = client.ensure_room("batched", members=[user])["id"]
+            url = f"http://127.0.0.1:{server.server_port}"
+            batching = client.create_webhook(url, events=["message.created"], rooms=[other], batch=True)
+            client.post(other, user, "in a batch")
+            server.handle_request()
+        (item,) = verify_webhook(batching["secret"], *received[1])["data"]["events"]
+        self.assert_shape(item, models.WebhookBatchItem)
+        self.assertEqual(item["id"], f"evt_{other}_2")
         body, headers = received[0]
         self.assertEqual(verify_webhook(secret, body, headers)["data"]["body"]["message"]["text"], "grüß 👋")
         for wrong in [

@@ -272,9 +272,10 @@ class Client(Transport):
     def create_bot(self, name: str, *, display: str = "") -> Bot:
         return cast(Bot, self.request("POST", "/v1/bots", {"name": name, "display": display}))
 
-    def create_webhook(self, url: str, *, events: Sequence[str] = (), rooms: Sequence[str] = ()) -> CreatedWebhook:
-        """Store the returned secret: it cannot be retrieved later."""
-        return cast(CreatedWebhook, self.request("POST", "/v1/webhooks", {"url": url, "events": list(events), "rooms": list(rooms)}))
+    def create_webhook(self, url: str, *, events: Sequence[str] = (), rooms: Sequence[str] = (), batch: bool = False) -> CreatedWebhook:
+        """Store the returned secret: it cannot be retrieved later. With `batch`, a request can carry several events of one room."""
+        body = {"url": url, "events": list(events), "rooms": list(rooms), **({"batch": True} if batch else {})}
+        return cast(CreatedWebhook, self.request("POST", "/v1/webhooks", body))
 
     def set_dead_letter_policy(self, webhook: str, *, after_attempts: int | None) -> None:
         """Set an event aside after this many refusals, so that its room continues. With `None`, retries never stop."""

@@ -213,3 +213,9 @@ class WebhookPayload(TypedDict):
     type: str
     timestamp: str
     data: Json
+
+
+class WebhookBatchItem(WebhookPayload):
+    """One event of a batch. Drop duplicates by `id`, because a retry may be packed differently."""
+
+    id: str

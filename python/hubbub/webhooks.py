@@ -22,7 +22,10 @@ class WebhookVerificationError(Exception):
 
 
 def verify_webhook(secret: str, body: bytes | str, headers: Headers) -> WebhookPayload:
-    """Return the payload. `body` must be the raw request body, not parsed JSON."""
+    """Return the payload. `body` must be the raw request body, not parsed JSON.
+
+    A payload of the type `batch` has its events in `data["events"]`, each a `WebhookBatchItem`.
+    """
     found = {name.lower(): value for name, value in headers.items()}
     message_id, timestamp = found.get("webhook-id", ""), found.get("webhook-timestamp", "")
     if not message_id or not message_id.isascii() or not re.fullmatch(r"[0-9]{1,12}", timestamp):

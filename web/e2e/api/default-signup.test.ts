@@ -74,6 +74,19 @@ test('an issuer restricts sign-up although a command created the administrator f
   expect(await forwardSignUp(node.url)).toMatchObject(ACCEPTED);
 });
 
+test('a page that only a wildcard allows is not local', async () => {
+  const issuer = { HUBBUB_JWT_ISSUER: 'shop', HUBBUB_JWT_SECRET: 'canary-q7x'.repeat(4) };
+  const node = await HubbubNode.start([], { ...issuer, HUBBUB_EDGE_ORIGINS: '*,https://app.example' });
+  onTestFinished(() => node.stop());
+  const signUpFrom = async (origin: string): Promise<unknown> => {
+    const headers = { 'content-type': 'application/json', origin };
+    const response = await fetch(`${node.url}/v1/auth/signup`, { method: 'POST', headers, body: JSON.stringify(newAccount()) });
+    return response.json();
+  };
+  expect(await signUpFrom('https://other.example')).toMatchObject(REFUSAL);
+  for (const origin of ['https://app.example', node.url]) expect(await signUpFrom(origin)).toMatchObject(ACCEPTED);
+});
+
 test('an installation of an earlier release stays open, with a warning in the log, health and config check', async () => {
   const [node] = await startOn('a2615025', 'embedded');
   onTestFinished(() => node.stop());

@@ -94,6 +94,7 @@ test('generated models describe every field of real webhook requests', async () 
   };
   const events = await register('POST', '/v1/webhooks');
   const named = await register('POST', '/v1/webhooks', { events: ['user.created', 'button.clicked'] });
+  const batches = await register('POST', '/v1/webhooks', { batch: true });
   const hook = await register('PUT', '/v1/webhooks/before-send', { timeout_ms: 5000 });
   const command = await register('PUT', '/v1/admin/commands/weather', { description: 'Show the forecast' });
   const backend = { ...admin, access: node.command(['apikey', 'create']).trim() };
@@ -115,9 +116,10 @@ test('generated models describe every field of real webhook requests', async () 
   }
   expect([hook.accepted.length, command.accepted.length]).toEqual([4, 2]);
   await expect.poll(() => new Set(named.accepted.map(({ type }) => type)).size, { timeout: 60_000 }).toBe(2);
+  await expect.poll(() => batches.accepted.length, { timeout: 60_000 }).toBeGreaterThan(0);
 
-  const bodies = [events, named, hook, command].flatMap(({ accepted }) => accepted.map(({ id: _id, ...body }) => body));
+  const bodies = [events, batches, named, hook, command].flatMap(({ accepted }) => accepted.map(({ id: _id, ...body }) => body));
   const parse = await python('webhooks_test.py');
-  const parsed = JSON.parse(await parse([], JSON.stringify(bodies))) as { timestamp: string }[];
-  expect(parsed.map((body) => ({ ...body, timestamp: new Date(body.timestamp).toISOString() }))).toEqual(bodies);
+  const withIsoTimes = (key: string, value: unknown): unknown => (key === 'timestamp' ? new Date(value as string).toISOString() : value);
+  expect(JSON.parse(await parse([], JSON.stringify(bodies)), withIsoTimes)).toEqual(bodies);
 });

@@ -76,6 +76,22 @@ test('an administrator adds webhooks, reads the log and replays from it', async 
   await click('Close');
 });
 
+test('an administrator turns batches on and off', async () => {
+  for (const batch of [true, false]) {
+    await rowAction(tab, events.url, 'Edit');
+    const box = dialog().getByRole('checkbox', { name: 'Send room events in batches' });
+    expect(await box.isChecked()).toBe(!batch);
+    await box.setChecked(batch);
+    const reloaded = page.waitForResponse(async (response) => {
+      const isList = response.request().method() === 'GET' && response.url().endsWith('/v1/webhooks');
+      return isList && (await response.text()).includes('"batch":true') === batch;
+    });
+    await click('Save');
+    await reloaded;
+    expect((await backend.server.webhooks.list()).webhooks[0]?.batch ?? false).toBe(batch);
+  }
+});
+
 test('a failing webhook is marked, and its dead letters are replayed or discarded', async () => {
   const other = (await backend.server.ensureRoom({ external_id: 'orders', settings: { name: 'Orders' }, members: [backend.admin.id] })).id;
   const post = (text: string) => backend.server.post({ room: other, user: backend.admin.id, text });

@@ -38,6 +38,7 @@ export { NotificationsApi, PublicEmailApi } from './notifications';
 export { ApiKeysApi, BotsApi, CommandsApi, CustomDataApi, WebhooksApi } from './integrations';
 export { ServerClient, type ServerClientOptions } from './server';
 export { verifyWebhook, WebhookVerificationError, type AnyWebhookPayload, type BeforeSendResponse, type WebhookPayload } from './webhook';
+export type { WebhookBatchPayload } from './webhook';
 export { NIL, uuidv7 } from './ids';
 export { LaterApi } from './later';
 export { SectionsApi, type SidebarSection } from './sections';

@@ -34,6 +34,14 @@ export type AnyWebhookPayload =
   | { type: 'button.clicked'; timestamp: string; data: Context & ButtonClick }
   | { type: AccountEventType; timestamp: string; data: ExternalUser & { user: UserId; name: string; display: string; disabled: boolean } };
 
+/** How a webhook that has `batch` set receives room events: `verifyWebhook<WebhookBatchPayload>(…)`. */
+export interface WebhookBatchPayload {
+  type: 'batch';
+  timestamp: string;
+  /** The events are in order. Drop duplicates by their `id`, because a retry may be packed differently. */
+  data: { room: RoomId; events: ({ id: string } & Exclude<WebhookPayload, { type: 'message.before_send' | 'command.invoked' }>)[] };
+}
+
 export type BeforeSendResponse =
   | { action: 'allow' }
   | { action: 'reject'; reason?: string }

@@ -1,7 +1,7 @@
 // `@hubbub/server`: the part of the SDK that a backend needs. Nothing that it imports may depend on another package.
 
 export { withButtons, type Button } from '../../sdk/src/bots/buttons';
-export type { AnyWebhookPayload } from '../../sdk/src/webhook';
+export type { AnyWebhookPayload, WebhookBatchPayload } from '../../sdk/src/webhook';
 export { RequestError } from '../../sdk/src/codes';
 export { messageOf, SYSTEM_USER } from '../../sdk/src/events';
 export type { BotsApi, WebhooksApi } from '../../sdk/src/integrations';

@@ -146,7 +146,10 @@ function WebhookForm({ webhook, onClose }: { webhook?: Webhook; onClose: () => v
     const chosen = EVENTS.filter(field);
     if (chosen.length === 0) throw new Error(t('chooseOne'));
     // An empty list also covers the room events of later releases.
-    const body = { url: field('url'), events: chosen.join() === ROOM_EVENTS.join() ? [] : chosen };
+    const events = chosen.join() === ROOM_EVENTS.join() ? [] : chosen;
+    const batch = !!field('batch');
+    // A node of the previous release refuses the field.
+    const body = { url: field('url'), events, ...(batch !== !!webhook?.batch && { batch }) };
     if (!webhook) return (await api.create(body)).secret;
     await api.update(webhook.id, body);
   };
@@ -160,6 +163,10 @@ function WebhookForm({ webhook, onClose }: { webhook?: Webhook; onClose: () => v
     >
       <UrlField value={webhook?.url} />
       <Checkboxes legend={t('hooks.events')} options={EVENTS} checked={webhook?.events.length ? webhook.events : ROOM_EVENTS} />
+      <label className="flex min-h-8 cursor-pointer items-center gap-2 text-sm pointer-coarse:min-h-11">
+        <input type="checkbox" name="batch" defaultChecked={webhook?.batch} className="size-4 shrink-0 accent-accent" />
+        {t('hooks.batch')}
+      </label>
     </FormDialog>
   );
 }

@@ -7,6 +7,7 @@ import attrs
 from hubbub_rest import models
 
 MODELS = {
+    "batch": models.WebhookBatchPayload,
     "message.before_send": models.BeforeSendPayload,
     "command.invoked": models.SlashCommandPayload,
     "user.created": models.AccountEventPayload,
@@ -19,6 +20,10 @@ def assert_described(value: object) -> None:
     if isinstance(value, models.WebhookEventExternalIds):
         for entry in value.additional_properties.values():
             assert_described(entry)
+    elif isinstance(value, models.WebhookBatch):
+        assert not value.additional_properties, f"WebhookBatch lacks {value.additional_keys}"
+        for item in value.events:
+            assert_described(item)
     elif attrs.has(type(value)) and not isinstance(value, models.Custom):
         assert not value.additional_properties, f"{type(value).__name__} lacks {value.additional_keys}"
         for field in attrs.astuple(value, recurse=False):
