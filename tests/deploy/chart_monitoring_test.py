@@ -26,9 +26,26 @@ class Monitoring(unittest.TestCase):
     def test_rules_expect_the_installation_that_is_scraped(self) -> None:
         for given, name in (("", "talk/chat"), ("production", "production")):
             objects = rendered({"serviceMonitor": {"enabled": True, "installation": given}, "prometheusRule": {"enabled": True}})
-            (relabeling,) = one("ServiceMonitor", objects)["spec"]["endpoints"][0]["relabelings"]
+            relabeling = one("ServiceMonitor", objects)["spec"]["endpoints"][0]["relabelings"][0]
             self.assertEqual((relabeling["targetLabel"], relabeling["replacement"]), ("installation", name))
             self.assertEqual(expected_installations(objects), [name])
+
+    def test_a_node_keeps_its_instance_across_restarts(self) -> None:
+        (endpoint,) = one("ServiceMonitor", rendered({"serviceMonitor": {"enabled": True}}))["spec"]["endpoints"]
+        sources = {each["targetLabel"]: each.get("sourceLabels") for each in endpoint["relabelings"]}
+        self.assertEqual(sources["instance"], ["__meta_kubernetes_pod_name"])
+
+    def test_load_test_is_scraped_under_its_own_job(self) -> None:
+        objects = rendered({"serviceMonitor": {"enabled": True}, "loadTest": {"enabled": True, "secret": "load"}})
+        _, monitor = (each["spec"] for each in objects if each["kind"] == "ServiceMonitor")
+        wanted = monitor["selector"]["matchLabels"].items()
+        (service,) = (each for each in objects if each["kind"] == "Service" and wanted <= each["metadata"]["labels"].items())
+        (endpoint,) = monitor["endpoints"]
+        (port,) = (each["port"] for each in service["spec"]["ports"] if each["name"] == endpoint["port"])
+        coordinator = next(each for each in objects if each["kind"] == "Job")["spec"]["template"]["spec"]["containers"][0]
+        self.assertIn(f"--metrics=0.0.0.0:{port}", coordinator["args"])
+        labels = {each["targetLabel"]: each["replacement"] for each in endpoint["relabelings"]}
+        self.assertEqual(labels, {"installation": "talk/chat", "instance": "load", "job": "hubbub-bench"})
 
     def test_rules_expect_no_label_from_another_scrape_configuration(self) -> None:
         self.assertEqual(expected_installations(rendered({"prometheusRule": {"enabled": True}})), [])

@@ -150,6 +150,7 @@ prometheusRule:
   runbookUrl: ""
 
 # ConfigMaps for Grafana's dashboard sidecar. The dashboards cover every installation, so enable this in one release per Grafana.
+# The overview needs `prometheusRule`.
 grafanaDashboards:
   enabled: false
   # A namespace that the sidecar watches. Defaults to the release's.

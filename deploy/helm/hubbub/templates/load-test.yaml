@@ -3,18 +3,20 @@
 {{- $release := include "hubbub.chart.name" . }}
 {{- $name := printf "%s-load" ($release | trunc 40 | trimSuffix "-") }}
 {{- $scheme := ternary "https" "http" (not (empty .Values.service.tlsSecret)) }}
-# Workers find the coordinator through this service.
+# Workers and Prometheus find the coordinator through this service.
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "hubbub.chart.labels" . | nindent 4 }}
+  labels:
+    {{- include "hubbub.chart.labels" . | nindent 4 }}
+    hubbub/for: load
 spec:
   clusterIP: None
   selector:
     {{- include "hubbub.chart.loadSelector" . | nindent 4 }}
     app.kubernetes.io/component: coordinator
-  ports: [{name: workers, port: 7100}]
+  ports: [{name: workers, port: 7100}, {name: metrics, port: 9290}]
 {{- with $test.scenarioToml }}
 ---
 apiVersion: v1
@@ -84,6 +86,9 @@ spec:
             - --join={{ $test.workers }}
             {{- if not (regexMatch "(^| )--listen[= ]" (join " " $test.args)) }}
             - --listen=0.0.0.0:7100
+            {{- end }}
+            {{- if not (regexMatch "(^| )--metrics[= ]" (join " " $test.args)) }}
+            - --metrics=0.0.0.0:9290
             {{- end }}
             {{- range $test.args }}
             - {{ quote . }}

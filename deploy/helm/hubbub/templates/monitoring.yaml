@@ -20,6 +20,31 @@ spec:
       interval: {{ .Values.serviceMonitor.interval }}
       relabelings:
         - {action: replace, targetLabel: installation, replacement: {{ quote $installation }}}
+        # A pod's address changes with every restart, and its name does not.
+        - {action: replace, targetLabel: instance, sourceLabels: [__meta_kubernetes_pod_name]}
+{{- if (.Values.loadTest).enabled }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: ServiceMonitor
+metadata:
+  name: {{ $name }}-load
+  labels:
+    {{- include "hubbub.chart.labels" . | nindent 4 }}
+    {{- with .Values.serviceMonitor.labels }}{{ toYaml . | nindent 4 }}{{ end }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "hubbub.chart.selector" . | nindent 6 }}
+      hubbub/for: load
+  endpoints:
+    - port: metrics
+      interval: {{ .Values.serviceMonitor.interval }}
+      relabelings:
+        - {action: replace, targetLabel: installation, replacement: {{ quote $installation }}}
+        - {action: replace, targetLabel: instance, replacement: load}
+        # Under the job `hubbub`, the coordinator would count as a node.
+        - {action: replace, targetLabel: job, replacement: hubbub-bench}
+{{- end }}
 {{- end }}
 {{- if .Values.prometheusRule.enabled }}
 ---
