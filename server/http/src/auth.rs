@@ -23,7 +23,7 @@ pub struct ClientInfo {
     peer: Peer,
     /// Whether the client cannot use the refresh cookie.
     pub(super) is_native: bool,
-    /// Whether only a wildcard allows the page. It can neither use, set nor clear the cookie.
+    /// Whether only a wildcard allows the page. It cannot use, set or clear the cookie, or create the first account.
     is_from_wildcard: bool,
     headers: HeaderMap,
 }
@@ -66,6 +66,11 @@ pub(crate) async fn sign_up(
     Body(body): Body<SignUp>,
 ) -> Result<Response, Problem> {
     http.0.auth.check_signup_source(is_local).await?;
+    // The first account becomes the administrator, and any site that the operator visits may match a wildcard.
+    if client.is_from_wildcard && http.0.auth.is_setup_required().await? {
+        let detail = "an origin that only a wildcard allows cannot create the first account; use the web client or `hubbub user add`";
+        return Err(Problem::new(ErrorCode::Forbidden, detail));
+    }
     let origin = client.origin(body.device, body.label.clone());
     let signed_in = if body.invite.as_deref().is_some_and(is_link_code) {
         invite_accept::sign_up(http.clone(), body, origin).await?
