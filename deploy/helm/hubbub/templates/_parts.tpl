@@ -8,8 +8,13 @@ keeps these apart from the helpers of a parent that is also called hubbub.
 {{ .Values.fullnameOverride | default (list .Release.Name .Values.nameOverride | compact | join "-") | trunc 63 | trimSuffix "-" }}
 {{- end }}
 
+{{/* A parent may have installed the chart with its own `hubbub.name`, and another name would leave the volumes behind. */}}
 {{- define "hubbub.chart.name" -}}
-{{ include "hubbub.chart.instance" . | trunc 52 | trimSuffix "-" }}
+{{- if or .Values.fullnameOverride .Values.nameOverride }}
+{{- include "hubbub.chart.instance" . | trunc 52 | trimSuffix "-" }}
+{{- else }}
+{{- include "hubbub.name" . }}
+{{- end }}
 {{- end }}
 
 {{/* Not empty while no node may run. */}}
