@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use super::NODES;
 use super::results::Results;
 use super::trial::Trial;
-use crate::load::Measurement;
 use crate::measure::ActionKind;
 
 const RETURN_TIMEOUT: Duration = Duration::from_secs(300);
@@ -41,9 +40,9 @@ pub async fn measure(trial: &Trial<'_>, results: &mut Results) -> Result<()> {
         confirmed_after.as_secs_f64(),
         tally.failed_connects
     );
-    results.add(Measurement::new("kill: until the last client caught up", resume.max() as f64 / 1e6, "s", detail));
+    results.add("kill: until the last client caught up", resume.max() as f64 / 1e6, "s", detail);
     let posts = tally.of(ActionKind::Post);
     let detail = format!("of {} posts; {} temporary refusals were retried", posts.begun, posts.put_off);
-    results.add_with_limit(Measurement::new("kill: requests refused for good", posts.refused as f64, "requests", detail), 0.0);
+    results.add_with_limit("kill: requests refused for good", posts.refused as f64, "requests", &detail, 0.0);
     Ok(())
 }

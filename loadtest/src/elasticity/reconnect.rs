@@ -8,7 +8,6 @@ use anyhow::{Result, ensure};
 use super::results::Results;
 use super::trial::{Interval, Trial};
 use super::{NODES, Options, scenario};
-use crate::load::Measurement;
 use crate::measure::ActionKind;
 use crate::scenario::Scenario;
 use crate::view::View;
@@ -32,18 +31,13 @@ pub async fn measure(options: &Options, view: &View, folder: &Path, results: &mu
         let cost = measure_cost(&Trial::start(options, view, &folder).await?, rooms).await?;
         let name = format!("reconnect, {rooms} {}", if rooms == 1 { "room" } else { "rooms" });
         let detail = format!("all nodes and the store, over {} reconnects", cost.reconnects);
-        results.add(Measurement::new(format!("{name}: CPU"), cost.cpu_us, "CPU µs", detail));
-        let messages = Measurement::new(format!("{name}: peer messages"), cost.peer_messages, "messages", format!("on {NODES} nodes"));
-        results.add_with_limit(messages, PEER_MESSAGES_PER_NODE_MAX * NODES as f64);
-        results.add(Measurement::new(format!("{name}: store reads"), cost.store_reads, "reads", String::new()));
+        results.add(format!("{name}: CPU"), cost.cpu_us, "CPU µs", detail);
+        let max = PEER_MESSAGES_PER_NODE_MAX * NODES as f64;
+        results.add_with_limit(&format!("{name}: peer messages"), cost.peer_messages, "messages", &format!("on {NODES} nodes"), max);
+        results.add(format!("{name}: store reads"), cost.store_reads, "reads", String::new());
         cpu_us.push(cost.cpu_us);
     }
-    results.add(Measurement::new(
-        format!("reconnect: CPU with {MANY_ROOMS} rooms"),
-        cpu_us[1] / cpu_us[0],
-        "times one room",
-        String::new(),
-    ));
+    results.add(format!("reconnect: CPU with {MANY_ROOMS} rooms"), cpu_us[1] / cpu_us[0], "times one room", String::new());
     Ok(())
 }
 

@@ -8,7 +8,6 @@ use super::NODES;
 use super::nginx::Nginx;
 use super::results::Results;
 use super::trial::{Interval, Trial};
-use crate::load::Measurement;
 use crate::measure::ActionKind;
 
 const SPREAD_PERCENT_MAX: f64 = 20.0;
@@ -157,18 +156,17 @@ fn add_client_results(name: &str, interval: &Interval, results: &mut Results) {
         "of {} posts in {:.0} s, {} refused for good and {} temporarily; {} failed connection attempts",
         posts.begun, interval.seconds, posts.refused, posts.put_off, tally.failed_connects
     );
-    results.add_with_limit(Measurement::new(format!("{name}: failed requests"), failed as f64, "requests", detail), 0.0);
-    let detail = "ended without a request to reconnect".to_owned();
-    results
-        .add_with_limit(Measurement::new(format!("{name}: lost connections"), tally.lost_connections as f64, "connections", detail), 0.0);
+    results.add_with_limit(&format!("{name}: failed requests"), failed as f64, "requests", &detail, 0.0);
+    let detail = "ended without a request to reconnect";
+    results.add_with_limit(&format!("{name}: lost connections"), tally.lost_connections as f64, "connections", detail, 0.0);
     let longest_ms = |kind| tally.of(kind).from_intended.max() as f64 / 1e3;
     let [ack, delivery, replay] = [ActionKind::Post, ActionKind::Deliver, ActionKind::Replay].map(longest_ms);
     let detail = format!(
         "acknowledgement {ack:.0} ms (p99 {:.0}), live delivery {delivery:.0}, delivery after a reconnect {replay:.0}; harness lag {:.0}",
-        posts.from_intended.at(0.99) as f64 / 1e3,
+        posts.from_intended.ms(0.99),
         tally.lag.max() as f64 / 1e3
     );
-    results.add(Measurement::new(format!("{name}: longest pause"), ack.max(delivery).max(replay), "ms", detail));
+    results.add(format!("{name}: longest pause"), ack.max(delivery).max(replay), "ms", detail);
 }
 
 impl Step {
@@ -176,8 +174,7 @@ impl Step {
         let (name, limits, interval) = (self.change.name(), self.change.limits(), &self.interval);
         let reconnects = interval.tally.of(ActionKind::Resume).done as f64;
         let detail = format!("{reconnects} in total");
-        results
-            .add_with_limit(Measurement::new(format!("{name}: reconnects"), reconnects / users, "per client", detail), limits.reconnects);
+        results.add_with_limit(&format!("{name}: reconnects"), reconnects / users, "per client", &detail, limits.reconnects);
         for (what, count, steady_count, max) in [
             ("store reads", interval.store_reads, steady.store_reads, limits.store_reads),
             ("peer messages", interval.peer_messages, steady.peer_messages, limits.peer_messages),
@@ -185,22 +182,21 @@ impl Step {
             let unchanged = steady_count / steady.seconds * interval.seconds;
             let detail = format!("{count} in total; {unchanged:.0} in the same time without a change");
             let max = max + STEADY_COST_FACTOR * unchanged / users;
-            results.add_with_limit(Measurement::new(format!("{name}: {what}"), count / users, "per client", detail), max);
+            results.add_with_limit(&format!("{name}: {what}"), count / users, "per client", &detail, max);
         }
     }
 
     fn add_spread(&self, has_limit: bool, results: &mut Results) {
         let when = self.balanced_after.map(|after| format!("; within {SPREAD_PERCENT_MAX} % after {:.0} s", after.as_secs_f64()));
         let detail = format!("connections {:?}{}", self.connections, when.unwrap_or_default());
-        let spread =
-            Measurement::new(format!("{}: spread", self.change.name()), spread_percent(&self.connections), "% of the mean", detail);
+        let name = self.change.name();
+        let spread = spread_percent(&self.connections);
         if !has_limit {
-            return results.add(spread);
+            return results.add(format!("{name}: spread"), spread, "% of the mean", detail);
         }
-        results.add_with_limit(spread, SPREAD_PERCENT_MAX);
+        results.add_with_limit(&format!("{name}: spread"), spread, "% of the mean", &detail, SPREAD_PERCENT_MAX);
         if let Some(after) = self.balanced_after {
-            let time = Measurement::new(format!("{}: time to spread", self.change.name()), after.as_secs_f64(), "s", String::new());
-            results.add_with_limit(time, SPREAD_TIMEOUT.as_secs_f64());
+            results.add_with_limit(&format!("{name}: time to spread"), after.as_secs_f64(), "s", "", SPREAD_TIMEOUT.as_secs_f64());
         }
     }
 }

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 
 pub use anyhow::Error;
 use anyhow::{Context, ensure};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use posts::Pace;
 use raw::Counts;
 use schema::RoomId;
@@ -30,6 +31,7 @@ pub use progress::{progress, progress_callback};
 pub use report::{Measurement, Report};
 
 use crate::cluster::Database;
+use crate::compat::spelling::BENCHMARKS;
 use crate::process::{self, Process};
 use crate::users::{self, TestUser};
 
@@ -40,27 +42,43 @@ const TEXT: &str =
     "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, goes back to sleep in the warm sun again";
 const _: () = assert!(TEXT.len() == 128);
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct Options {
+    /// Server binary; it runs in a temporary directory
+    #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub")]
     pub server: PathBuf,
-    /// The echo server, which uses the node's listener and I/O workers. The default is in `examples` beside the server.
+    /// Echo server used as the latency baseline; defaults to the one in `examples` next to the server binary
+    #[arg(long, value_name = "FILE")]
     pub echo: Option<PathBuf>,
-    /// The duration of each timed measurement.
+    /// Duration of each timed benchmark
+    #[arg(long, default_value_t = 10)]
     pub seconds: u64,
-    /// The number of idle connections, one per user.
+    /// Number of idle connections, one per user
+    #[arg(long, default_value_t = 10_000)]
     pub connections: usize,
-    /// The benchmarks to run. If empty, all single-node benchmarks run.
+    /// Run only these benchmarks; defaults to all single-node benchmarks
+    #[arg(long, value_name = "BENCHMARK", value_parser = benchmark_parser())]
     pub only: Vec<String>,
-    /// The number of node kills in a cluster.
+    /// Number of node kills in `cluster-failover`
+    #[arg(long, default_value_t = 30)]
     pub kills: usize,
-    /// The database to use instead of a store process.
+    #[command(flatten)]
     pub database: Database,
-    /// The number of passive rooms on one cluster node.
+    /// Number of inactive rooms in `passive-rooms`
+    #[arg(long, default_value_t = 100_000)]
     pub rooms: usize,
-    /// The minimum number of messages to copy into a database.
+    /// Minimum number of messages copied by `database-copy`
+    #[arg(long, default_value_t = 1_000_000)]
     pub messages: u64,
     /// The machine's CPU count before this process pinned itself to one. The node may use all of them.
+    #[arg(skip = process::processors())]
     pub processors: usize,
+}
+
+/// Accepts either spelling of a benchmark's name, and returns the released one.
+fn benchmark_parser() -> impl TypedValueParser<Value = String> {
+    let names = benchmark_names().into_iter().map(|name| PossibleValue::new(BENCHMARKS.standard(name)).alias(name));
+    PossibleValuesParser::new(names).map(|name| BENCHMARKS.released(&name).to_owned())
 }
 
 /// The single-node benchmarks, in run order.
@@ -95,7 +113,7 @@ pub async fn bench(options: &Options) -> Result<Report, Error> {
         let mut keys: Vec<_> = keys.iter().filter(|key| !is_overridden(key)).cloned().collect();
         keys.extend(overrides);
         let outcome = run_benchmark(name, options, &keys, folder.path(), files_max).await;
-        results.extend(outcome.with_context(|| format!("benchmark `{}` failed", crate::compat::spelling::BENCHMARKS.standard(name)))?);
+        results.extend(outcome.with_context(|| format!("benchmark `{}` failed", BENCHMARKS.standard(name)))?);
     }
     let mut changed: Vec<String> = keys.iter().map(|(section, key, value)| format!("{section}.{key}={value}")).collect();
     for (name, keys) in [("idle users", idle_keys), ("slow readers", slow_readers::keys())] {

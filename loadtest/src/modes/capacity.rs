@@ -5,7 +5,7 @@ use std::num::{NonZeroU32, NonZeroUsize};
 
 use anyhow::{Context, Result, ensure};
 
-use super::run::{ScenarioOverrides, execute, load};
+use super::run::{ScenarioOptions, execute, load};
 use super::{node, output, user_limit};
 use crate::process;
 use crate::report::table::Table;
@@ -33,11 +33,7 @@ pub struct Options {
     #[arg(long, value_name = "N", value_delimiter = ',', requires = "start", conflicts_with_all = ["json", "html", "history", "metrics"])]
     cores: Vec<NonZeroUsize>,
     #[command(flatten)]
-    change: ScenarioOverrides,
-    #[command(flatten)]
-    node: node::Options,
-    #[command(flatten)]
-    output: output::Options,
+    common: ScenarioOptions,
 }
 
 pub async fn capacity(options: &Options) -> Result<u8> {
@@ -48,16 +44,16 @@ pub async fn capacity(options: &Options) -> Result<u8> {
     ensure!(steps > 0, "--steps must be greater than 0");
     let file = load(options.scenario.as_deref().unwrap_or(default_scenario))?;
     ensure!(file.additions.is_empty(), "`capacity` does not support `viewers` in rooms or `users` in phases; use `run`");
-    let mut scenario = options.change.apply(file.scenario)?;
+    let mut scenario = options.common.change.apply(file.scenario)?;
     ensure!(!scenario.threshold.is_empty(), "{} has no threshold; a capacity run needs at least one", scenario.name);
     scenario.fault.clear();
     if options.find_users {
         let ramp = user_limit::Ramp { first_users: options.from.map_or(1_000, NonZeroU32::get), factor, steps };
-        return user_limit::find(&scenario, ramp, &options.node, &options.output).await;
+        return user_limit::find(&scenario, ramp, &options.common.node, &options.common.output).await;
     }
     let scenario = with_load_steps(scenario, factor, steps).context("the scenario has no phase")?;
     if options.cores.is_empty() {
-        return Ok(search(&scenario, &options.node, &options.output, || {}).await?.0);
+        return Ok(search(&scenario, &options.common.node, &options.common.output, || {}).await?.0);
     }
     compare_cores(&scenario, options).await
 }
@@ -90,12 +86,12 @@ async fn search(scenario: &Scenario, node: &node::Options, output: &output::Opti
 async fn compare_cores(scenario: &Scenario, options: &Options) -> Result<u8> {
     let allowed = process::allowed_cpus()?;
     let (for_node, for_load) = divide_cores(&allowed, &options.cores)?;
-    let node = node::Options { workers: options.node.workers.max(for_load.len() as u32), ..options.node.clone() };
+    let node = node::Options { workers: options.common.node.workers.max(for_load.len() as u32), ..options.common.node.clone() };
     let mut rows = Vec::new();
     for cores in options.cores.iter().map(|cores| cores.get()) {
         process::pin(&for_node[..cores])?;
         let mut pinned = Ok(());
-        let (code, capacity) = search(scenario, &node, &options.output, || pinned = process::pin(for_load)).await?;
+        let (code, capacity) = search(scenario, &node, &options.common.output, || pinned = process::pin(for_load)).await?;
         pinned?;
         ensure!(code == judge::GREEN && capacity > 0.0, "the run with --cores {cores} has no valid result; see its report above");
         rows.push((cores, capacity));

@@ -7,7 +7,7 @@ use super::node;
 use super::run::execute;
 use crate::report::headline;
 
-pub use super::run::BuiltInOptions as Options;
+pub use super::run::ScenarioOptions as Options;
 
 const DEFAULT_CLUSTER_NODES: u32 = 3;
 

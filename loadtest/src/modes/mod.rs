@@ -56,16 +56,16 @@ enum Mode {
     /// Find the most users (--find-users) or the highest message rate within a scenario's thresholds, and what gave way
     Capacity(capacity::Options),
     /// Run a mixed workload for hours and report memory and latency growth
-    Soak(run::BuiltInOptions),
+    Soak(run::ScenarioOptions),
     /// Start a node or cluster, then kill, pause and restart nodes under load and check the recorded histories
     Chaos(chaos::Options),
     /// Drop 17,000 connections at once and measure how they resume
-    Storm(run::BuiltInOptions),
+    Storm(run::ScenarioOptions),
     /// Measure memory per user with 68,000 users on four local nodes
     #[command(alias = "crowd")]
     UserMemory(user_memory::Options),
     /// Disconnect every client for 2 s every 15 s while each posts two messages per second
-    Jitter(run::BuiltInOptions),
+    Jitter(run::ScenarioOptions),
     /// Remove the accounts and rooms that a killed or aborted run left on a server
     Cleanup(cleanup::Options),
     /// Regenerate the HTML report from a JSON report
@@ -78,7 +78,7 @@ enum Mode {
     Check(check::Options),
     /// Benchmark a local node: durable posts per second, CPU per delivery and memory per idle connection
     #[command(alias = "figures")]
-    Components(BenchmarkCommand<components::Options>),
+    Components(BenchmarkCommand<crate::load::Options>),
     /// Benchmark realistic traffic with TLS, search, moderation, notifications and a webhook: users per core and the cost of each feature
     Realistic(BenchmarkCommand<realistic::Options>),
     /// Benchmark one open room with many viewers: latency, CPU, memory, bytes and socket writes, optionally compared with Centrifugo

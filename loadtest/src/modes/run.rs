@@ -19,16 +19,12 @@ pub struct Options {
     /// Scenario file in TOML (see `hubbub-bench schema scenario`) or the name of a built-in scenario
     pub scenario: String,
     #[command(flatten)]
-    pub change: ScenarioOverrides,
-    #[command(flatten)]
-    pub node: node::Options,
-    #[command(flatten)]
-    pub output: output::Options,
+    pub common: ScenarioOptions,
 }
 
-/// Options of a command that has a built-in scenario.
+/// Options of every command that runs a scenario.
 #[derive(Clone, Debug, clap::Args)]
-pub struct BuiltInOptions {
+pub struct ScenarioOptions {
     #[command(flatten)]
     pub change: ScenarioOverrides,
     #[command(flatten)]
@@ -37,7 +33,7 @@ pub struct BuiltInOptions {
     pub output: output::Options,
 }
 
-impl BuiltInOptions {
+impl ScenarioOptions {
     /// Returns the built-in scenario named `mode`, with the overrides applied.
     pub fn scenario(&self, mode: &str) -> Result<Scenario> {
         self.change.apply(built_in(mode).context("the built-in scenario is invalid")?)
@@ -114,8 +110,8 @@ pub fn load(name: &str) -> Result<FullScenario> {
     })
 }
 
-pub async fn run(options: &Options) -> Result<u8> {
-    let FullScenario { scenario, mut additions } = load(&options.scenario)?;
+pub async fn run(Options { scenario, common: options }: &Options) -> Result<u8> {
+    let FullScenario { scenario, mut additions } = load(scenario)?;
     additions.scale_users(scenario.people.users, options.change.users.unwrap_or(scenario.people.users));
     let scenario = FullScenario { scenario: options.change.apply(scenario)?, additions };
     execute(scenario, "run", &options.node, &options.output, |_| {}, |_| {}).await

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::{fs, io};
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use hyper::Method;
 use schema::rest::CreateRoom;
@@ -16,7 +16,7 @@ use super::progress::Progress;
 use super::workload::Workload;
 use super::{Options, server};
 use crate::client::{Api, Target};
-use crate::process::Process;
+use crate::process::{self, Process};
 use crate::users::{TestUser, provision};
 
 /// Enough concurrent requests to share each fsync.
@@ -50,8 +50,7 @@ impl Dataset {
         let online = provision(node, "online-", workload.scenario.people.users, &|_| {}).await?;
         let offline = provision(node, "offline-", workload.offline_rooms.len() as u32, &|_| {}).await?;
         let admin = provision(node, "operator-", 1, &|_| {}).await?.remove(0);
-        let promoted = tokio::process::Command::from(node.command(&["user", "promote", &admin.name])).output().await?;
-        ensure!(promoted.status.success(), "cannot create an administrator: {}", String::from_utf8_lossy(&promoted.stderr).trim());
+        process::output(node.command(&["user", "promote", &admin.name])).await.context("cannot create an administrator")?;
 
         progress.stage("creating rooms");
         let requests = workload.population.rooms.iter().enumerate().map(|(number, room)| {

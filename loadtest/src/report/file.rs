@@ -7,6 +7,7 @@ use serde_json::{Value, json};
 use super::diagnosis::Diagnosis;
 use super::table::Table;
 use super::{FORMAT, Figure, Machine, RunReport, ScenarioEcho, Verdict};
+use crate::measure::Latencies;
 
 #[derive(Debug, Serialize, Deserialize, JsonSchema)]
 #[schemars(rename = "RunReport")]
@@ -81,6 +82,15 @@ impl Figure {
 }
 
 impl RunReport {
+    /// The latencies of an action over all `runs`, from its intended time.
+    pub(crate) fn merged_latencies(runs: &[Self], action: &str) -> Latencies {
+        let mut merged = Latencies::default();
+        runs.iter()
+            .filter_map(|run| Latencies::from_hdr(&run.action(action)?.from_intended.as_ref()?.hdr))
+            .for_each(|it| merged.merge(&it));
+        merged
+    }
+
     /// Whether a `Benchmark` wrote this report.
     pub(crate) fn has_only_figures(&self) -> bool {
         self.verdict == Verdict::Green && self.phases.is_empty() && self.actions.is_empty() && !self.figures.is_empty()

@@ -21,7 +21,7 @@ use crate::client::Client;
 use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
 use crate::modes::output;
-use crate::modes::run::BuiltInOptions;
+use crate::modes::run::ScenarioOptions;
 use crate::realistic;
 use crate::report::Figure;
 use crate::report::file::ReportFile;
@@ -82,7 +82,7 @@ pub async fn execute(
     scenario: Scenario,
     options: &Options,
     mut node: node::Options,
-    common: &BuiltInOptions,
+    common: &ScenarioOptions,
     connect_timeout: Duration,
 ) -> Result<u8> {
     let output = &common.output;

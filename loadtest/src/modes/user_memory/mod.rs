@@ -16,7 +16,7 @@ use monitor::Monitor;
 use tokio::time::timeout;
 
 use super::node;
-use super::run::{BuiltInOptions, execute};
+use super::run::{ScenarioOptions, execute};
 use crate::report::{RunReport, headline};
 use crate::run;
 use crate::scenario::{Scenario, Span};
@@ -41,7 +41,7 @@ pub struct Options {
     #[command(flatten)]
     cluster: failover::Options,
     #[command(flatten)]
-    scenario: BuiltInOptions,
+    scenario: ScenarioOptions,
 }
 
 pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster, scenario: options }: &Options) -> Result<u8> {

@@ -1,6 +1,5 @@
 //! Pure. The results of the stages of `user-memory --failover`. A later failure adds to them and never replaces them.
 
-use crate::measure::Latencies;
 use crate::report::{Figure, Integrity, RunReport, Verdict, judge};
 
 #[derive(Default)]
@@ -33,7 +32,7 @@ impl Results {
             Figure::cost("integrity", violations as f64, "violations").with_detail(totals),
         ];
         for (action, name, counted) in [("deliver", "delivery p99", "deliveries"), ("resume", "reconnect p99", "reconnects")] {
-            let latencies = latencies_of(&reports, action);
+            let latencies = RunReport::merged_latencies(&reports, action);
             if !latencies.is_empty() {
                 let detail = format!("{} {counted} during the {stage}, p50 {:.1} ms", latencies.count(), latencies.ms(0.5));
                 figures.push(Figure::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
@@ -70,19 +69,10 @@ impl Results {
     }
 }
 
-/// The latencies of the action `name`, over all batches.
-fn latencies_of(reports: &[RunReport], name: &str) -> Latencies {
-    let actions = reports.iter().flat_map(|report| &report.actions).filter(|action| action.name == name);
-    let mut all = Latencies::default();
-    for latencies in actions.filter_map(|action| Latencies::from_hdr(&action.from_intended.as_ref()?.hdr)) {
-        all.merge(&latencies);
-    }
-    all
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::measure::Latencies;
     use crate::report::Action;
 
     fn batch(us: u64) -> RunReport {

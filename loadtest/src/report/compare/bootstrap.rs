@@ -2,7 +2,6 @@
 //! and Tibshirani, "An Introduction to the Bootstrap", 13.3). Latencies within a second are correlated, because they share stalls, but
 //! slices are nearly independent. Resampling uses a fixed seed.
 
-use super::sample::Sample;
 use crate::measure::Samples;
 use crate::plan::Random;
 
@@ -17,16 +16,16 @@ pub struct Interval {
     pub high: f64,
 }
 
-/// Returns the 95 % interval of the change in `statistic` between the sides, or `None` if there is too little data.
-pub fn change<S: Sample>(first: &S, second: &S, statistic: impl Fn(&S, &[(usize, usize)]) -> Option<f64>) -> Option<Interval> {
-    let (a, b) = (first.slices(), second.slices());
-    if a.is_empty() || b.is_empty() || a.iter().chain(&b).any(|slices| *slices < SLICES_MIN) {
+/// Returns the 95 % interval of the change in `statistic` between two sides, or `None` if there is too little data. A side has runs, and
+/// a run has slices.
+pub fn change<T>([first, second]: &[Vec<Vec<T>>; 2], statistic: impl Fn(&[&T]) -> Option<f64>) -> Option<Interval> {
+    if first.is_empty() || second.is_empty() || first.iter().chain(second).any(|slices| slices.len() < SLICES_MIN) {
         return None;
     }
     let mut random = Random::of(0, 0);
     let mut changes = Vec::with_capacity(RESAMPLES);
     for _ in 0..RESAMPLES {
-        let (from, to) = (statistic(first, &resample(&a, &mut random)), statistic(second, &resample(&b, &mut random)));
+        let [from, to] = [first, second].map(|runs| statistic(&resample(runs, &mut random)));
         // Resamples without a value are skipped.
         if let (Some(from), Some(to)) = (from, to)
             && from > 0.0
@@ -41,13 +40,13 @@ pub fn change<S: Sample>(first: &S, second: &S, statistic: impl Fn(&S, &[(usize,
     Some(Interval { low: changes.at(0.025), high: changes.at(0.975) })
 }
 
-/// Resamples the runs and then each run's slices, with replacement. Returns (run, slice) pairs.
-fn resample(slices: &[usize], random: &mut Random) -> Vec<(usize, usize)> {
+/// Resamples the runs and then each run's slices, with replacement.
+fn resample<'a, T>(runs: &'a [Vec<T>], random: &mut Random) -> Vec<&'a T> {
     let mut random_index = |count: usize| ((random.unit() * count as f64) as usize).min(count - 1);
     let mut drawn = Vec::new();
-    for _ in slices {
-        let run = random_index(slices.len());
-        drawn.extend((0..slices[run]).map(|_| (run, random_index(slices[run]))));
+    for _ in runs {
+        let slices = &runs[random_index(runs.len())];
+        drawn.extend((0..slices.len()).map(|_| &slices[random_index(slices.len())]));
     }
     drawn
 }

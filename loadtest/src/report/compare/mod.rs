@@ -7,9 +7,8 @@ mod table;
 pub use table::interval;
 
 use bootstrap::Interval;
-use sample::{ActionSamples, CpuSamples};
 
-use super::{Action, RunReport, Verdict};
+use super::{RunReport, Verdict};
 use crate::measure::Samples;
 
 pub const METHOD: &str = "Method: the measured part of each run is split into up to 60 slices, each with its own histograms. Every result is \
@@ -143,23 +142,18 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
 
 /// Compares the rate and latency quantiles of one action.
 fn action_rows(name: &str, first: &[RunReport], second: &[RunReport]) -> Vec<Row> {
-    let (a, b) = (ActionSamples::of(name, first), ActionSamples::of(name, second));
     let rate = |runs: &[RunReport]| Samples::from_iter(runs.iter().filter_map(|run| Some(run.action(name)?.per_second))).mean();
     let rates = (rate(first), rate(second));
     // The rate gets no interval if the scenarios differ, or if the slices omit most occurrences, as they do for `connect`.
     let change = (rates.1 / rates.0 - 1.0) * 100.0;
     let is_comparable = is_same_scenario(first, second);
-    let interval = bootstrap::change(&a, &b, ActionSamples::rate).filter(|it| is_comparable && (it.low..=it.high).contains(&change));
+    let interval = sample::rate_change([first, second], name).filter(|it| is_comparable && (it.low..=it.high).contains(&change));
     let mut rows = vec![row(name.to_owned(), "per second", rates, false, interval)];
-    let has_enough_samples = |quantile: f64| {
-        let count = |runs: &[RunReport]| runs.iter().filter_map(|run| run.action(name)).map(|action| action.done).sum::<u64>();
-        count(first).min(count(second)) as f64 * (1.0 - quantile) >= TAIL_SAMPLES_MIN
-    };
-    for (text, quantile) in QUANTILES.iter().filter(|(_, quantile)| has_enough_samples(*quantile)) {
-        let at = |runs: &[RunReport]| sample::quantile_of(runs.iter().filter_map(|run| run.action(name)), *quantile);
-        let (Some(from), Some(to)) = (at(first), at(second)) else { continue };
-        let interval = bootstrap::change(&a, &b, |samples, drawn| samples.quantile(drawn, *quantile));
-        rows.push(row(format!("{name} {text}"), "ms", (from, to), true, interval));
+    let [from, to] = [first, second].map(|runs| RunReport::merged_latencies(runs, name));
+    let has_enough_samples = |quantile: f64| from.count().min(to.count()) as f64 * (1.0 - quantile) >= TAIL_SAMPLES_MIN;
+    for &(text, quantile) in QUANTILES.iter().filter(|(_, quantile)| has_enough_samples(*quantile)) {
+        let interval = sample::quantile_change([first, second], name, quantile);
+        rows.push(row(format!("{name} {text}"), "ms", (from.ms(quantile), to.ms(quantile)), true, interval));
     }
     rows
 }
@@ -171,7 +165,7 @@ fn cpu_row(first: &[RunReport], second: &[RunReport]) -> Option<Row> {
         (!run.server.nodes.is_empty()).then(|| nodes.sum::<f64>())
     };
     let side_mean = |runs: &[RunReport]| Some(runs.iter().map(cpu_per_delivery).collect::<Option<Samples>>()?.mean());
-    let interval = bootstrap::change(&CpuSamples::of(first), &CpuSamples::of(second), CpuSamples::cpu_per_delivery);
+    let interval = sample::cpu_change([first, second]);
     Some(row("node CPU per delivery".to_owned(), "CPU µs", (side_mean(first)?, side_mean(second)?), true, interval))
 }
 

@@ -5,6 +5,7 @@ use std::fmt::Write;
 use super::axis::Axis;
 use super::markup::Markup;
 use crate::measure::Samples;
+use crate::report::Fault;
 
 pub struct Chart<'a> {
     pub title: &'a str,
@@ -17,16 +18,10 @@ pub struct Chart<'a> {
     pub series: Vec<Series>,
     /// Intervals to shade: the phases that are not measured.
     pub bands: Vec<(f64, f64)>,
-    pub faults: Vec<FaultMarker<'a>>,
+    /// A fault without an end is instantaneous and is drawn as a line.
+    pub faults: &'a [Fault],
     /// An upper limit, drawn as a horizontal line.
     pub threshold: Option<f64>,
-}
-
-/// A fault. Without `until` it is instantaneous and is drawn as a line.
-pub struct FaultMarker<'a> {
-    pub name: &'a str,
-    pub at: f64,
-    pub until: Option<f64>,
 }
 
 pub struct Series {
@@ -78,7 +73,7 @@ impl Chart<'_> {
             out.raw("<span><i class=\"key kb\"></i>threshold</span>");
         }
         for (key, has_duration, label) in [("kf", false, "instantaneous"), ("ku", true, "until recovery")] {
-            let mut names: Vec<_> = self.faults.iter().filter(|it| it.until.is_some() == has_duration).map(|it| it.name).collect();
+            let mut names: Vec<_> = self.faults.iter().filter(|it| it.until_s.is_some() == has_duration).map(|it| &*it.name).collect();
             names.sort_unstable();
             names.dedup();
             if !names.is_empty() {
@@ -111,9 +106,9 @@ impl Chart<'_> {
         for label in self.y.labels() {
             write!(svg, "<path class=\"grid\" d=\"M0 {0:.1}H{WIDTH}\"/>", y(label))?;
         }
-        for FaultMarker { at, until, .. } in &self.faults {
-            let at = x(*at);
-            if let Some(until) = until {
+        for Fault { at_s, until_s, .. } in self.faults {
+            let at = x(*at_s);
+            if let Some(until) = until_s {
                 let width = (x(*until) - at).max(0.0);
                 write!(svg, "<rect class=\"away\" x=\"{at:.1}\" y=\"0\" width=\"{width:.1}\" height=\"{HEIGHT}\"/>")?;
             }
@@ -168,6 +163,7 @@ mod tests {
 
     #[test]
     fn gaps_break_the_line_and_faults_are_drawn() {
+        let fault = |name: &str, at_s, until_s| Fault { name: name.to_owned(), at_s, until_s, detail: String::new() };
         let chart = Chart {
             title: "t",
             unit: "ms",
@@ -177,7 +173,7 @@ mod tests {
             x_title: "s",
             series: vec![Series { name: "a".into(), points: vec![(0.0, 0.0), (5.0, f64::NAN), (10.0, 10.0)] }],
             bands: Vec::new(),
-            faults: vec![FaultMarker { name: "cut", at: 5.0, until: None }, FaultMarker { name: "kill", at: 6.0, until: Some(8.0) }],
+            faults: &[fault("cut", 5.0, None), fault("kill", 6.0, Some(8.0))],
             threshold: None,
         };
         let svg = chart.svg();

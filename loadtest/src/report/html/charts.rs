@@ -1,7 +1,7 @@
 //! Pure. The charts of the HTML report.
 
-use super::axis::{Axis, format_compact};
-use super::chart::{Chart, FaultMarker, Series, downsample};
+use super::axis::{Axis, Scale, format_compact};
+use super::chart::{Chart, Series, downsample};
 use super::markup::Markup;
 use crate::measure::Samples;
 use crate::report::diagnosis::{Diagnosis, NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
@@ -45,7 +45,7 @@ fn spectrum(report: &RunReport, out: &mut Markup) {
         x_title: "percentile",
         series,
         bands: Vec::new(),
-        faults: Vec::new(),
+        faults: &[],
         threshold: None,
     };
     chart.write(out);
@@ -76,8 +76,7 @@ fn over_time(report: &RunReport, action: &str, title: &str, out: &mut Markup) {
         Series { name: "p99".to_owned(), points: points_of(|stats| stats.p99_us, Samples::max) },
         Series { name: "max".to_owned(), points: points_of(|stats| stats.max_us, Samples::max) },
     ];
-    let y = Axis::logarithmic(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).filter(|value| !value.is_nan()));
-    time_chart(report, title, "ms, each second", y, series, None, out);
+    time_chart(report, title, "ms, each second", Scale::Logarithmic, series, None, out);
 }
 
 pub fn throughput(report: &RunReport, out: &mut Markup) {
@@ -106,9 +105,7 @@ pub fn nodes(report: &RunReport, out: &mut Markup) {
             let points = samples_during_phases(report).map(|moment| (moment.at_s, value(moment, index).unwrap_or(f64::NAN)));
             Series { name: node.name.clone(), points: downsample(points.collect(), Samples::mean) }
         });
-        let series: Vec<_> = lines.collect();
-        let y = Axis::from_zero(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).filter(|value| !value.is_nan()));
-        time_chart(report, title, unit, y, series, None, out);
+        time_chart(report, title, unit, Scale::Linear, lines.collect(), None, out);
     }
     out.close("div");
 }
@@ -126,9 +123,7 @@ pub fn diagnosis(report: &RunReport, diagnosis: &Diagnosis, out: &mut Markup) {
             let points = node.samples.iter().filter_map(|sample| Some((sample.at_s.round(), value(sample)?)));
             Series { name: node.address.to_string(), points: downsample(points.collect(), Samples::max) }
         });
-        let series: Vec<_> = lines.collect();
-        let y = Axis::from_zero(series.iter().flat_map(|line| line.points.iter().map(|point| point.1)).chain(threshold));
-        time_chart(report, title, unit, y, series, threshold, out);
+        time_chart(report, title, unit, Scale::Linear, lines.collect(), threshold, out);
     };
     chart("Store latency", "ms per append", Some(STORE_MS_MAX), |it| Some(it.store_ms));
     chart("Node CPU", "% of one core", None, |it| it.cpu_percent);
@@ -155,18 +150,19 @@ fn samples_during_phases(report: &RunReport) -> impl Iterator<Item = &Moment> {
 /// Draws a time chart with one series.
 fn plot(report: &RunReport, title: &str, unit: &str, name: &str, value: impl Fn(&Moment) -> f64, threshold: Option<f64>, out: &mut Markup) {
     let points = downsample(samples_during_phases(report).map(|moment| (moment.at_s, value(moment))).collect(), Samples::mean);
-    let y = Axis::from_zero(points.iter().map(|point| point.1).chain(threshold));
-    time_chart(report, title, unit, y, vec![Series { name: name.to_owned(), points }], threshold, out);
+    time_chart(report, title, unit, Scale::Linear, vec![Series { name: name.to_owned(), points }], threshold, out);
 }
 
-fn time_chart(report: &RunReport, title: &str, unit: &str, y: Axis, series: Vec<Series>, threshold: Option<f64>, out: &mut Markup) {
+fn time_chart(report: &RunReport, title: &str, unit: &str, scale: Scale, series: Vec<Series>, threshold: Option<f64>, out: &mut Markup) {
     if report.timeline.is_empty() {
         return;
     }
     // The axis extends past the last phase to show the latencies of late completions.
     let late_s = report.timeline.iter().rfind(|it| it.actions.values().any(|stats| has_latency(&stats))).map_or(1.0, |it| it.at_s);
     let x = Axis::linear(0.0, late_s.max(report.duration_s()));
+    let values = series.iter().flat_map(|line| &line.points).map(|point| point.1).chain(threshold);
+    let y = if scale == Scale::Linear { Axis::from_zero(values) } else { Axis::logarithmic(values) };
     let bands = report.phases.iter().filter(|phase| !phase.measured).map(|phase| (phase.from_s, phase.to_s)).collect();
-    let faults = report.faults.iter().map(|fault| FaultMarker { name: &fault.name, at: fault.at_s, until: fault.until_s }).collect();
+    let faults = &report.faults;
     Chart { title, unit, x, y, x_label: format_compact, x_title: "elapsed seconds", series, bands, faults, threshold }.write(out);
 }
