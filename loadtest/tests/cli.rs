@@ -1,8 +1,10 @@
 //! Tests of the command line: exit codes and error messages. Tests that need a node are in the workspace's `tests/bench`.
 
-use std::fs::File;
+use std::fs::{File, Permissions};
+use std::io::Read;
+use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
-use std::process::{Command, Output};
+use std::process::{Command, Output, Stdio};
 
 use flate2::read::GzDecoder;
 use loadtest::measure::{ActionKind, Latencies, Tally};
@@ -196,6 +198,22 @@ fn unwritable_report_path_fails_before_the_run() {
     assert!(run(&folder.path().join("run.html")).contains("run.html cannot be both the JSON and the HTML report"));
     assert!(run(&folder.path().join("run.json")).contains("cannot connect"));
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "the writability check left files behind");
+}
+
+#[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "the benchmarks require Linux")]
+fn terminated_benchmark_exits_with_1() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = folder.path().join("never-ready");
+    std::fs::write(&server, "#!/bin/sh\nexec sleep 60\n").unwrap();
+    std::fs::set_permissions(&server, Permissions::from_mode(0o755)).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hubbub-bench"));
+    let mut child = command.args(["elasticity", "kill", "--server", path_str(&server)]).stderr(Stdio::piped()).spawn().unwrap();
+    // The harness handles signals before it prints anything.
+    child.stderr.as_mut().unwrap().read_exact(&mut [0]).unwrap();
+    loadtest::process::signal(child.id(), rustix::process::Signal::TERM).unwrap();
+    let output = child.wait_with_output().unwrap();
+    assert!(output.status.code() == Some(1) && output.stderr.ends_with(b"terminated\n"), "{output:?}");
 }
 
 #[test]

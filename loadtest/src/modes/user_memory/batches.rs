@@ -1,6 +1,7 @@
 //! The set-up of `user-memory --failover`. Users connect in batches, each a run of its own with rooms that span the nodes.
 
 use std::collections::BTreeSet;
+use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::Duration;
 
 use anyhow::Result;
@@ -54,7 +55,9 @@ pub fn first_target(options: &run::Options) -> Result<Target> {
 impl Batch {
     /// Each call uses new names, so that the rooms of a failed call have no connected members.
     pub async fn create_dataset(&self) -> Result<Dataset> {
-        let prefix = format!("load-{:08x}-", rand::random::<u32>());
+        static DATASETS: AtomicU32 = AtomicU32::new(0);
+        // Names are short, because the server writes a row of the name index for each character.
+        let prefix = format!("{}-", DATASETS.fetch_add(1, Ordering::Relaxed));
         let name = |account: usize| format!("{prefix}{account}");
         let mut members: Vec<Vec<_>> =
             Population::of(&self.scenario).rooms.iter().map(|room| room.members.iter().map(|n| *n as usize).collect()).collect();

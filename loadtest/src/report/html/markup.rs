@@ -47,7 +47,7 @@ impl Markup {
 
     pub fn close(&mut self, name: &'static str) -> &mut Self {
         write!(self.0, "</{name}>").ok();
-        if matches!(name, "p" | "h1" | "h2" | "h3" | "tr" | "table" | "section" | "div" | "li" | "figure" | "pre" | "header") {
+        if matches!(name, "p" | "h1" | "h2" | "tr" | "table" | "div" | "figure" | "pre" | "header") {
             self.0.push('\n');
         }
         self

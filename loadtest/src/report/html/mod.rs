@@ -7,6 +7,8 @@ mod comparison;
 mod markup;
 mod tiles;
 
+use std::time::{Duration, UNIX_EPOCH};
+
 use markup::Markup;
 
 use super::diagnosis::Diagnosis;
@@ -28,7 +30,9 @@ pub(crate) fn page_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     }
     banner(report, diagnosis, &mut out);
     out.raw("<main>");
-    violations(report, &mut out);
+    if !report.integrity.offences.is_empty() {
+        out.paragraph("offences", sections::violations(&report.integrity, usize::MAX).join("\n"));
+    }
     sections::notes(report, &mut out);
     tiles::write(report, &mut out);
     sections::thresholds(report, &mut out);
@@ -88,31 +92,9 @@ fn meta(report: &RunReport) -> String {
     format!("{} ({mode}) · {} · {elapsed_s:.0} s · {} · exit code {exit_code}", scenario.name, format_utc(report.started_ms), machine.model)
 }
 
-fn violations(report: &RunReport, out: &mut Markup) {
-    let violations = sections::violations(&report.integrity, usize::MAX);
-    if violations.is_empty() {
-        return;
-    }
-    out.open("section", "offences").element("h3", "", "Violations").raw("<ul>");
-    for violation in violations {
-        out.element("li", "", violation);
-    }
-    out.raw("</ul>").close("section");
-}
-
-/// Formats Unix milliseconds as UTC, using civil-from-days (H. Hinnant, "chrono-Compatible Low-Level Date Algorithms").
+/// Formats Unix milliseconds as a date and time. The format cannot express a damaged report's date after the year 9999.
 fn format_utc(ms: u64) -> String {
-    let (days, seconds) = ((ms / 86_400_000) as i64, ms / 1000 % 86_400);
-    let shifted = days + 719_468;
-    let era = shifted.div_euclid(146_097);
-    let day_of_era = shifted.rem_euclid(146_097);
-    let year_of_era = (day_of_era - day_of_era / 1460 + day_of_era / 36_524 - day_of_era / 146_096) / 365;
-    let day_of_year = day_of_era - (365 * year_of_era + year_of_era / 4 - year_of_era / 100);
-    let month_from_march = (5 * day_of_year + 2) / 153;
-    let day = day_of_year - (153 * month_from_march + 2) / 5 + 1;
-    let month = if month_from_march < 10 { month_from_march + 3 } else { month_from_march - 9 };
-    let year = year_of_era + era * 400 + i64::from(month <= 2);
-    format!("{year}-{month:02}-{day:02} {:02}:{:02} UTC", seconds / 3600, seconds / 60 % 60)
+    httpdate::fmt_http_date(UNIX_EPOCH + Duration::from_millis(ms.min(253_402_300_799_000)))
 }
 
 #[cfg(test)]

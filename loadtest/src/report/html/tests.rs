@@ -105,13 +105,6 @@ fn chart_lines_end_with_the_last_phase() {
 
 #[test]
 fn empty_report_renders_a_valid_page() {
-    let page = page(&RunReport::default());
+    let page = page(&RunReport { started_ms: u64::MAX, ..RunReport::default() });
     assert!(page.ends_with("</html>\n") && !page.contains("NaN"));
-}
-
-#[test]
-fn timestamps_are_formatted_as_utc() {
-    assert_eq!(format_utc(0), "1970-01-01 00:00 UTC");
-    assert_eq!(format_utc(951_827_696_000), "2000-02-29 12:34 UTC");
-    assert_eq!(format_utc(1_798_761_599_000), "2026-12-31 23:59 UTC");
 }
