@@ -98,6 +98,8 @@ const CAPABILITIES: [Row; 5] = [
             "record push_claim",
             "type PushBackfill",
             "record push_backfill",
+            // Written at any level, because 0.4.0 ignores the field and replaces the whole row with the room's next event.
+            "record room_head_extra",
             "record notify_account_extra",
             "record webhook_batch",
         ],

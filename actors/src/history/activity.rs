@@ -8,7 +8,7 @@ use cluster::NodeId;
 use futures_util::future::{join_all, try_join_all};
 use schema::RoomId;
 use schema::peer::{PeerRequest, PeerResponse};
-use schema::record::RoomHead;
+use schema::record::{RoomHead, StoredRoomHead};
 use store::memory::{Bounds, Cache};
 use store::records::decode;
 use store::{Error, Range};
@@ -19,7 +19,8 @@ const ROOMS_PER_RPC: usize = 10_000;
 const ROOMS_PER_STORE_CALL: usize = 256;
 const CONCURRENT_VIEWS: usize = 64;
 
-/// A room's head, its ordinal and the time of its latest event. All are 0 for a room that does not exist.
+/// A room's head, its ordinal and the time of its latest event, which for an imported message is the original time.
+/// All are 0 for a room that does not exist.
 pub(crate) type Activity = (u64, u64, u64);
 
 /// An entry is valid while its head equals the one in the slot's head cache, so a post does not have to update it.
@@ -88,7 +89,7 @@ impl Reader {
             if activity.is_none()
                 && let Some(tail) = self.local_excerpt(room, &super::owner::NO_MESSAGES)
             {
-                activity = tail.last().map(|event| (event.seq, event.ordinal, event.at));
+                activity = tail.last().map(|event| (event.seq, event.ordinal, event.sent_at().min(event.at)));
                 match activity {
                     Some(activity) => self.activity.0.insert(room, activity),
                     None => to_load.push((index, room, slot, grant, generation)),
@@ -101,8 +102,8 @@ impl Reader {
             // Rooms that are left out here are read one by one, so that an unreadable head affects no other.
             let stored = empty_if_damaged(self.records.scan_all(ranges).await)?;
             for ((index, room, slot, grant, generation), rows) in batch.iter().copied().zip(stored) {
-                let Ok(row) = rows.first().map(decode::<RoomHead>).transpose() else { continue };
-                let activity = row.map_or((0, 0, 0), |row| (row.head, row.ordinal, row.at));
+                let Ok(row) = rows.first().map(decode::<StoredRoomHead>).transpose() else { continue };
+                let activity = row.map_or((0, 0, 0), stored_activity);
                 self.slot_tail(slot).cache_head(grant, generation, (room, activity.0));
                 self.activity.0.insert(room, activity);
                 found[index] = Some(activity);
@@ -110,4 +111,9 @@ impl Reader {
         }
         Ok(found)
     }
+}
+
+fn stored_activity(row: StoredRoomHead) -> Activity {
+    let RoomHead { head, ordinal, at, .. } = row.record;
+    (head, ordinal, row.extra.sent_at.map_or(at, |sent_at| sent_at.min(at)))
 }

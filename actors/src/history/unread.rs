@@ -1,4 +1,4 @@
-//! Counts a member's unread messages at read time: those above the read marker, without the member's own and the deleted ones.
+//! Counts a member's unread messages at read time: those above the read marker, without own, deleted and imported ones.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -8,6 +8,9 @@ use schema::{Event, EventBody, RoomKind, UserId, limits};
 use store::Error;
 
 use super::Reader;
+
+/// How far a count looks back if imported messages follow unread ones. Clients keep this many `uncounted` seqs.
+const IMPORTED_EVENTS_MAX: u64 = 1_000;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unread {
@@ -25,7 +28,8 @@ pub(crate) enum Counted {
 }
 
 impl Reader {
-    /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events. Older messages above the marker count, whoever wrote them.
+    /// Reads at most the newest `limits::UNREAD_EVENTS_MAX` events, or more of an import. Older messages above the marker count, whoever
+    /// wrote them.
     pub(crate) async fn count_unread(&self, user: UserId, state: &RoomState, counted: Counted) -> Result<Unread, Error> {
         if state.unread_from.is_none() && state.ordinal <= state.read_ordinal {
             return Ok(Unread::default());
@@ -37,7 +41,11 @@ impl Reader {
         };
         let first = after.max(state.head.saturating_sub(limits::UNREAD_EVENTS_MAX));
         let skips_replies = counted == Counted::Timeline && state.kind != RoomKind::Direct;
-        let uncounted = uncounted(user, after, skips_replies, &self.events(state.room, first, state.head).await?);
+        let mut events = self.events(state.room, first, state.head).await?;
+        if first > after && events.first().is_some_and(|event| event.origin().is_some()) {
+            events = self.events(state.room, after.max(state.head.saturating_sub(IMPORTED_EVENTS_MAX)), state.head).await?;
+        }
+        let uncounted = uncounted(user, after, skips_replies, &events);
         let count = state.ordinal.saturating_sub(read_ordinal).saturating_sub(uncounted.len() as u64);
         // A room that was marked as unread always shows a badge.
         Ok(Unread { count: count.max(u64::from(state.unread_from.is_some())), uncounted })
@@ -47,7 +55,7 @@ impl Reader {
 /// The messages above `after` that do not count. The first event only supplies an ordinal, which tells an erased message from an erased edit.
 fn uncounted(user: UserId, after: u64, skips_replies: bool, events: &[Arc<Event>]) -> Vec<u64> {
     let seqs = events.iter().zip(events.iter().skip(1)).filter_map(|(previous, event)| match event.body {
-        EventBody::Message(_) if event.user == user => Some(event.seq),
+        EventBody::Message(_) if event.user == user || event.origin().is_some() => Some(event.seq),
         EventBody::Message(ref message) if skips_replies && message.thread.is_some_and(|thread| !thread.broadcast) => Some(event.seq),
         EventBody::Erased if event.ordinal > previous.ordinal => Some(event.seq),
         EventBody::Delete { target, .. } if target > after => Some(target),

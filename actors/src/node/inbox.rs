@@ -22,6 +22,7 @@ const BATCH_MAX: usize = 32;
 const COUNTED_MAX: usize = 200;
 
 /// A room's place in the inbox: the time of its latest event, and its ID to break ties. Higher positions come first.
+/// An imported message counts with its original time.
 pub type InboxPosition = (u64, RoomId);
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -74,6 +75,14 @@ pub struct InboxEntry {
     view: View,
 }
 
+/// A room that may belong on the page, with its position as of `head`.
+#[derive(Clone, Copy)]
+struct Candidate<'a> {
+    position: InboxPosition,
+    head: u64,
+    entry: &'a SessionRoom,
+}
+
 impl Node {
     /// Returns a page of the user's rooms, and where the next page starts. Workspaces are left out, because they have no messages,
     /// and so are declined requests.
@@ -114,25 +123,25 @@ impl Node {
         }
         let ids: Vec<RoomId> = listed.iter().map(|entry| entry.room).collect();
         let activity = self.reader().activity_of(&ids).await.map_err(code_of)?;
-        let mut candidates: Vec<(InboxPosition, &SessionRoom)> = Vec::new();
-        for (entry, (_, ordinal, at)) in listed.iter().zip(activity) {
+        let mut candidates: Vec<Candidate<'_>> = Vec::new();
+        for (entry, (head, ordinal, at)) in listed.iter().zip(activity) {
             let (position, may_be_unread) = ((at, entry.room), ordinal > entry.mark.ordinal || entry.unread_from.is_some());
             let is_admitted = selection.is_none_or(|selection| selection.admits(entry.room, ordinal));
             if is_admitted && query.after.is_none_or(|after| position < after) && (may_be_unread || query.unread == UnreadFilter::Any) {
-                candidates.push((position, entry));
+                candidates.push(Candidate { position, head, entry });
             }
         }
-        candidates.sort_unstable_by_key(|(position, _)| Reverse(*position));
+        candidates.sort_unstable_by_key(|candidate| Reverse(candidate.position));
         let (mut page, mut examined, end) = (Vec::new(), 0, candidates.len().min(EXAMINED_MAX));
         while page.len() < query.limit && examined < end {
             let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
-            let rooms: Vec<RoomId> = batch.iter().map(|(_, entry)| entry.room).collect();
+            let rooms: Vec<RoomId> = batch.iter().map(|candidate| candidate.entry.room).collect();
             let matches = match selection {
                 Some(selection) => selection.matches(&rooms).await.map_err(code_of)?,
                 None => vec![true; rooms.len()],
             };
             let matching: Vec<usize> = (0..batch.len()).filter(|index| matches[*index]).collect();
-            let reads: Vec<_> = matching.into_iter().map(|index| self.inbox_entry(user, batch[index].1, &query, counted)).collect();
+            let reads: Vec<_> = matching.into_iter().map(|index| self.inbox_entry(user, batch[index], &query, counted)).collect();
             let mut entries = try_join_all(reads).await?.into_iter();
             for is_match in matches {
                 if page.len() < query.limit {
@@ -143,17 +152,18 @@ impl Node {
                 }
             }
         }
-        let next = candidates[..examined].last().filter(|_| examined < candidates.len()).map(|(position, _)| *position);
+        let next = candidates[..examined].last().filter(|_| examined < candidates.len()).map(|candidate| candidate.position);
         Ok((page, next))
     }
 
     async fn inbox_entry(
         &self,
         user: UserId,
-        entry: &SessionRoom,
+        candidate: Candidate<'_>,
         query: &InboxQuery,
         counted: Counted,
     ) -> Result<Option<InboxEntry>, ErrorCode> {
+        let Candidate { position, head, entry } = candidate;
         let reader = self.reader();
         let Some(view) = self.listed_view(entry.room).await?.filter(|view| query.matches(view)) else { return Ok(None) };
         // The session may not have heard of a removal yet.
@@ -161,7 +171,11 @@ impl Node {
             return Ok(None);
         }
         let (entry, Unread { count, uncounted }) = reader.unread_state(user, entry, &view, counted).await.map_err(code_of)?;
-        let state = room_state(user, &entry, &view);
+        let mut state = room_state(user, &entry, &view);
+        // Clients keep their rows in order by this time.
+        if view.head == head {
+            state.at = position.0;
+        }
         let is_listed = count > 0 || query.unread != UnreadFilter::Unread;
         Ok(is_listed.then_some(InboxEntry { state: RoomState { unread: Some(count), ..state }, uncounted, view }))
     }

@@ -116,7 +116,10 @@ impl Node {
             canonical.clone_into(emoji);
         }
         if let RoomCommand::Create { kind: schema::RoomKind::Direct, members, .. } = &act {
-            order.room = RoomId::direct(user, members.first().copied().unwrap_or(user));
+            order.room = match members[..] {
+                [one, other] if user == UserId::SYSTEM => RoomId::direct(one, other),
+                _ => RoomId::direct(user, members.first().copied().unwrap_or(user)),
+            };
         }
         let services = &self.services;
         services.subscribers.tracer.record_received(user, &order);

@@ -296,7 +296,7 @@ impl Evaluation<'_> {
     }
 
     fn post(&self, message: Message) -> Check<EventBody> {
-        // Only the importer sets `origin`. Its authors may have left the room, and the room may be archived.
+        // Only the importer and API keys set `origin`. Its authors may have left the room, and the room may be archived.
         if message.origin.is_none() || self.state.room_deleted || self.kind()? == RoomKind::Workspace {
             self.allow(Action::Post)?;
         }
@@ -415,8 +415,8 @@ impl Evaluation<'_> {
         }
         limit(others.len(), limits::CREATE_MEMBERS_MAX, "field `members`: exceeds `create_members_max`")?;
         validate::settings(kind, settings)?;
-        // A room that the server API creates without an owner has only the listed members.
-        let has_owner = request.user != UserId::SYSTEM || kind == RoomKind::Direct;
+        // A room that the server API creates without an owner, or for a pair of users, has only the listed members.
+        let has_owner = request.user != UserId::SYSTEM || kind == RoomKind::Direct && others.len() < 2;
         let mut members = Vec::from_iter(has_owner.then_some(Member { user: request.user, role: Role::Owner }));
         for user in others {
             if !members.iter().any(|m| m.user == *user) {

@@ -74,6 +74,15 @@ impl Files {
         self.update(id, move |file| file.created_at = at).await.map(drop)
     }
 
+    /// Whether the author of an imported message has uploaded the file to its room. Unless it is posted already, it gets the date `at`.
+    pub(crate) async fn accept_imported(&self, id: FileId, room: RoomId, author: UserId, at: u64) -> Result<bool, Error> {
+        let Some(file) = self.ready(id).await?.filter(|file| file.room == Some(room) && file.owner == author) else { return Ok(false) };
+        if file.messages.is_empty() {
+            self.backdate(id, at).await?;
+        }
+        Ok(true)
+    }
+
     pub async fn store_archive(&self, owner: UserId, name: &str, length: u64, body: ByteStream, expires_at: u64) -> Result<FileId, Error> {
         let destination = Destination::Archive { expires_at };
         Ok(self.upload(NewUpload { owner, destination, name, declared_type: "", length }, body).await?.id)

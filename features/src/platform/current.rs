@@ -16,7 +16,7 @@ pub fn message_of(event: &Event, edit: Option<&str>) -> Option<CurrentMessage> {
     let EventBody::Message(message) = &event.body else { return None };
     let text = match edit {
         Some(text) => text.to_owned(),
-        None if message.origin.is_some() => super::text::unescape_slack(&message.text),
+        None if message.origin.is_some() && !message.converted => super::text::unescape_slack(&message.text),
         None => message.text.clone(),
     };
     Some(CurrentMessage {

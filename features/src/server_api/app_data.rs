@@ -69,9 +69,14 @@ impl AppData {
     }
 
     /// Sets the external id. `first` applies only while the room has no custom data, which its creation stores last.
-    pub(super) async fn initialize_room(&self, room: RoomId, external_id: &str, first: impl Fn(&mut StoredRoomData)) -> Result<(), Error> {
+    pub(super) async fn initialize_room(
+        &self,
+        room: RoomId,
+        external_id: Option<&str>,
+        first: impl Fn(&mut StoredRoomData),
+    ) -> Result<(), Error> {
         let change = |data: &mut StoredRoomData| {
-            data.record.external_id = Some(external_id.to_owned());
+            data.record.external_id = external_id.map(str::to_owned);
             if data.record.custom.is_none() {
                 first(data);
             }

@@ -57,7 +57,18 @@ pub fn check_size(items: usize) -> Result<(), Error> {
     validate::require(items <= ITEMS_MAX, format!("a batch must have at most {ITEMS_MAX} items"))
 }
 
+/// The time after which a batch that starts now attempts nothing further.
+#[doc(hidden)]
+pub fn deadline() -> Instant {
+    Instant::now() + TIME_LIMIT
+}
+
 pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
+    run_until(host, items, deadline()).await
+}
+
+#[doc(hidden)]
+pub async fn run_until(host: &Host, items: Vec<Item>, deadline: Instant) -> BatchResults {
     let mut results = vec![BatchResult { seq: None, error: None }; items.len()];
     let mut rooms: HashMap<RoomId, Vec<Pending>> = HashMap::new();
     for (index, item) in items.into_iter().enumerate() {
@@ -73,7 +84,7 @@ pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
     let mut running = FuturesUnordered::new();
     for (room, mut queue) in rooms {
         running.push(async move {
-            let stopped = run_room(host, room, &mut queue).await.err();
+            let stopped = run_room(host, room, &mut queue, deadline).await.err();
             (queue, stopped.unwrap_or_else(|| ErrorCode::Unavailable.into()))
         });
     }
@@ -90,8 +101,7 @@ pub async fn run(host: &Host, items: Vec<Item>) -> BatchResults {
 }
 
 /// An error applies to every command that is left without an outcome.
-async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending]) -> Result<(), Error> {
-    let deadline = Instant::now() + TIME_LIMIT;
+async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], deadline: Instant) -> Result<(), Error> {
     let mut head = host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
     let (mut next, mut window) = (0, WINDOW_MAX);
     while next < queue.len() {
@@ -136,6 +146,14 @@ async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head
         }
     }
     head
+}
+
+#[doc(hidden)]
+pub fn result_of(outcome: Result<u64, Error>) -> BatchResult {
+    match outcome {
+        Ok(seq) => BatchResult { seq: Some(seq), error: None },
+        Err(error) => BatchResult { seq: None, error: Some(describe(error.into())) },
+    }
 }
 
 fn describe(RequestError { code, message, reason, .. }: RequestError) -> BatchError {

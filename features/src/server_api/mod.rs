@@ -2,6 +2,7 @@
 
 mod app_data;
 pub mod batch;
+mod direct;
 mod keys;
 mod labels;
 mod list;

@@ -15,6 +15,7 @@ use uuid::Uuid;
 
 use super::app_data::AppData;
 use super::batch::{self, Item};
+use super::direct;
 use super::labels::normalize_labels;
 use crate::integrations::validate;
 use crate::moderation::room_types::{self, RoomTypes};
@@ -68,11 +69,18 @@ impl ServerRooms {
 
     #[doc(hidden)]
     pub async fn ensure_full(&self, tenant: Option<RoomId>, request: NewServerRoom) -> Result<FullServerRoom, Error> {
+        let (room, tenant) = match (request.kind, &request.external_id) {
+            (Some(RoomKind::Direct), _) => direct::identify(&self.host, tenant, &request).await?,
+            (_, Some(external_id)) => {
+                validate::line("external_id", external_id, 1..=512)?;
+                (room_id_in(tenant, external_id), tenant)
+            }
+            (_, None) => return Err(Error::new(ErrorCode::BadRequest, "missing field `external_id`; only a direct room has none")),
+        };
         let NewServerRoom { external_id, kind, settings, owner, members, custom, room_type, labels } = request;
-        validate::line("external_id", &external_id, 1..=512)?;
-        validate::require(kind != Some(RoomKind::Direct), "field `kind`: a direct room cannot have an external id; use a group of two")?;
+        let external_id = external_id.as_deref();
         let labels = normalize_labels(labels)?;
-        let (room, mut created) = (room_id_in(tenant, &external_id), false);
+        let mut created = false;
         if self.host.room(room).await?.is_none() {
             let kind = kind.unwrap_or(RoomKind::Group);
             if let Some(name) = &room_type {
@@ -80,7 +88,7 @@ impl ServerRooms {
             }
             prepare_room(&self.host, tenant, room, kind).await?;
             // Stored first, so that the webhook for the room's first event can name it, and the room is never without its type.
-            self.data.initialize_room(room, &external_id, |data| data.extra.room_type.clone_from(&room_type)).await?;
+            self.data.initialize_room(room, external_id, |data| data.extra.room_type.clone_from(&room_type)).await?;
             let act = RoomCommand::Create { kind, settings, members };
             let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
             match self.host.submit(owner.unwrap_or(UserId::SYSTEM), room, cmid, act).await {
@@ -99,7 +107,7 @@ impl ServerRooms {
                 data.extra.labels.clone_from(&labels);
             }
         };
-        self.data.initialize_room(room, &external_id, first).await?;
+        self.data.initialize_room(room, external_id, first).await?;
         let mut described = self.describe(room).await?;
         described.room.created = created;
         Ok(described)

@@ -16,15 +16,19 @@ use std::sync::{Arc, Weak};
 
 use bytes::Bytes;
 use parking_lot::Mutex;
-use schema::rest::{RunningImport, RunningImports};
+use schema::rest::{BatchResult, RunningImport, RunningImports};
 use schema::{ErrorCode, RoomId, UserId};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc};
+use tokio::time::Instant;
 
 use crate::Error;
 pub use crate::compat::batch_import::BatchWriter;
 use crate::notify::Notifier;
 pub use context::{Accounts, Context};
 pub use import::Input;
+#[doc(hidden)]
+pub use import::batch::ImportedMessage;
+use import::open_targets::OpenTargets;
 pub use report::{Options, Report};
 
 /// What one node runs at a time. A stalled download holds its export for up to a minute.
@@ -45,12 +49,14 @@ pub struct Transfers {
     exports: Arc<Semaphore>,
     /// One entry per running export, which ends with it. The operator counts as one user.
     readers: Arc<Mutex<Vec<Weak<Option<UserId>>>>>,
+    open_targets: Arc<OpenTargets>,
 }
 
 impl Transfers {
     pub fn new(context: Context) -> Self {
         let (imports, exports) = (Arc::new(Semaphore::new(IMPORTS_MAX)), Arc::new(Semaphore::new(EXPORTS_MAX)));
-        Self { context: Arc::new(context), notifier: None, public_url: "".into(), imports, exports, readers: Arc::default() }
+        let context = Arc::new(context);
+        Self { context, notifier: None, public_url: "".into(), imports, exports, readers: Arc::default(), open_targets: Arc::default() }
     }
 
     pub fn with_notifier(self, notifier: Arc<Notifier>) -> Self {
@@ -87,6 +93,16 @@ impl Transfers {
             let _ = sender.send(Ok(report.line())).await;
         });
         Ok(output)
+    }
+
+    /// Appends the messages to their rooms, each room's in order, and returns one result for each. It continues if the future is dropped,
+    /// so that what was stored is also marked as read.
+    #[doc(hidden)]
+    pub async fn append(&self, messages: Vec<ImportedMessage>, deadline: Instant) -> Result<Vec<BatchResult>, Error> {
+        let context = self.context.clone();
+        let open_targets = self.open_targets.clone();
+        let task = crate::task::spawn(async move { import::batch::append(&context, &open_targets, messages, deadline).await });
+        task.await.map_err(|_| ErrorCode::Unavailable.into())
     }
 
     /// Outputs a zip of the room, or of a workspace and its channels, limited to what `reader` may read.

@@ -79,6 +79,18 @@ impl Record for RoomHead {
     }
 }
 
+/// The later fields of [`RoomHead`].
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomHeadExtra {
+    /// The original time of the latest event, if that is an imported message.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent_at: Option<u64>,
+}
+
+#[doc(hidden)]
+pub type StoredRoomHead = super::Extended<RoomHead, RoomHeadExtra>;
+
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomListEntry {
     pub user: UserId,

@@ -85,6 +85,8 @@ pub use later::*;
 pub use member::{
     Channel, ChannelName, LastRemoval, MemberRow, RoomAccessRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomTombstone, SettingsRow,
 };
+#[doc(hidden)]
+pub use member::{RoomHeadExtra, StoredRoomHead};
 pub use moderation::*;
 pub use node::{ActiveDay, BackupHold, ClusterInvite, ImportCursor, Installation, LastGrant, SLOTS, Watermark};
 pub use notify::*;

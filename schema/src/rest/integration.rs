@@ -2,12 +2,15 @@
 
 mod bots;
 mod manage;
+mod message_batch;
 mod server_api;
 mod streams;
 mod webhooks;
 
 pub use bots::*;
 pub use manage::*;
+#[doc(hidden)]
+pub use message_batch::*;
 pub use server_api::*;
 pub use streams::*;
 pub use webhooks::*;

@@ -102,10 +102,11 @@ response_bodies! {
 #[cfg_attr(feature = "generate", derive(schemars::JsonSchema), schemars(rename = "EnsureRoom"))]
 #[serde(deny_unknown_fields)]
 pub struct NewServerRoom {
-    /// The room's id in your system, such as `ticket-42`.
+    /// The room's id in your system, such as `ticket-42`. Required, except for a direct room, which has none.
     #[cfg_attr(feature = "generate", schemars(length(min = 1, max = 512)))]
-    pub external_id: String,
-    /// `group` (the default), `channel` or `workspace`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external_id: Option<String>,
+    /// Defaults to `group`. A `direct` room is identified by its two `members`, and has no `owner` or `settings`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub kind: Option<RoomKind>,
     #[serde(default, deserialize_with = "RequestedSettings::deserialize")]
@@ -146,7 +147,7 @@ pub struct ChangeServerRoom {
 
 impl From<EnsureRoom> for NewServerRoom {
     fn from(EnsureRoom { external_id, kind, settings, owner, members, custom }: EnsureRoom) -> Self {
-        Self { external_id, kind, settings, owner, members, custom, room_type: None, labels: Vec::new() }
+        Self { external_id: Some(external_id), kind, settings, owner, members, custom, room_type: None, labels: Vec::new() }
     }
 }
 

@@ -1,6 +1,6 @@
 //! Routes for the server API, webhooks and bots.
 
-use super::{Access, Action, CURSOR, LIMIT, Parameter, Rate, Route, SEARCH, operation, optional};
+use super::{Access, Action, CURSOR, LIMIT, Parameter, Rate, Route, SEARCH, operation, optional, required};
 use crate::ErrorCode::*;
 use crate::rest::*;
 
@@ -68,7 +68,7 @@ macro_rules! with_integration_routes {
             .audited().errors(&[Forbidden, NotFound, ReadOnly])
             .description("Requires an API key with the `users` scope. The user's WebSockets close with code 4102.");
         post "/v1/server/rooms" => integration::rooms::ensure,
-            operation("ensureRoom", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Get or create a room by your own id")
+            operation("ensureRoom", "server", Rate::ApiKey, Access::Key(ApiScope::Rooms), "Get or create a room")
             .request::<NewServerRoom>().response::<FullServerRoom>().errors(&[Forbidden, NotFound, ReadOnly, Archived, NameTaken, IdConflict])
             .description("Requires an API key with the `rooms` scope.");
         get "/v1/server/rooms/{room}" => integration::rooms::show,
@@ -147,11 +147,17 @@ macro_rules! with_integration_routes {
             operation("serverPost", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post as a user or bot")
             .ordered().request::<ServerMessage>()
             .description("Requires an API key with the `messages` scope.");
-        post "/v1/server/messages/batch" => integration::messages::post_batch,
+        post "/v1/server/messages/batch" => integration::message_batch::post,
             operation("postBatch", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Post up to 1,000 messages")
-            .headers(&["Idempotency-Key"]).request::<MessageBatch>().response::<BatchResults>().errors(&[Forbidden])
+            .headers(&["Idempotency-Key"]).request::<FullMessageBatch>().response::<BatchResults>().errors(&[Forbidden, NotFound])
             .description("Requires an API key with the `messages` scope. Each room's messages are stored in the order given. Each \
-                message succeeds or fails on its own.");
+                message succeeds or fails on its own. The audit log records a batch that imports messages with `origin`.");
+        post "/v1/server/rooms/{room}/users/{user}/files" => integration::files::upload,
+            operation("serverUploadFile", "server", Rate::ApiKey, Access::Key(ApiScope::Messages), "Upload a file for a message of a batch")
+            .query(&[required("name", "string", "The file name.")])
+            .raw().response::<FileInfo>().errors(&[Forbidden, NotFound, TooLong, QuotaExceeded, ReadOnly])
+            .description("Requires an API key with the `messages` scope. The request body is the file's content, with a \
+                `Content-Length`. The user owns the file, and need not be a member. Then post the returned `attachment` as that user.");
         get "/v1/users/{user}/custom" => integration::users::custom,
             operation("userCustom", "people", Rate::Read, Access::User, "Get a user's custom data")
             .response::<CustomData>().errors(&[NotFound]);

@@ -83,7 +83,9 @@ fn rooms_and_metadata() {
     let budget = Some(ViewerBudget { messages_per_second: 20, bytes_per_second: 10_000 });
     let viewer_settings = ViewerSettings { budget, show_custom: true, show_attachments: false };
     check("viewer_settings_row", &ViewerSettingsRow { room, cmid: cmid(), settings: viewer_settings });
-    check("room_head", &RoomHead { slot, room, head: 41, ordinal: 30, at: AT });
+    let head = RoomHead { slot, room, head: 41, ordinal: 30, at: AT };
+    check("room_head", &head);
+    check_extended("room_head_extra", &StoredRoomHead { record: head, extra: RoomHeadExtra { sent_at: Some(1_600_000_000_000) } });
     let pair = Some((ann(), bob()));
     let kind = RoomKind::Direct;
     check("room_summary", &RoomSummary { slot, room, kind, pair, settings: settings(), members: 2, removed: 7, encrypted_since: Some(9) });

@@ -42,7 +42,9 @@ pub fn query(operation: &str, query: &Parameter) -> Value {
         ("kind" | "type" | "sort", _) if matches!(operation, "serverRooms" | "activity" | "search") => {
             json!({ "type": "string", "enum": stated_values(query) })
         }
-        ("name", _) if operation == "uploadFile" => json!({ "type": "string", "minLength": 1, "maxLength": 255 }),
+        ("name", _) if matches!(operation, "uploadFile" | "serverUploadFile") => {
+            json!({ "type": "string", "minLength": 1, "maxLength": 255 })
+        }
         (_, kind) => json!({ "type": kind }),
     };
     json!({ "name": query.name, "in": "query", "required": query.required, "description": query.description, "schema": schema })

@@ -17,7 +17,7 @@ pub use projector::Projector;
 pub(crate) use repair::{Repair, StoredRoom, readable_events};
 pub(crate) use resume::REPLAY_STEP;
 use schema::block::Block;
-use schema::record::{Key, MentionRow, RequestKey, RoomHead, Table};
+use schema::record::{Key, MentionRow, RequestKey, RoomHead, RoomHeadExtra, StoredRoomHead, Table};
 use schema::{Event, SlotId};
 use store::{Error, Journal, Write};
 #[doc(hidden)]
@@ -86,7 +86,11 @@ async fn journal_events(journal: &dyn Journal, slot: SlotId, from: &mut u64) -> 
 }
 
 fn head_row(slot: SlotId, event: &Event) -> Write {
-    Write::put(&RoomHead { slot, room: event.room, head: event.seq, ordinal: event.ordinal, at: event.at }, event.seq)
+    let record = RoomHead { slot, room: event.room, head: event.seq, ordinal: event.ordinal, at: event.at };
+    match event.origin() {
+        Some(origin) => Write::put(&StoredRoomHead { record, extra: RoomHeadExtra { sent_at: Some(origin.at) } }, event.seq),
+        None => Write::put(&record, event.seq),
+    }
 }
 
 /// Keeps only the winning write for each key.

@@ -83,4 +83,9 @@ impl Host {
     pub(crate) fn may_share_feed_rows(&self) -> bool {
         self.node.feature_level() >= Capability::ReleaseCheck.level()
     }
+
+    /// False while a node may run that would count the system user as a third member of the direct room that it creates.
+    pub(crate) fn may_open_direct_rooms(&self) -> bool {
+        self.node.feature_level() >= Capability::ReleaseCheck.level()
+    }
 }

@@ -20,7 +20,13 @@ pub async fn finish(host: &Host, room: &Room, mut target: Target, has_old_thread
         let owner = target.members.iter().max_by_key(|(_, role)| **role).map_or(UserId::SYSTEM, |(user, _)| *user);
         target.change(owner, RoomCommand::Settings { settings: RoomSettings { archived: true, ..(*view.settings).clone() } }).await?;
     }
-    let (id, live, head, ordinal) = (target.id, &target.live, view.head, view.ordinal);
+    mark_read(host, &target, view.head, view.ordinal, has_old_threads).await
+}
+
+/// Moves the markers of the members who have read every live message to `head`, up to which the target must have caught up.
+pub(super) async fn mark_read(host: &Host, target: &Target, head: u64, ordinal: u64, has_old_threads: bool) -> anyhow::Result<()> {
+    let id = target.id;
+    let live = &target.live;
     let mark_read = |user: UserId| async move {
         if live.last_message == 0 || host.session_read_seq(user, id).await >= Some(live.last_message) {
             host.mark_read(user, id, head, ordinal).await;

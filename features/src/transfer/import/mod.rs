@@ -2,6 +2,7 @@
 
 mod annotations;
 mod authors;
+pub(super) mod batch;
 mod content;
 mod download;
 mod finish;
@@ -9,6 +10,7 @@ pub(crate) mod ids;
 mod index;
 mod links;
 mod messages;
+pub(super) mod open_targets;
 mod pictures;
 mod repair;
 mod rooms;
@@ -26,7 +28,7 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use schema::record::ImportCursor;
 use schema::rest::RunningImport;
-use schema::{ErrorCode, RoomKind};
+use schema::{ErrorCode, RoomId, RoomKind};
 use tokio::sync::mpsc;
 use tokio::task::spawn_blocking;
 use tokio_util::sync::CancellationToken;
@@ -107,6 +109,7 @@ async fn import(
     latest.lock().clone_from(report);
     require_storage(cx, &export, options).await?;
     if let Some(room) = &options.room {
+        refuse_room_id(cx, room, options).await?;
         report.room = ids::channel(options.workspace.as_deref().unwrap_or("imported"), room);
     }
     let links = links::Links::new(cx, public_url);
@@ -135,6 +138,20 @@ async fn import(
     Box::pin(pictures::fetch_all(&mut run, pictures)).await;
     run.authors.unused_mappings().for_each(|name| run.report.skip(&format!("mapping of {name:?}, who has nothing new in the export"), ""));
     run.report.authors = run.authors.reports;
+    Ok(())
+}
+
+/// `--room` names a new channel, which is public by default. Somebody who gives an id expects the history to stay in that room.
+async fn refuse_room_id(cx: &Context, name: &str, options: &Options) -> anyhow::Result<()> {
+    if let Ok(room) = name.trim().parse::<RoomId>()
+        && !options.private
+        && cx.host.room(room).await?.is_some()
+    {
+        bail!(
+            "nothing was imported: --room takes the name of a new channel, but {room} is the ID of an existing room. \
+             To add history to that room, use POST /v1/server/messages/batch; for a private channel of this name, add --private"
+        );
+    }
     Ok(())
 }
 

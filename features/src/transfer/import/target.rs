@@ -37,6 +37,10 @@ pub struct Target {
     host: Host,
     dry_run: bool,
     is_resumed: bool,
+    /// Whether `events` also has the ids that stand for idempotency keys.
+    indexes_keys: bool,
+    /// Stays set if moving `events` to a file fails or is cancelled, which loses them.
+    is_spilling: bool,
     /// Cleared once the room has refused a post with a reference to an earlier one of its batch.
     sends_references: bool,
     scratch_dir: Option<PathBuf>,
@@ -68,6 +72,11 @@ impl Target {
         Ok(target)
     }
 
+    /// For the batches of the server API. It has read nothing until `catch_up`.
+    pub(super) fn for_batches(cx: &Context, id: RoomId) -> Self {
+        Self { indexes_keys: true, scratch_dir: Some(cx.scratch_dir.clone()), ..Self::new(&cx.host, id) }
+    }
+
     fn new(host: &Host, id: RoomId) -> Self {
         let (members, released, live, events) = Default::default();
         Self {
@@ -79,6 +88,8 @@ impl Target {
             host: host.clone(),
             dry_run: false,
             is_resumed: false,
+            indexes_keys: false,
+            is_spilling: false,
             sends_references: true,
             events,
             live,
@@ -94,7 +105,16 @@ impl Target {
 
     pub async fn limit_memory(&mut self) -> anyhow::Result<()> {
         let Some(scratch_dir) = &self.scratch_dir else { return Ok(()) };
-        self.events.limit_memory(scratch_dir).await
+        anyhow::ensure!(self.is_intact(), "the index of the room's events is incomplete");
+        self.is_spilling = true;
+        self.events.limit_memory(scratch_dir).await?;
+        self.is_spilling = false;
+        Ok(())
+    }
+
+    /// Whether the target can still be used after a call that failed or was cancelled.
+    pub(super) fn is_intact(&self) -> bool {
+        !self.is_spilling
     }
 
     pub fn role(&self, user: UserId) -> Option<Role> {
@@ -218,7 +238,8 @@ impl Target {
     }
 
     fn observe(&mut self, event: &Event) -> anyhow::Result<()> {
-        if self.is_resumed || event.cmid.is_imported() {
+        let is_key = self.indexes_keys && event.cmid.0.get_version_num() == 8;
+        if self.is_resumed || is_key || event.cmid.is_imported() {
             self.events.entry(event.cmid)?.seq = event.seq.try_into()?;
         }
         match &event.body {

@@ -18,7 +18,7 @@ use serde::Deserialize;
 use super::request::{Caller, Params, QueryParams, page_limit};
 use super::service::Service;
 use super::{Http, Problem};
-use transfer::FileBody;
+pub(crate) use transfer::FileBody;
 pub use transfer::{add_headers, deadline};
 
 #[derive(Deserialize)]

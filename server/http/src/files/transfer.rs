@@ -20,6 +20,7 @@ const UPLOAD_ROUTES: &[&str] = &[
     "/v1/rooms/{room}/files",
     "/v1/rooms/{room}/picture",
     "/v1/server/rooms/{room}/picture",
+    "/v1/server/rooms/{room}/users/{user}/files",
     "/v1/me/picture",
     "/v1/workspaces/{room}/emoji",
 ];

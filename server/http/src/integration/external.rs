@@ -29,6 +29,15 @@ fn decode(segment: &str) -> Option<String> {
     percent_decode_str(segment).decode_utf8().ok().map(String::from)
 }
 
+/// Only an external id is decoded, because the check of a tenant's ids would miss a percent-encoded UUID.
+fn decode_external(text: &str) -> Option<String> {
+    if is_external(text) { decode(text) } else { Some(text.to_owned()) }
+}
+
+fn invalid_field(name: &str) -> Problem {
+    Problem::new(ErrorCode::BadRequest, format!("field `{name}`: must be an id, or `ext:` and a percent-encoded external id"))
+}
+
 pub struct Resolver<'a> {
     http: &'a Http,
     api: Arc<ServerApi>,
@@ -54,6 +63,17 @@ impl<'a> Resolver<'a> {
             Some(text) => self.user(&text).await,
             None => Ok(None),
         }
+    }
+
+    /// Resolves the field `user`. Errors: `bad_request`, and `not_found` for an unknown external id.
+    pub async fn user_in_body(&self, value: &str) -> Result<UserId, Problem> {
+        let text = decode_external(value).ok_or_else(|| invalid_field("user"))?;
+        self.user(&text).await?.ok_or_else(|| invalid_field("user"))
+    }
+
+    /// Resolves the field `room`. Errors: `bad_request`.
+    pub fn room_in_body(&self, value: &str) -> Result<RoomId, Problem> {
+        decode_external(value).and_then(|text| self.room(&text)).ok_or_else(|| invalid_field("room"))
     }
 
     /// The id is derived, so the room may not exist.

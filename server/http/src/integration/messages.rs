@@ -1,34 +1,32 @@
 //! Posts as any user or as the system, and edits and deletes any message. None of it passes users' rate limits or the before-send hook.
 
-use std::collections::{HashMap, HashSet};
-
 use actors::Submission;
 use axum::Json;
 use axum::extract::State;
 use features::Error;
-use features::server_api::batch::{self, Item};
-use futures_util::future::try_join_all;
 use schema::client::RoomCommand;
+use schema::content::Custom;
 use schema::event::Message;
-use schema::rest::{BatchResults, Committed, MessageBatch, Page, ServerMessage, SystemMessage, UpdateMessage};
+use schema::rest::{Committed, Page, ServerMessage, SystemMessage, UpdateMessage};
 use schema::{ErrorCode, RoomId, UserId};
 use serde::Deserialize;
 
 use super::Api;
-use crate::json::Batch;
 use crate::messages::{edit_commands, redacting};
 use crate::request::{Body, Key, Params, QueryParams, page_limit};
-use crate::service::Service;
 use crate::{Ack, Http, Problem};
 
-const ACCOUNT_READS_IN_FLIGHT: usize = 64;
-const AUTHOR_REFUSED: &str = "field `user`: cannot post as a disabled account or as the system user";
+pub(super) const AUTHOR_DISABLED: &str = "field `user`: cannot post as a disabled account";
 
 pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<ServerMessage>) -> Result<Json<Committed>, Problem> {
     let (user, room) = (body.user, body.room);
-    let key = own_key(&body)?.unwrap_or(header);
-    if !may_post(&http, user).await? {
-        return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_REFUSED));
+    let key = own_key(body.key.as_deref())?.unwrap_or(header);
+    if user == UserId::SYSTEM {
+        return Err(Problem::new(ErrorCode::Forbidden, "field `user`: post as the system with `POST /v1/server/rooms/{room}/messages`"));
+    }
+    // The room checks membership and everything else.
+    if http.0.auth.is_disabled(user).await? {
+        return Err(Problem::new(ErrorCode::Forbidden, AUTHOR_DISABLED));
     }
     submit(&http, user, room, &key, act(body)).await
 }
@@ -41,10 +39,7 @@ pub async fn post_system(
     Body(body): Body<SystemMessage>,
 ) -> Result<Json<Committed>, Problem> {
     let SystemMessage { text, reply, thread, custom } = body;
-    // Such a message would pass for the record of a call, which even an encrypted room accepts.
-    if custom.as_ref().is_some_and(|custom| custom.field("call").is_some()) {
-        return Err(Problem::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
-    }
+    refuse_call_record(custom.as_ref())?;
     let act = RoomCommand::post(Message { text, reply, thread, custom, ..Message::default() });
     submit(&http, UserId::SYSTEM, room, &header, act).await
 }
@@ -72,34 +67,6 @@ async fn submit(http: &Http, user: UserId, room: RoomId, key: &Key, act: RoomCom
     response.await.map(Json).map_err(|error| error.into_refusal(0).into())
 }
 
-pub async fn post_batch(
-    State(http): State<Http>,
-    Service(api): Api,
-    header: Key,
-    Batch(MessageBatch { messages }): Batch<MessageBatch>,
-) -> Result<Json<BatchResults>, Problem> {
-    let authors = Vec::from_iter(messages.iter().map(|message| message.user).collect::<HashSet<_>>());
-    let mut allowed = HashMap::new();
-    for page in authors.chunks(ACCOUNT_READS_IN_FLIGHT) {
-        let checks: Vec<_> = page.iter().map(|user| may_post(&http, *user)).collect();
-        let results = try_join_all(checks).await?;
-        allowed.extend(page.iter().copied().zip(results));
-    }
-    let mut items = Vec::with_capacity(messages.len());
-    for (index, message) in messages.into_iter().enumerate() {
-        let (user, room) = (message.user, message.room);
-        items.push(match own_key(&message) {
-            Ok(_) if !allowed[&user] => Item::Invalid(Error::new(ErrorCode::Forbidden, AUTHOR_REFUSED)),
-            Ok(key) => {
-                let key = key.or_else(|| header.is_given().then(|| header.step(&index.to_string())));
-                Item::Submit { user, room, cmid: key.map(|key| key.cmid(user, room, None)), act: act(message) }
-            }
-            Err(error) => Item::Invalid(error),
-        });
-    }
-    Ok(Json(batch::run(&api.host, items).await))
-}
-
 #[derive(Default, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Range {
@@ -120,17 +87,21 @@ pub async fn delete(State(http): State<Http>, Params((room, target)): Params<(Ro
     http.submit(UserId::SYSTEM, room, header, None, RoomCommand::Delete { target, reason: None }).await
 }
 
-/// The room checks membership and everything else.
-async fn may_post(http: &Http, user: UserId) -> Result<bool, Problem> {
-    Ok(user != UserId::SYSTEM && !http.0.auth.is_disabled(user).await?)
+/// Such a message of the system user would pass for the record of a call, which even an encrypted room accepts.
+pub(super) fn refuse_call_record(custom: Option<&Custom>) -> Result<(), Error> {
+    if custom.is_some_and(|custom| custom.field("call").is_some()) {
+        return Err(Error::new(ErrorCode::BadRequest, "field `custom.call`: reserved for the records of calls"));
+    }
+    Ok(())
 }
 
-fn own_key(message: &ServerMessage) -> Result<Option<Key>, Error> {
-    match &message.key {
+/// Checks a message's `key` field.
+pub(super) fn own_key(key: Option<&str>) -> Result<Option<Key>, Error> {
+    match key {
         Some(key) if !(1..=128).contains(&key.chars().count()) || key.contains('\n') => {
             Err(Error::new(ErrorCode::BadRequest, "field `key`: must be one line of 1 to 128 characters"))
         }
-        key => Ok(key.clone().map(Key::internal)),
+        key => Ok(key.map(|key| Key::internal(key.to_owned()))),
     }
 }
 

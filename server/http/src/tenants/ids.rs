@@ -20,6 +20,7 @@ const NOT_IDS: &[&str] = &[
     "kind",
     "labels",
     "name",
+    "origin",
     "q",
     "room_type",
     "text",

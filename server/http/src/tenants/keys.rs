@@ -42,6 +42,7 @@ fn rule(route: &Route) -> Option<Rule> {
         "tenantStatus" | "updateTenant" | "eraseTenant" | "retention" | "updateRetention" => Rule::Own,
         "serverRooms" | "ensureRoom" | "changeMembers" => Rule::Members,
         "putSanction" | "bulkDelete" | "postingStatus" | "setPostingLimits" | "setServerRoomPicture" => Rule::Path,
+        "serverUploadFile" => Rule::Path,
         "sanctions" | "liftSanction" | "auditLog" | "reports" | "report" | "resolveReport" | "clearProfile" => Rule::Scoped,
         "defaultModerationRules" | "moderationRules" | "saveModerationRules" | "deleteModerationRule" => Rule::Scoped,
         _ => return None,
@@ -69,6 +70,10 @@ pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Req
             let mut ids = ids_in_query(parts.uri.query().unwrap_or_default());
             if !bytes.is_empty() {
                 ids.extend(json::parse::<BodyIds>(&bytes)?.0);
+            }
+            // The system user can write in any tenant's rooms.
+            if route.name == "postBatch" {
+                ids.remove(&UserId::SYSTEM.0);
             }
             check.ids(ids).await?;
             body = Body::from(bytes);
