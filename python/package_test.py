@@ -47,6 +47,15 @@ class PackageTest(unittest.TestCase):
         client.delete_room_type("muted")
         self.assertEqual(client.room_types(), [])
 
+    def test_history_moves_into_a_direct_room(self):
+        ann = client.upsert_user("moved-ann")["id"]
+        room = client.ensure_direct_room(ann, client.upsert_user("moved-ben")["id"])["id"]
+        file = client.upload(room, ann, "invoice.txt", b"40 euros")["attachment"]
+        old = {"room": room, "user": ann, "text": "paid", "key": "m1", "attachments": [file], "origin": {"at": 1_600_000_000_000}}
+        self.assertEqual([client.post_batch([old])["results"] for _ in range(2)], [[{"seq": 2}]] * 2)
+        [stored] = client.transcript(room)["messages"]
+        self.assertEqual((stored["at"], stored["attachments"]), (1_600_000_000_000, [file]))
+
     def test_users_rooms_and_messages(self):
         user = client.upsert_user(17, display="Zoë", custom={"plan": None})["id"]
         self.assertEqual(client.user(user)["custom"], {"plan": None})

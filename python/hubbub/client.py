@@ -24,6 +24,7 @@ from .models import (
     TenantStatus,
     Tokens,
     Transcript,
+    UploadedFile,
     User,
     ViewerBudget,
     ViewerPolicy,
@@ -91,6 +92,13 @@ class Client(Transport):
         """Return the room with this id in your system. The other arguments apply only if it has to be created."""
         room = {"external_id": str(external_id), "kind": kind, "settings": {"name": name, **(settings or {})}, "room_type": room_type}
         body = {**room, "owner": owner, "members": list(members), "custom": custom, "labels": label_list(labels) or None}
+        return cast(Room, self.request("POST", "/v1/server/rooms", body, retry=True))
+
+    def ensure_direct_room(
+        self, user: str, other: str, *, custom: Json | None = None, labels: Sequence[str] = (), room_type: str | None = None
+    ) -> Room:
+        """Return the direct room of two users, in which blocks apply. The other arguments apply only if it has to be created."""
+        body = {"kind": "direct", "members": [user, other], "custom": custom, "labels": label_list(labels) or None, "room_type": room_type}
         return cast(Room, self.request("POST", "/v1/server/rooms", body, retry=True))
 
     def room(self, room: str) -> Room:
@@ -218,8 +226,16 @@ class Client(Transport):
             Position, self.request("POST", "/v1/server/messages", {**message, "custom": custom, "key": key or uuid4().hex}, retry=True)
         )
 
+    def upload(self, room: str, user: str, name: str, content: bytes) -> UploadedFile:
+        """Store a file for a message of `post_batch` by this user, who need not be a member. Post its `attachment`, or it expires."""
+        path = with_query(f"/v1/server/rooms/{room}/users/{user}/files", name=name)
+        return cast(UploadedFile, self.request("POST", path, file=content, retry=True))
+
     def post_batch(self, messages: Sequence[Message], *, key: str | None = None) -> BatchResults:
-        """Post up to 1,000 messages; check `failed`. The request is retried only if it has a `key`, or every message has one."""
+        """Post up to 1,000 messages, and import those with `origin`; check `failed`.
+
+        The request is retried only if it has a `key`, or every message has one.
+        """
         retry = bool(key) or all(message.get("key") for message in messages)
         return cast(BatchResults, self.request("POST", "/v1/server/messages/batch", {"messages": list(messages)}, key=key, retry=retry))
 

@@ -96,6 +96,15 @@ class ViewerToken(TypedDict):
     expires_at: int
 
 
+class Origin(TypedDict):
+    """An imported message's time in Unix milliseconds. `thread` and `reply` are the keys of earlier imported messages."""
+
+    at: int
+    thread: NotRequired[str]
+    broadcast: NotRequired[bool]
+    reply: NotRequired[str]
+
+
 class Message(TypedDict):
     room: str
     user: str
@@ -104,6 +113,8 @@ class Message(TypedDict):
     thread: NotRequired[Json]
     custom: NotRequired[Json]
     key: NotRequired[str]
+    attachments: NotRequired[list[Json]]
+    origin: NotRequired[Origin]
 
 
 class Position(TypedDict):

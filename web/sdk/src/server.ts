@@ -8,11 +8,13 @@ import { ModerationApi } from './moderation';
 import { ask, type Ask, type Asking } from './rest';
 import { ActingUser, askWithKey, copyRequest, type FileContent, type KeyRequest } from './server-acting';
 import type {
+  BatchMessage,
   BatchResults,
   ChangeMembers,
   CreateViewerToken,
   Custom,
   EnsureRoom,
+  FileInfo,
   FloatingReactions,
   IssueToken,
   Landed,
@@ -139,7 +141,7 @@ export class ServerClient {
     return this.request(`/v1/server/users/${user}/disconnect`, { method: 'POST' });
   }
 
-  /** Returns the room with this `external_id`. The other fields apply only if it has to be created. */
+  /** Returns the room with this `external_id`, or the `direct` room of two `members`. The other fields apply only if it is created. */
   ensureRoom(body: EnsureRoom): Promise<ServerRoom> {
     return this.request('/v1/server/rooms', { method: 'POST', body });
   }
@@ -243,8 +245,16 @@ export class ServerClient {
     return this.request('/v1/server/messages', { method: 'POST', body, key: uuidv7() });
   }
 
-  /** Posts up to 1,000 messages; check `failed`. The request is retried only if it has a `key`, or every message has one. */
-  postBatch(messages: readonly ServerMessage[], key?: string): Promise<BatchResults> {
+  /** Stores a file for a message of `postBatch` by this user, who need not be a member. Post the result's `attachment`, or it expires. */
+  upload(room: RoomId, user: UserId, name: string, file: FileContent): Promise<FileInfo> {
+    return this.request(`/v1/server/rooms/${room}/users/${user}/files`, { method: 'POST', query: { name }, file });
+  }
+
+  /**
+   * Posts up to 1,000 messages, and imports those with `origin`; check `failed`.
+   * The request is retried only if it has a `key`, or every message has one.
+   */
+  postBatch(messages: readonly BatchMessage[], key?: string): Promise<BatchResults> {
     const retries = key || messages.every((message) => message.key) ? this.retries : 0;
     return this.request('/v1/server/messages/batch', { method: 'POST', body: { messages }, key }, retries);
   }

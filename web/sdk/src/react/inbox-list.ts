@@ -137,11 +137,11 @@ export class InboxList {
     this.scheduleReload();
   }
 
-  /** The newer of the loaded row and the connection's state. */
+  /** The newer of the loaded row and the connection's state. The row wins a tie, because only its `at` follows imported history. */
   private stateOf(room: RoomId): RoomState | undefined {
     const live = this.client.rooms.all.get(room)?.state;
     const row = this.page?.rooms.find((each) => each.room === room);
-    return live && (!row || live.head >= row.head) ? live : row;
+    return live && (!row || live.head > row.head) ? live : row;
   }
 
   /** Without a room, or for an unknown one, every loaded row is reloaded. */
