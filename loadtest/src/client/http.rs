@@ -40,11 +40,15 @@ impl Target {
         Self { source: Some(crate::users::source(first, n as u32)), ..self }
     }
 
+    /// Only Linux assigns all of 127.0.0.0/8 to the loopback interface.
+    pub(crate) fn usable_source(&self) -> Option<IpAddr> {
+        self.source.filter(|source| cfg!(target_os = "linux") || !source.is_loopback())
+    }
+
     pub(super) async fn connect(&self) -> Result<Stream, Error> {
         let socket = if self.node.is_ipv4() { TcpSocket::new_v4() } else { TcpSocket::new_v6() }.map_err(Error::Connect)?;
         socket.set_reuseaddr(true).map_err(Error::Connect)?;
-        // Only Linux assigns all of 127.0.0.0/8 to the loopback interface.
-        if let Some(source) = self.source.filter(|source| cfg!(target_os = "linux") || !source.is_loopback()) {
+        if let Some(source) = self.usable_source() {
             socket.bind((source, 0).into()).map_err(Error::Connect)?;
         }
         let stream = socket.connect(self.node).await.map_err(Error::Connect)?;
@@ -60,7 +64,7 @@ impl Target {
     }
 
     /// Returns the value of the `Host` header.
-    pub(super) fn host(&self) -> String {
+    pub(crate) fn host(&self) -> String {
         match self.tls {
             Some(tls) => format!("{}:{}", tls.name.to_str(), self.node.port()),
             None => self.node.to_string(),

@@ -29,6 +29,12 @@ pub struct Tls {
     pub(super) name: ServerName<'static>,
 }
 
+impl Tls {
+    pub(crate) fn connection(&self) -> std::io::Result<rustls::ClientConnection> {
+        rustls::ClientConnection::new(Arc::clone(&self.config), self.name.clone()).map_err(std::io::Error::other)
+    }
+}
+
 impl Trust {
     /// Trusts the CAs in `file`, or the system's roots if there is no file.
     pub fn of(name: &str, file: Option<&Path>) -> Result<Self, String> {

@@ -1,4 +1,4 @@
-//! A high-resolution timer for a poll loop. epoll's own timeout is in whole milliseconds, which would send posts in bursts.
+//! The clock of the counting client, and a timer for epoll, whose own timeout is in whole milliseconds and would send posts in bursts.
 
 use std::io;
 #[cfg(target_os = "linux")]
@@ -8,8 +8,15 @@ use std::time::Duration;
 #[cfg(target_os = "linux")]
 use mio::{Interest, unix::SourceFd};
 use mio::{Registry, Token};
+use rustix::time::{ClockId, clock_gettime};
 #[cfg(target_os = "linux")]
 use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime};
+
+/// The monotonic clock, which all processes of a machine share.
+pub fn now_us() -> u64 {
+    let time = clock_gettime(ClockId::Monotonic);
+    time.tv_sec as u64 * 1_000_000 + time.tv_nsec as u64 / 1000
+}
 
 #[cfg(target_os = "linux")]
 pub struct Timer(OwnedFd);
@@ -24,13 +31,13 @@ impl Timer {
 
     /// Replaces the deadline. Setting the timer also clears its last expiry, so it never has to be read.
     pub fn set(&self, delay: Duration) -> io::Result<()> {
-        // A delay of zero would disarm the timer.
-        let it_value = Timespec::try_from(delay.max(Duration::from_nanos(1))).map_err(io::Error::other)?;
+        let it_value = Timespec::try_from(delay).map_err(io::Error::other)?;
         timerfd_settime(&self.0, TimerfdTimerFlags::empty(), &Itimerspec { it_interval: Timespec::default(), it_value })?;
         Ok(())
     }
 }
 
+/// The timeout of kqueue is exact.
 #[cfg(not(target_os = "linux"))]
 pub struct Timer;
 
@@ -41,6 +48,6 @@ impl Timer {
     }
 
     pub fn set(&self, _: Duration) -> io::Result<()> {
-        Err(crate::process::requires_linux("a high-resolution timer"))
+        Ok(())
     }
 }

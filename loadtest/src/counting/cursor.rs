@@ -1,4 +1,4 @@
-//! Pure. A viewer's position in the room. Seqs have no gaps, so a position proves that every event arrived once and in order.
+//! Pure. A client's position in a room. Seqs have no gaps, so a position proves that every event arrived once and in order.
 
 use std::ops::Range;
 

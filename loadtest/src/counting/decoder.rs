@@ -1,5 +1,5 @@
-//! Pure. Reduces a server's messages to what a viewer acts on. Most viewers receive the same bytes, so each distinct message is parsed once
-//! per worker and afterwards recognised by its hash.
+//! Pure. Reduces a server's messages to what a client acts on. Most clients receive the same bytes, so each distinct message is parsed once
+//! per thread and afterwards recognised by its hash.
 
 use std::collections::hash_map::{Entry, HashMap};
 use std::ops::Range;
@@ -12,12 +12,25 @@ use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::log::{Content, Log};
-use super::requests::{LIKE_ID, POST_ID};
-use crate::peers::text::Finder;
+use super::adapter::Kind;
+use super::centrifugo;
+use super::text::Finder;
 
 /// The cache is emptied at this size.
 const CACHED_MAX: usize = 1 << 14;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Content {
+    /// The post whose text has this number.
+    Post(u64),
+    Erased,
+    /// The deletion of the message at this seq.
+    Deletion(u64),
+    Other,
+}
+
+/// Receives the seq and content of each event in a message that is parsed for the first time.
+type Record<'a> = dyn FnMut(u64, Content) -> Result<()> + 'a;
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Update {
@@ -47,14 +60,20 @@ pub enum Update {
     },
     Events(Batch),
     Gap {
+        room: RoomId,
         from: u64,
         to: u64,
+    },
+    /// The server has dropped events up to `head`, because the client read too slowly.
+    Behind {
+        room: RoomId,
+        head: u64,
     },
     Page {
         batch: Batch,
         is_backwards: bool,
     },
-    /// The like or post with this request id was committed.
+    /// The request with this id succeeded.
     Acknowledged(u32),
     OverBudget {
         retry_after_ms: u32,
@@ -63,92 +82,103 @@ pub enum Update {
     Deferred {
         id: u32,
         retry_after_ms: u32,
-        reason: &'static str,
+        code: ErrorCode,
     },
-    /// The viewer must resume on a new connection.
-    Interrupted(&'static str),
+    /// The server asks for a new connection.
+    Reconnect,
     Ignored,
 }
 
 /// The events in a range of seqs. Snapshots and their pages leave some out, such as reactions.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Batch {
+    pub room: RoomId,
     pub seqs: Range<u64>,
     /// The ordinal of the last event.
     pub ordinal: u64,
-    /// The seq and number of each of the publisher's posts.
+    /// The seq and number of each post with a numbered text.
     pub posts: Vec<(u64, u64)>,
     /// The seq of each message, from any sender.
     pub messages: Vec<u64>,
 }
 
+/// Where a decoder's messages come from.
+#[derive(Clone, Copy)]
+pub enum Source {
+    /// Events of any other room are a violation.
+    Room(RoomId),
+    AnyRoom,
+    /// Its offsets take the place of seqs.
+    Centrifugo,
+}
+
 pub struct Decoder {
-    /// `None` for Centrifugo, whose offsets take the place of seqs.
-    room: Option<RoomId>,
+    source: Source,
     /// The seq of the message whose total is reported.
     liked: Option<u64>,
     cache: HashMap<u64, Update>,
-    pub log: Log,
 }
 
 impl Decoder {
-    pub fn new(room: Option<RoomId>, liked: Option<u64>) -> Self {
-        Self { room, liked, cache: HashMap::new(), log: Log::default() }
+    pub fn new(source: Source, liked: Option<u64>) -> Self {
+        Self { source, liked, cache: HashMap::new() }
     }
 
-    /// Fails on a malformed message, a permanent error, or events that contradict the log.
-    pub fn decode(&mut self, message: &[u8]) -> Result<&Update> {
+    /// Fails on a malformed message, a permanent error, or an error from `record`.
+    pub fn decode(&mut self, message: &[u8], record: &mut Record<'_>) -> Result<&Update> {
         if self.cache.len() >= CACHED_MAX {
             self.cache.clear();
         }
         Ok(match self.cache.entry(xxh3_64(message)) {
             Entry::Occupied(entry) => entry.into_mut(),
-            Entry::Vacant(entry) => entry.insert(match self.room {
-                Some(room) => parse_hubbub(message, room, self.liked, &mut self.log)?,
-                None => parse_centrifugo(message, &mut self.log)?,
+            Entry::Vacant(entry) => entry.insert(match self.source {
+                Source::Room(room) => parse_hubbub(message, Some(room), self.liked, record)?,
+                Source::AnyRoom => parse_hubbub(message, None, self.liked, record)?,
+                Source::Centrifugo => parse_centrifugo(message, record)?,
             }),
         })
     }
 }
 
-fn parse_hubbub(message: &[u8], room: RoomId, liked: Option<u64>, log: &mut Log) -> Result<Update> {
+fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>, record: &mut Record<'_>) -> Result<Update> {
     let event = match ServerEvent::decode(Format::Json, message) {
         Ok(event) => event,
         Err(error) => {
             let frame = Format::Json.decode(message).map_err(|_| anyhow::anyhow!("a malformed message: {}", error.0))?;
-            return parse_level_5(frame, room, liked, log);
+            return room.map_or(Ok(Update::Ignored), |room| parse_level_5(frame, room, liked, record));
         }
     };
     Ok(match event {
-        ServerEvent::Event(event) => Update::Events(batch(&[event], room, log)?),
-        ServerEvent::Events(frame) => Update::Events(batch(&frame.events, room, log)?),
-        ServerEvent::History(page) => Update::Page { batch: batch(&page.events, room, log)?, is_backwards: false },
+        ServerEvent::Event(event) => Update::Events(batch(std::slice::from_ref(&event), room.unwrap_or(event.room), record)?),
+        ServerEvent::Events(frame) => Update::Events(batch(&frame.events, room.unwrap_or(frame.room), record)?),
+        ServerEvent::History(page) => Update::Page { batch: batch(&page.events, room.unwrap_or(page.room), record)?, is_backwards: false },
         ServerEvent::Subscribed(frame) => {
-            let replay = matches!(frame.start, SubscriptionStart::Resumed).then(|| batch(&frame.events, room, log)).transpose()?;
+            let room = room.context("a subscription that nobody asked for")?;
+            let replay = matches!(frame.start, SubscriptionStart::Resumed).then(|| batch(&frame.events, room, record)).transpose()?;
             Update::Subscribed { head: frame.head, heartbeat_ms: Some(frame.heartbeat_ms), replay }
         }
         ServerEvent::Ready(ready) => {
-            let Some(state) = ready.rooms.iter().find(|state| state.room == room) else { return Ok(Update::SignedIn) };
+            let Some(state) = ready.rooms.iter().find(|state| Some(state.room) == room) else { return Ok(Update::SignedIn) };
             Update::Ready { head: state.head, heartbeat_ms: (ready.level < HEARTBEAT_LEVEL).then_some(ready.heartbeat_ms) }
         }
-        ServerEvent::Gap(gap) => Update::Gap { from: gap.from, to: gap.to },
-        ServerEvent::Ok(done) if matches!(done.id, LIKE_ID | POST_ID) => Update::Acknowledged(done.id),
-        ServerEvent::Error(refusal) if refusal.id == POST_ID && refusal.code == ErrorCode::Forbidden => {
-            let retry_after_ms = refusal.retry_after_ms.with_context(|| format!("a post was refused: {}", refusal.message))?;
+        ServerEvent::Gap(gap) => Update::Gap { room: gap.room, from: gap.from, to: gap.to },
+        ServerEvent::Ok(done) => Update::Acknowledged(done.id),
+        ServerEvent::Error(refusal) if refusal.code == ErrorCode::Forbidden => {
+            let retry_after_ms = refusal.retry_after_ms.with_context(|| format!("a request was refused: {}", refusal.message))?;
             Update::OverBudget { retry_after_ms }
         }
         ServerEvent::Error(refusal) => {
             ensure!(refusal.code.is_temporary(), "a request was refused with `{}`: {}", refusal.code.text(), refusal.message);
-            Update::Deferred { id: refusal.id, retry_after_ms: refusal.retry_after_ms.unwrap_or(0), reason: refusal.code.text() }
+            Update::Deferred { id: refusal.id, retry_after_ms: refusal.retry_after_ms.unwrap_or(0), code: refusal.code }
         }
-        ServerEvent::Behind(_) => Update::Interrupted("the server sent `behind`"),
-        ServerEvent::Reconnect(_) => Update::Interrupted("the server sent `reconnect`"),
+        ServerEvent::Behind(behind) => Update::Behind { room: behind.room, head: behind.head },
+        ServerEvent::Reconnect(_) => Update::Reconnect,
         ServerEvent::Unsubscribed(frame) => bail!("the server ended the subscription: {:?}", frame.reason),
         _ => Update::Ignored,
     })
 }
 
-fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>, log: &mut Log) -> Result<Update> {
+fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>, record: &mut Record<'_>) -> Result<Update> {
     let likes = |totals: &[MessageTotals]| -> Option<u64> {
         let entry = totals.iter().find(|entry| Some(entry.seq) == liked)?;
         Some(entry.counts.iter().map(|total| u64::from(total.count)).sum())
@@ -156,28 +186,28 @@ fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>, log:
     Ok(match frame {
         ExtraServerEvent::Snapshot(frame) => {
             let events = frame.messages.iter().map(|entry| &entry.event).chain(&frame.events);
-            let batch = sparse_batch(events, frame.from..frame.head + 1, room, log)?;
+            let batch = sparse_batch(events, frame.from..frame.head + 1, room, record)?;
             Update::Snapshot { batch, is_resumed: frame.start == SubscriptionStart::Resumed, likes: likes(&frame.totals).unwrap_or(0) }
         }
         ExtraServerEvent::ReactionTotals(frame) => Update::Totals { seqs: frame.from..frame.to + 1, likes: likes(&frame.totals) },
         ExtraServerEvent::ViewerPage(page) => {
             let events = page.messages.iter().map(|entry| &entry.event);
-            Update::Page { batch: sparse_batch(events, page.from..page.to + 1, room, log)?, is_backwards: true }
+            Update::Page { batch: sparse_batch(events, page.from..page.to + 1, room, record)?, is_backwards: true }
         }
         _ => Update::Ignored,
     })
 }
 
 /// The events must be consecutive.
-fn batch(events: &[Event], room: RoomId, log: &mut Log) -> Result<Batch> {
+fn batch(events: &[Event], room: RoomId, record: &mut Record<'_>) -> Result<Batch> {
     let first = events.first().map_or(0, |event| event.seq);
-    sparse_batch(events.iter(), first..first + events.len() as u64, room, log)
+    sparse_batch(events.iter(), first..first + events.len() as u64, room, record)
 }
 
 /// The events must ascend within `seqs`.
-fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, room: RoomId, log: &mut Log) -> Result<Batch> {
+fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, room: RoomId, record: &mut Record<'_>) -> Result<Batch> {
     let mut remaining = seqs.clone();
-    let mut batch = Batch { seqs, ..Batch::default() };
+    let mut batch = Batch { room, seqs, ..Batch::default() };
     for event in events {
         let seq = event.seq;
         ensure!(event.room == room, "an event of room {} arrived", event.room);
@@ -187,12 +217,12 @@ fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, r
             batch.messages.push(seq);
         }
         let content = match &event.body {
-            EventBody::Message(message) => post_number(&message.text).map_or(Content::Other, Content::Post),
+            EventBody::Message(message) => post_number(message.text.as_bytes()).map_or(Content::Other, Content::Post),
             EventBody::Erased => Content::Erased,
             EventBody::Delete { target, .. } => Content::Deletion(*target),
             _ => Content::Other,
         };
-        log.record(seq, content)?;
+        record(seq, content)?;
         if let Content::Post(number) = content {
             batch.posts.push((seq, number));
         }
@@ -201,18 +231,15 @@ fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, r
     Ok(batch)
 }
 
-fn parse_centrifugo(message: &[u8], log: &mut Log) -> Result<Update> {
-    let reply: Value = serde_json::from_slice(message).context("a malformed message")?;
-    let publication = &reply["push"]["pub"];
-    if let (Some(offset), Some(number)) = (publication["offset"].as_u64(), publication["data"].as_str().and_then(post_number)) {
-        log.record(offset, Content::Post(number))?;
-        return Ok(Update::Events(Batch {
-            seqs: offset..offset + 1,
-            ordinal: offset,
-            posts: vec![(offset, number)],
-            messages: vec![offset],
-        }));
+fn parse_centrifugo(message: &[u8], record: &mut Record<'_>) -> Result<Update> {
+    if let Kind::Event(Some(seq)) = centrifugo::classify(message)
+        && let Some(number) = post_number(message)
+    {
+        record(seq, Content::Post(number))?;
+        let batch = Batch { room: RoomId::default(), seqs: seq..seq + 1, ordinal: seq, posts: vec![(seq, number)], messages: vec![seq] };
+        return Ok(Update::Events(batch));
     }
+    let reply: Value = serde_json::from_slice(message).context("a malformed message")?;
     if reply["subscribe"]["recoverable"] == true {
         return Ok(Update::Subscribed { head: reply["subscribe"]["offset"].as_u64().unwrap_or(0), heartbeat_ms: None, replay: None });
     }
@@ -220,8 +247,8 @@ fn parse_centrifugo(message: &[u8], log: &mut Log) -> Result<Update> {
     Ok(Update::Ignored)
 }
 
-fn post_number(text: &str) -> Option<u64> {
-    Finder::default().find(text.as_bytes()).map(|(_, number)| number)
+fn post_number(text: &[u8]) -> Option<u64> {
+    Finder::default().find(text).map(|(_, number)| number)
 }
 
 #[cfg(test)]
@@ -230,7 +257,7 @@ mod tests {
     use schema::server::Events;
 
     use super::*;
-    use crate::peers::text;
+    use crate::counting::text;
 
     fn frame(events: &[(u64, EventBody)]) -> Vec<u8> {
         let room = RoomId::default();
@@ -253,19 +280,25 @@ mod tests {
     }
 
     #[test]
-    fn posts_are_found_among_other_events() {
-        let mut decoder = Decoder::new(Some(RoomId::default()), None);
+    fn posts_are_found_among_other_events_and_parsed_once() {
+        let mut decoder = Decoder::new(Source::AnyRoom, None);
         let bytes = frame(&[(7, post(1)), (8, EventBody::Delete { target: 7, reason: None }), (9, post(2))]);
-        let expected = Update::Events(Batch { seqs: 7..10, ordinal: 9, posts: vec![(7, 1), (9, 2)], messages: vec![7, 9] });
-        assert_eq!(decoder.decode(&bytes).unwrap(), &expected);
-        assert_eq!(decoder.decode(&bytes).unwrap(), &expected);
-        assert!(decoder.log.verify(&[7, 9]).is_ok());
+        let batch = Batch { room: RoomId::default(), seqs: 7..10, ordinal: 9, posts: vec![(7, 1), (9, 2)], messages: vec![7, 9] };
+        let expected = Update::Events(batch);
+        let mut recorded = Vec::new();
+        let mut record = |seq: u64, content: Content| {
+            recorded.push((seq, content));
+            anyhow::Ok(())
+        };
+        assert_eq!(decoder.decode(&bytes, &mut record).unwrap(), &expected);
+        assert_eq!(decoder.decode(&bytes, &mut record).unwrap(), &expected);
+        assert_eq!(recorded, [(7, Content::Post(1)), (8, Content::Deletion(7)), (9, Content::Post(2))]);
     }
 
     #[test]
-    fn a_hole_in_a_batch_or_different_content_is_a_violation() {
-        let mut decoder = Decoder::new(Some(RoomId::default()), None);
-        assert!(decoder.decode(&frame(&[(7, post(1)), (9, post(2))])).is_err());
-        assert!(decoder.decode(&frame(&[(7, post(2))])).is_err());
+    fn a_hole_in_a_batch_or_another_room_is_a_violation() {
+        let decode = |source, bytes: Vec<u8>| Decoder::new(source, None).decode(&bytes, &mut |_, _| Ok(())).is_ok();
+        assert!(!decode(Source::AnyRoom, frame(&[(7, post(1)), (9, post(2))])));
+        assert!(!decode(Source::Room(RoomId::from_bytes([3; 16])), frame(&[(7, post(1))])));
     }
 }
