@@ -116,16 +116,21 @@ impl Reader {
     async fn current_mentions(&self, room: RoomId, head: u64, seq: u64, tail: &[Arc<Event>]) -> Result<Option<Mentions>, Error> {
         let read = async {
             if let Some(event) = tail.iter().rfind(|event| is_version_of(event, seq)) {
-                return Ok(Mentions::of(event));
+                return Ok(live_mentions(event));
             }
             let deletion_and_edit = between(Annotation::key_of(room, seq, b"d"), Annotation::key_of(room, seq, b"f"));
             let rows = self.records.scan_all(vec![Range::one(HistoryRow::key_of(room, seq)), deletion_and_edit]).await?;
             // Both kinds of row hold a bare event.
             let versions = rows.iter().flatten().map(decode).collect::<Result<Vec<HistoryRow>, Error>>()?;
-            Ok(versions.iter().max_by_key(|row| row.0.seq).and_then(|row| Mentions::of(&row.0)))
+            Ok(versions.iter().max_by_key(|row| row.0.seq).and_then(|row| live_mentions(&row.0)))
         };
         self.mentions.current.get_or_insert_async(&(room, head, seq), read).await
     }
+}
+
+/// Imported history is never unread, even above the marker.
+fn live_mentions(event: &Event) -> Option<Mentions> {
+    Mentions::of(event).filter(|_| event.origin().is_none() && !event.is_imported_edit())
 }
 
 fn is_version_of(event: &Event, seq: u64) -> bool {

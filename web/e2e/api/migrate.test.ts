@@ -6,6 +6,8 @@ import { ext, ServerClient, SYSTEM_USER, type BatchMessage } from '@hubbub/sdk';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Backend, range } from '../src/backend';
 import { eventually } from '../src/browser';
+import { Group } from '../src/group';
+import { until } from '../src/notified';
 import { Receiver } from '../src/receiver';
 
 const AT = 1_600_000_000_000;
@@ -92,6 +94,22 @@ test("the manual's recipe survives an interruption, and keeps order, times, thre
   expect(await inbox()).toEqual(expected);
 });
 
+test('two nodes that import the same messages at once store them once, in order', { tags: 'cluster' }, async () => {
+  const group = await Group.start(2);
+  onTestFinished(() => group.stop());
+  const apiKey = await until(() => group.command(0, ['apikey', 'create']).trim());
+  const nodes = group.urls.map((base) => new ServerClient({ base, apiKey }));
+  const first = nodes[0]!;
+  const { id: user } = await first.upsertUser({ external_id: 'ann' });
+  const { id: room } = await first.ensureRoom({ external_id: 'ticket', members: [user] });
+  const messages = range(1, 300).map((n) => old(room, user, `m${n}`, { origin: { at: AT + n, thread: n % 50 ? undefined : 'm1' } }));
+  const seqs = range(2, 301);
+  expect(await Promise.all(nodes.map((node) => outcomes(node, messages)))).toEqual([seqs, seqs]);
+  // Each node now remembers the room, and must notice what the other one adds.
+  for (const node of nodes) expect(await outcomes(node, [...messages, old(room, user, 'last')])).toEqual([...seqs, 302]);
+  expect((await first.history(room, 0)).head).toBe(302);
+});
+
 test('history fires no webhook, and leaves only live messages unread', async () => {
   const receiver = await Receiver.start();
   onTestFinished(() => receiver.stop());
@@ -101,12 +119,26 @@ test('history fires no webhook, and leaves only live messages unread', async () 
   onTestFinished(() => server.webhooks.delete(webhook.id));
   receiver.secret = secret;
   const live = (key: string) => old(room, ann.id, key, { origin: undefined });
-  const imported = range(1, 300).map((n) => old(room, ann.id, `m${n}`));
+  const imported = range(1, 300).map((n) => old(room, ann.id, `m${n}`, { text: `<@${ben.id}>` }));
   expect(await outcomes(server, [live('before'), ...imported, live('after')])).toEqual(range(2, 303));
   await eventually(() => receiver.seqs(room).filter((seq) => seq > 1)).toEqual([2, 303]);
   expect((await server.as(ben.id).unread()).rooms).toMatchObject([{ room, unread: 2 }]);
+  expect((await server.as(ben.id).inbox()).rooms[0]!.mentions ?? []).toEqual([]);
   // An application that writes to both systems has the live message in its history too.
   expect(await outcomes(server, [old(room, ann.id, 'before')])).toEqual([2]);
+});
+
+test("history keeps a room that was marked as unread, and is not unread after the user's own message", async () => {
+  const [ann, ben] = [await backend.user(), await backend.connectedUser()];
+  const room = await backend.room(ann, ben);
+  const { seq } = await server.post({ room, user: ann.id, text: 'live' });
+  const reader = server.as(ben.id);
+  await eventually(() => ben.client.rooms.all.get(room)?.state.head).toBe(seq);
+  await ben.client.connection.request('read', { room, seq, ordinal: 1 });
+  await ben.client.connection.request('unread', { room, from: seq });
+  await server.postBatch([old(room, ann.id, 'm1')]);
+  expect((await reader.inbox()).rooms).toMatchObject([{ unread: 1, unread_from: seq }]);
+  expect((await server.as(ann.id).inbox()).rooms).toMatchObject([{ unread: 0, read_seq: seq + 1 }]);
 });
 
 test('an invalid message fails alone, and a repeat does not restore a deleted one', async () => {
@@ -172,6 +204,7 @@ test('a backend opens a direct room for users who may not, and a block ends it',
   for (const invalid of [{ members: [ann.id] }, { members: [ann.id, ann.id] }, { external_id: 'x' }, { owner: ann.id }]) {
     await expect(server.ensureRoom({ kind: 'direct', members, ...invalid })).rejects.toMatchObject({ code: 'bad_request' });
   }
+  // @ts-expect-error Only a direct room has no `external_id`.
   await expect(server.ensureRoom({ members })).rejects.toMatchObject({ code: 'bad_request' });
 });
 

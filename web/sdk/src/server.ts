@@ -13,6 +13,7 @@ import type {
   ChangeMembers,
   CreateViewerToken,
   Custom,
+  EnsureDirectRoom,
   EnsureRoom,
   FileInfo,
   FloatingReactions,
@@ -142,7 +143,7 @@ export class ServerClient {
   }
 
   /** Returns the room with this `external_id`, or the `direct` room of two `members`. The other fields apply only if it is created. */
-  ensureRoom(body: EnsureRoom): Promise<ServerRoom> {
+  ensureRoom(body: EnsureRoom | EnsureDirectRoom): Promise<ServerRoom> {
     return this.request('/v1/server/rooms', { method: 'POST', body });
   }
 

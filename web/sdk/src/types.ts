@@ -1,8 +1,13 @@
 // The protocol's types, as generated, and the few shapes that only the SDK needs: what is kept in the outbox, what a request takes.
 
 import type { ClientDraft, ClientHistory, ClientPresence, ClientRead, ClientSignal, ClientStateHash, ClientTyping, Cmid, Create, Custom, Delete, Delivered, Edit, EditEncrypted, EnableEncryption, PostEncrypted, AnnounceDevices, Invite, Join, Kick, Leave, Ping, Pin, Post, React, RoomId, Rpc, SetRole, Settings, Unread, Watch } from './generated/types';
+import type { EnsureRoom as EnsureAnyRoom } from './generated/types';
 
 export type * from './generated/types';
+/** A room that your own id identifies. All other fields apply only when it is created. */
+export interface EnsureRoom extends EnsureAnyRoom { external_id: string }
+/** The direct room of two `members`. All other fields apply only when it is created. */
+export interface EnsureDirectRoom extends Pick<EnsureAnyRoom, 'custom' | 'labels' | 'room_type'> { kind: 'direct'; members: string[] }
 /** A change of a message's text, its custom data, or both. */
 export interface UpdateMessage { text?: string; custom?: Custom }
 /** An edit of a message's text. `UpdateMessage` can change its custom data instead. */

@@ -64,6 +64,11 @@ impl Host {
         Box::pin(self.node.room(user, room)).await.ok().map(|state| state.read_seq)
     }
 
+    /// Whether the user has read up to `seq`, and has not marked the room as unread. False where `session_read_seq` is `None`.
+    pub(crate) async fn has_read_through(&self, user: UserId, room: RoomId, seq: u64) -> bool {
+        Box::pin(self.node.room(user, room)).await.is_ok_and(|state| state.read_seq >= seq && state.unread_from.is_none())
+    }
+
     /// Best effort: a failure leaves the room unread.
     pub(crate) async fn mark_read(&self, user: UserId, room: RoomId, seq: u64, ordinal: u64) {
         let _ = self.node.read(user, room, seq, ordinal).await;

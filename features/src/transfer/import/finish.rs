@@ -28,7 +28,7 @@ pub(super) async fn mark_read(host: &Host, target: &Target, head: u64, ordinal: 
     let id = target.id;
     let live = &target.live;
     let mark_read = |user: UserId| async move {
-        if live.last_message == 0 || host.session_read_seq(user, id).await >= Some(live.last_message) {
+        if live.last_message == 0 || host.has_read_through(user, id, live.last_message_for(user)).await {
             host.mark_read(user, id, head, ordinal).await;
         }
         if has_old_threads { threads::mark_room_read(host, user, id, head, &live.threads).await } else { Ok(()) }

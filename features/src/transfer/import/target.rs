@@ -50,11 +50,30 @@ pub struct Target {
 #[derive(Default)]
 pub struct Live {
     pub last_message: u64,
+    last_author: UserId,
+    /// The newest message that `last_author` did not write.
+    last_by_others: u64,
     /// The roots of threads with a live reply.
     pub threads: HashSet<u64>,
     /// The messages that a user has edited or deleted.
     pub changed: HashSet<u64>,
     pub has_settings_change: bool,
+}
+
+impl Live {
+    /// The newest message that can be unread for `user`, or 0.
+    pub fn last_message_for(&self, user: UserId) -> u64 {
+        if user == self.last_author { self.last_by_others } else { self.last_message }
+    }
+
+    fn note_message(&mut self, event: &Event) {
+        // A cancelled `catch_up` observes some events twice.
+        if event.seq > self.last_message {
+            self.last_by_others = self.last_message_for(event.user);
+            self.last_author = event.user;
+            self.last_message = event.seq;
+        }
+    }
 }
 
 impl Target {
@@ -254,7 +273,7 @@ impl Target {
             EventBody::Message(message) => {
                 self.latest_at = self.latest_at.max(event.sent_at());
                 if message.origin.is_none() {
-                    self.live.last_message = event.seq;
+                    self.live.note_message(event);
                     self.live.threads.extend(message.thread.map(|thread| thread.root));
                 }
                 self.released.observe(event);
