@@ -10,5 +10,6 @@ export type { Ask, Asking } from '../../sdk/src/rest';
 export { ServerClient, type ServerClientOptions, type ServerRoomFilter, type ServerUserFilter } from '../../sdk/src/server';
 export { ext, type ActingInboxQuery, type ActingUser, type FileContent } from '../../sdk/src/server-acting';
 export type * from '../../sdk/src/generated/types';
+export type { EnsureDirectRoom, EnsureRoom } from '../../sdk/src/types';
 export type { EditMessage, UpdateMessage } from '../../sdk/src/types';
 export { verifyWebhook, WebhookVerificationError, type BeforeSendResponse, type WebhookPayload } from '../../sdk/src/webhook';
