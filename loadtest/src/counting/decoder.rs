@@ -12,25 +12,11 @@ use schema::{ErrorCode, Event, EventBody, RoomId, ServerEvent};
 use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::adapter::Kind;
-use super::centrifugo;
 use super::text::Finder;
+use crate::run::Message;
 
 /// The cache is emptied at this size.
 const CACHED_MAX: usize = 1 << 14;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Content {
-    /// The post whose text has this number.
-    Post(u64),
-    Erased,
-    /// The deletion of the message at this seq.
-    Deletion(u64),
-    Other,
-}
-
-/// Receives the seq and content of each event in a message that is parsed for the first time.
-type Record<'a> = dyn FnMut(u64, Content) -> Result<()> + 'a;
 
 #[derive(Debug, PartialEq, Eq)]
 pub enum Update {
@@ -94,12 +80,14 @@ pub enum Update {
 pub struct Batch {
     pub room: RoomId,
     pub seqs: Range<u64>,
+    /// The room's head, in a page of history.
+    pub head: u64,
     /// The ordinal of the last event.
     pub ordinal: u64,
     /// The seq and number of each post with a numbered text.
     pub posts: Vec<(u64, u64)>,
-    /// The seq of each message, from any sender.
-    pub messages: Vec<u64>,
+    /// The messages of all senders.
+    pub messages: Vec<Message>,
 }
 
 /// Where a decoder's messages come from.
@@ -124,37 +112,40 @@ impl Decoder {
         Self { source, liked, cache: HashMap::new() }
     }
 
-    /// Fails on a malformed message, a permanent error, or an error from `record`.
-    pub fn decode(&mut self, message: &[u8], record: &mut Record<'_>) -> Result<&Update> {
+    /// Fails on a malformed message, a permanent error, or events that are out of order.
+    pub fn decode(&mut self, message: &[u8]) -> Result<&Update> {
         if self.cache.len() >= CACHED_MAX {
             self.cache.clear();
         }
         Ok(match self.cache.entry(xxh3_64(message)) {
             Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(entry) => entry.insert(match self.source {
-                Source::Room(room) => parse_hubbub(message, Some(room), self.liked, record)?,
-                Source::AnyRoom => parse_hubbub(message, None, self.liked, record)?,
-                Source::Centrifugo => parse_centrifugo(message, record)?,
+                Source::Room(room) => parse_hubbub(message, Some(room), self.liked)?,
+                Source::AnyRoom => parse_hubbub(message, None, self.liked)?,
+                Source::Centrifugo => parse_centrifugo(message)?,
             }),
         })
     }
 }
 
-fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>, record: &mut Record<'_>) -> Result<Update> {
+fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>) -> Result<Update> {
     let event = match ServerEvent::decode(Format::Json, message) {
         Ok(event) => event,
         Err(error) => {
             let frame = Format::Json.decode(message).map_err(|_| anyhow::anyhow!("a malformed message: {}", error.0))?;
-            return room.map_or(Ok(Update::Ignored), |room| parse_level_5(frame, room, liked, record));
+            return room.map_or(Ok(Update::Ignored), |room| parse_level_5(frame, room, liked));
         }
     };
     Ok(match event {
-        ServerEvent::Event(event) => Update::Events(batch(std::slice::from_ref(&event), room.unwrap_or(event.room), record)?),
-        ServerEvent::Events(frame) => Update::Events(batch(&frame.events, room.unwrap_or(frame.room), record)?),
-        ServerEvent::History(page) => Update::Page { batch: batch(&page.events, room.unwrap_or(page.room), record)?, is_backwards: false },
+        ServerEvent::Event(event) => Update::Events(batch(std::slice::from_ref(&event), room.unwrap_or(event.room))?),
+        ServerEvent::Events(frame) => Update::Events(batch(&frame.events, room.unwrap_or(frame.room))?),
+        ServerEvent::History(page) => {
+            let batch = Batch { head: page.head, ..batch(&page.events, room.unwrap_or(page.room))? };
+            Update::Page { batch, is_backwards: false }
+        }
         ServerEvent::Subscribed(frame) => {
             let room = room.context("a subscription that nobody asked for")?;
-            let replay = matches!(frame.start, SubscriptionStart::Resumed).then(|| batch(&frame.events, room, record)).transpose()?;
+            let replay = matches!(frame.start, SubscriptionStart::Resumed).then(|| batch(&frame.events, room)).transpose()?;
             Update::Subscribed { head: frame.head, heartbeat_ms: Some(frame.heartbeat_ms), replay }
         }
         ServerEvent::Ready(ready) => {
@@ -178,7 +169,7 @@ fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>, record
     })
 }
 
-fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>, record: &mut Record<'_>) -> Result<Update> {
+fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>) -> Result<Update> {
     let likes = |totals: &[MessageTotals]| -> Option<u64> {
         let entry = totals.iter().find(|entry| Some(entry.seq) == liked)?;
         Some(entry.counts.iter().map(|total| u64::from(total.count)).sum())
@@ -186,26 +177,26 @@ fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>, reco
     Ok(match frame {
         ExtraServerEvent::Snapshot(frame) => {
             let events = frame.messages.iter().map(|entry| &entry.event).chain(&frame.events);
-            let batch = sparse_batch(events, frame.from..frame.head + 1, room, record)?;
+            let batch = sparse_batch(events, frame.from..frame.head + 1, room)?;
             Update::Snapshot { batch, is_resumed: frame.start == SubscriptionStart::Resumed, likes: likes(&frame.totals).unwrap_or(0) }
         }
         ExtraServerEvent::ReactionTotals(frame) => Update::Totals { seqs: frame.from..frame.to + 1, likes: likes(&frame.totals) },
         ExtraServerEvent::ViewerPage(page) => {
             let events = page.messages.iter().map(|entry| &entry.event);
-            Update::Page { batch: sparse_batch(events, page.from..page.to + 1, room, record)?, is_backwards: true }
+            Update::Page { batch: sparse_batch(events, page.from..page.to + 1, room)?, is_backwards: true }
         }
         _ => Update::Ignored,
     })
 }
 
 /// The events must be consecutive.
-fn batch(events: &[Event], room: RoomId, record: &mut Record<'_>) -> Result<Batch> {
+fn batch(events: &[Event], room: RoomId) -> Result<Batch> {
     let first = events.first().map_or(0, |event| event.seq);
-    sparse_batch(events.iter(), first..first + events.len() as u64, room, record)
+    sparse_batch(events.iter(), first..first + events.len() as u64, room)
 }
 
 /// The events must ascend within `seqs`.
-fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, room: RoomId, record: &mut Record<'_>) -> Result<Batch> {
+fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, room: RoomId) -> Result<Batch> {
     let mut remaining = seqs.clone();
     let mut batch = Batch { room, seqs, ..Batch::default() };
     for event in events {
@@ -213,33 +204,22 @@ fn sparse_batch<'a>(events: impl Iterator<Item = &'a Event>, seqs: Range<u64>, r
         ensure!(event.room == room, "an event of room {} arrived", event.room);
         ensure!(remaining.contains(&seq), "one message has seq {seq} where a seq in {remaining:?} is due");
         remaining.start = seq + 1;
-        if matches!(event.body, EventBody::Message(_)) {
-            batch.messages.push(seq);
-        }
-        let content = match &event.body {
-            EventBody::Message(message) => post_number(message.text.as_bytes()).map_or(Content::Other, Content::Post),
-            EventBody::Erased => Content::Erased,
-            EventBody::Delete { target, .. } => Content::Deletion(*target),
-            _ => Content::Other,
-        };
-        record(seq, content)?;
-        if let Content::Post(number) = content {
-            batch.posts.push((seq, number));
+        batch.messages.extend(Message::of(event)?);
+        if let EventBody::Message(message) = &event.body {
+            batch.posts.extend(Finder::default().find(message.text.as_bytes()).map(|(_, number)| (seq, number)));
         }
         batch.ordinal = event.ordinal;
     }
     Ok(batch)
 }
 
-fn parse_centrifugo(message: &[u8], record: &mut Record<'_>) -> Result<Update> {
-    if let Kind::Event(Some(seq)) = centrifugo::classify(message)
-        && let Some(number) = post_number(message)
-    {
-        record(seq, Content::Post(number))?;
-        let batch = Batch { room: RoomId::default(), seqs: seq..seq + 1, ordinal: seq, posts: vec![(seq, number)], messages: vec![seq] };
-        return Ok(Update::Events(batch));
-    }
+fn parse_centrifugo(message: &[u8]) -> Result<Update> {
     let reply: Value = serde_json::from_slice(message).context("a malformed message")?;
+    let publication = &reply["push"]["pub"];
+    if let (Some(seq), Some(text)) = (publication["offset"].as_u64(), publication["data"].as_str()) {
+        let messages = vec![Message::published(seq, text)?];
+        return Ok(Update::Events(Batch { seqs: seq..seq + 1, ordinal: seq, messages, ..Batch::default() }));
+    }
     if reply["subscribe"]["recoverable"] == true {
         return Ok(Update::Subscribed { head: reply["subscribe"]["offset"].as_u64().unwrap_or(0), heartbeat_ms: None, replay: None });
     }
@@ -247,13 +227,8 @@ fn parse_centrifugo(message: &[u8], record: &mut Record<'_>) -> Result<Update> {
     Ok(Update::Ignored)
 }
 
-fn post_number(text: &[u8]) -> Option<u64> {
-    Finder::default().find(text).map(|(_, number)| number)
-}
-
 #[cfg(test)]
 mod tests {
-    use schema::event::Message;
     use schema::server::Events;
 
     use super::*;
@@ -274,7 +249,7 @@ mod tests {
     }
 
     fn post(number: u64) -> EventBody {
-        let mut message = Message::default();
+        let mut message = schema::event::Message::default();
         text::write(&mut message.text, 0, number);
         EventBody::Message(message)
     }
@@ -283,21 +258,17 @@ mod tests {
     fn posts_are_found_among_other_events_and_parsed_once() {
         let mut decoder = Decoder::new(Source::AnyRoom, None);
         let bytes = frame(&[(7, post(1)), (8, EventBody::Delete { target: 7, reason: None }), (9, post(2))]);
-        let batch = Batch { room: RoomId::default(), seqs: 7..10, ordinal: 9, posts: vec![(7, 1), (9, 2)], messages: vec![7, 9] };
-        let expected = Update::Events(batch);
-        let mut recorded = Vec::new();
-        let mut record = |seq: u64, content: Content| {
-            recorded.push((seq, content));
-            anyhow::Ok(())
-        };
-        assert_eq!(decoder.decode(&bytes, &mut record).unwrap(), &expected);
-        assert_eq!(decoder.decode(&bytes, &mut record).unwrap(), &expected);
-        assert_eq!(recorded, [(7, Content::Post(1)), (8, Content::Deletion(7)), (9, Content::Post(2))]);
+        for _ in 0..2 {
+            let Update::Events(batch) = decoder.decode(&bytes).unwrap() else { panic!("not a batch") };
+            assert_eq!((&batch.seqs, batch.ordinal, batch.messages.len()), (&(7..10), 9, 2));
+            assert_eq!(batch.posts, [(7, 1), (9, 2)]);
+        }
+        assert_eq!(decoder.cache.len(), 1);
     }
 
     #[test]
     fn a_hole_in_a_batch_or_another_room_is_a_violation() {
-        let decode = |source, bytes: Vec<u8>| Decoder::new(source, None).decode(&bytes, &mut |_, _| Ok(())).is_ok();
+        let decode = |source, bytes: Vec<u8>| Decoder::new(source, None).decode(&bytes).is_ok();
         assert!(!decode(Source::AnyRoom, frame(&[(7, post(1)), (9, post(2))])));
         assert!(!decode(Source::Room(RoomId::from_bytes([3; 16])), frame(&[(7, post(1))])));
     }

@@ -187,7 +187,7 @@ impl Ledger {
             Kind::Accepted(UNTRACKED_ID) | Kind::Ignored => {}
             Kind::Accepted(id) => self.on_outcome(member, id, true)?,
             Kind::Ping(pong) => out.extend_from_slice(pong),
-            _ if self.adapter.is_hubbub => self.on_update(member, decoder.decode(message, &mut |_, _| Ok(()))?)?,
+            _ if self.adapter.is_hubbub => self.on_update(member, decoder.decode(message)?)?,
             _ => bail!("an unexpected message: {}", String::from_utf8_lossy(message)),
         }
         Ok(())
@@ -200,8 +200,12 @@ impl Ledger {
                 self.members[member].pages += 1;
                 self.counts.page_posts += batch.posts.len() as u64;
                 let room = self.room_index(batch.room)?;
-                let was_awaited = std::mem::take(&mut self.members[member].subscription(room)?.page_at_us) == u64::MAX;
-                if was_awaited { self.on_batch(member, batch, false) } else { Ok(()) }
+                let subscription = self.members[member].subscription(room)?;
+                if std::mem::take(&mut subscription.page_at_us) != u64::MAX {
+                    return Ok(());
+                }
+                subscription.missed = subscription.missed.max(batch.head);
+                self.on_batch(member, batch, false)
             }
             Update::Behind { room, head } | Update::Gap { room, to: head, .. } => {
                 ensure!(self.policy == Policy::Recover, "the harness fell behind the node");

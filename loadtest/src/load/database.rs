@@ -29,9 +29,9 @@ pub async fn one_room(node: &Process, options: &Options) -> Result<Vec<Measureme
     let room = create_groups(node, &users, &[vec![0, 1, 2, 3]]).await?;
     // One user posts, because simultaneous posts would wait for each other.
     let bare_ms = bare.latency_ms(options.seconds, LIGHT_PER_SECOND).await?;
-    let light = posts::run(node, &users[..1], &room, Pace::Open { posts_per_second: LIGHT_PER_SECOND }, options.seconds).await?;
+    let light = posts::run(node, &users[..1], &room, Pace::Open { posts_per_second: LIGHT_PER_SECOND }, options.seconds)?;
     let blocks = bare.blocks(options.seconds).await?;
-    let saturated = posts::run(node, &users[..4], &room, Pace::Closed, options.seconds).await?;
+    let saturated = posts::run(node, &users[..4], &room, Pace::Closed, options.seconds)?;
     let events = bare::BLOCK_EVENTS;
     Ok(vec![
         measurement("ack at light load", light.p50_ms / bare_ms, "of a statement", &light, format!("one bare statement {bare_ms:.1} ms")),
@@ -51,7 +51,7 @@ pub async fn many_rooms(node: &Process, options: &Options) -> Result<Vec<Measure
     let singles = bare.singles(options.seconds).await?;
     let rooms = create_pairs(node, &users, ROOMS).await?;
     let before = conditional_statements(node).await?;
-    let posted = posts::run(node, &users, &rooms, Pace::Closed, options.seconds).await?;
+    let posted = posts::run(node, &users, &rooms, Pace::Closed, options.seconds)?;
     let per_message = (conditional_statements(node).await? - before) / posted.acked as f64;
     let baseline =
         format!("one bare conditional statement per message: {singles:.0}/s; {per_message:.4} conditional statements per message");

@@ -10,11 +10,11 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::connections::Members;
 use super::{Error, Measurement, create_groups, create_users, progress};
+use crate::counting::Clients;
 use crate::process::{Key, Process};
 
 const ROOM_MEMBERS: usize = 100;
@@ -38,12 +38,12 @@ pub fn keys() -> Vec<Key<'static>> {
 pub async fn measure(node: &Process, connections: usize, rooms_each: usize, files_max: u64) -> Result<Vec<Measurement>, Error> {
     ensure!((connections as u64) + 200 < files_max, "{connections} connections need more open files than {files_max}: raise `ulimit -n`");
     let users = create_users(node, "idler", connections).await?;
-    create_groups(node, &users, &assign_rooms(users.len(), rooms_each)).await?;
-    drop(Members::connect(&[node.target()], 0, &users[..WARM_UP_CONNECTIONS.min(users.len())]).await?);
+    let rooms = create_groups(node, &users, &assign_rooms(users.len(), rooms_each)).await?;
+    drop(Clients::of_users(&rooms, &users[..WARM_UP_CONNECTIONS.min(users.len())], |_| node.target())?);
     let before = settled_memory(node, 0).await?;
-    let clients = Members::connect(&[node.target()], 0, &users).await?;
+    let mut clients = Clients::of_users(&rooms, &users, |_| node.target())?;
     let after = settled_memory(node, users.len()).await?;
-    clients.check(0).await.context("the connections did not stay idle")?;
+    ensure!(clients.finish()?.live == 0, "the connections did not stay idle");
     drop(clients);
     let disconnected = settled_memory(node, 0).await?;
     let s = if rooms_each == 1 { "" } else { "s" };

@@ -3,7 +3,6 @@
 
 mod big_room;
 mod cluster;
-mod connections;
 mod database;
 mod fan_out;
 mod history;
@@ -17,14 +16,11 @@ mod scenarios;
 mod slow_readers;
 
 use std::path::{Path, PathBuf};
-use std::sync::atomic::Ordering;
-use std::time::{Duration, Instant};
 
+use anyhow::Context;
 pub use anyhow::Error;
-use anyhow::{Context, ensure};
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use posts::Pace;
-use raw::Counts;
 use schema::RoomId;
 
 pub use progress::{progress, progress_callback};
@@ -37,7 +33,7 @@ use crate::users::{self, TestUser};
 
 pub use crate::compat::aliases::load::*;
 
-/// The 128-byte text of every post.
+/// The 128-byte text of the messages that need no number.
 const TEXT: &str =
     "The quick brown fox jumps over the lazy dog, and the dog, who has seen this all before, goes back to sleep in the warm sun again";
 const _: () = assert!(TEXT.len() == 128);
@@ -173,7 +169,7 @@ async fn measure_posts(node: &Process, options: &Options, paces: [Pace; 2]) -> R
     let mut results = Vec::new();
     let layouts = [("in one room", &users[..4], &one, paces[0]), ("over 1,000 rooms", &users[..], &many, paces[1])];
     for (label, users, rooms, pace) in layouts {
-        results.push(posts::run(node, users, rooms, pace, options.seconds).await?.measurement(label, pace));
+        results.push(posts::run(node, users, rooms, pace, options.seconds)?.measurement(label, pace));
     }
     Ok(results)
 }
@@ -196,46 +192,4 @@ async fn create_pairs(node: &Process, users: &[TestUser], count: usize) -> Resul
 pub(crate) fn machine(processors: usize) -> String {
     let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
     format!("{processors} cores, Linux {}", kernel.trim())
-}
-
-/// Waits for a condition, and fails after a minute.
-async fn wait_until(what: &str, condition: impl Fn() -> bool) -> Result<(), Error> {
-    let started = Instant::now();
-    while !condition() {
-        ensure!(started.elapsed() < Duration::from_secs(60), "timed out after a minute waiting for {what}");
-        tokio::time::sleep(Duration::from_millis(5)).await;
-    }
-    Ok(())
-}
-
-/// Waits until all expected deliveries have arrived or some are known to be lost, then checks the counts.
-async fn wait_for_deliveries(counts: &Counts, expected: u64) -> Result<(), Error> {
-    // Refused or skipped events will never arrive.
-    let is_lost = || [&counts.behinds, &counts.refusals].iter().any(|count| count.load(Ordering::Relaxed) > 0);
-    let done = || counts.deliveries.load(Ordering::Relaxed) >= expected || is_lost();
-    let waited = wait_until("the last deliveries", done).await;
-    check_counts(counts, expected).and(waited)
-}
-
-/// Checks that every event was delivered in sequence and no request was refused.
-fn check_counts(counts: &Counts, expected: u64) -> Result<(), Error> {
-    let all = [&counts.deliveries, &counts.breaks, &counts.refusals, &counts.behinds];
-    let [deliveries, breaks, refusals, behinds] = all.map(|count| count.load(Ordering::Relaxed));
-    ensure!(refusals == 0, "{refusals} requests were refused");
-    ensure!(behinds == 0, "the harness fell behind the node {behinds} times: received {deliveries} of {expected} deliveries");
-    ensure!(deliveries == expected, "counted {deliveries} deliveries, expected {expected}");
-    ensure!(breaks == 0, "{breaks} deliveries were out of sequence");
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[tokio::test]
-    async fn refusals_are_reported_without_waiting_for_deliveries() {
-        let counts = Counts::default();
-        counts.refusals.store(3, Ordering::Relaxed);
-        assert_eq!(wait_for_deliveries(&counts, 10).await.unwrap_err().to_string(), "3 requests were refused");
-    }
 }

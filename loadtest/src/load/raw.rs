@@ -1,19 +1,20 @@
-//! A minimal counting connection. It parses as little of each frame as possible, so that 10,000 connections and a node fit on one machine.
-//! It checks the sequence of every room and never resumes: a lost connection fails the run.
+//! A counting connection for programs that read each connection in a task of its own. It checks the sequence of every room and never
+//! resumes. The benchmarks use the poll loop of `counting` instead, with the same parsers.
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::HashMap;
+use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
 
 use bytes::BytesMut;
-use schema::client::{ClientEvent, RequestHeader, RoomCommand};
+use schema::client::{RequestHeader, RoomCommand};
 use schema::wire::Format;
-use schema::{ErrorCode, RoomId, ServerEvent};
+use schema::{RoomId, ServerEvent};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
-use xxhash_rust::xxh3::xxh3_64;
 
-use crate::client::frame::{self, Incoming, Message};
+use crate::client::frame::{self, Incoming};
 use crate::client::{Error, Socket, Target, request};
+use crate::counting::adapter::Kind;
+use crate::counting::hubbub;
 use crate::users::TestUser;
 
 pub use crate::compat::aliases::load_raw::*;
@@ -25,64 +26,14 @@ pub struct Counts {
     /// Deliveries that were out of sequence.
     pub breaks: AtomicU64,
     pub refusals: AtomicU64,
-    /// Those of `refusals` that have the code `busy`.
-    busy: AtomicU64,
     /// `behind` and `gap` frames: the harness read too slowly, or the node skipped events.
     pub behinds: AtomicU64,
     /// Ephemeral frames.
     pub told: AtomicU64,
     /// Frames that contain one or more events.
     pub frames: AtomicU64,
-    /// The most recent batch frames, by hash. All connections receive the same bytes, at different times.
-    batch_cache: Mutex<VecDeque<(u64, SeqRange)>>,
     /// Batch frames that were fully decoded.
     pub decoded: AtomicU64,
-}
-
-/// How many batches a connection may lag another before a frame must be decoded again.
-const BATCH_CACHE_MAX: usize = 256;
-
-/// The events of one batch frame.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct SeqRange {
-    room: RoomId,
-    from: u64,
-    to: u64,
-}
-
-impl Counts {
-    /// Removes the `busy` responses so far from `refusals`, and returns their number.
-    pub(super) fn excuse_busy(&self) -> u64 {
-        let busy = self.busy.swap(0, Ordering::Relaxed);
-        self.refusals.fetch_sub(busy, Ordering::Relaxed);
-        busy
-    }
-
-    /// Returns `None` if the frame is not a batch or its events are not consecutive.
-    fn batch_range(&self, body: &[u8]) -> Option<SeqRange> {
-        if !body.starts_with(br#"{"events":"#) {
-            return None;
-        }
-        let hash = xxh3_64(body);
-        let mut batch_cache = self.batch_cache.lock().expect("the lock is not poisoned");
-        if let Some((_, range)) = batch_cache.iter().rev().find(|(known, _)| *known == hash) {
-            return Some(*range);
-        }
-        self.decoded.fetch_add(1, Ordering::Relaxed);
-        let range = decode_batch(body)?;
-        if batch_cache.len() >= BATCH_CACHE_MAX {
-            batch_cache.pop_front();
-        }
-        batch_cache.push_back((hash, range));
-        Some(range)
-    }
-}
-
-fn decode_batch(body: &[u8]) -> Option<SeqRange> {
-    let Ok(ServerEvent::Events(batch)) = ServerEvent::from_json(body) else { return None };
-    let (from, to) = (batch.events.first()?.seq, batch.events.last()?.seq);
-    let in_order = batch.events.iter().map(|event| (event.room, event.seq)).eq((from..=to).map(|seq| (batch.room, seq)));
-    in_order.then_some(SeqRange { room: batch.room, from, to })
 }
 
 /// The parts of a frame that a benchmark needs.
@@ -136,28 +87,13 @@ impl Reader {
     /// Reads until the connection ends, passing every frame to `on_frame`. Returns the reason why it ended.
     pub async fn run(mut self, mut on_frame: impl FnMut(FrameSummary)) -> Error {
         loop {
-            loop {
-                match self.incoming.next_message() {
-                    Ok(Some(Message::Text(body))) if let Some(range) = self.counts.batch_range(&body) => {
-                        self.counts.frames.fetch_add(1, Ordering::Relaxed);
-                        for seq in range.from..=range.to {
-                            self.record_delivery(range.room, seq);
-                            on_frame(FrameSummary::Delivered { room: range.room, seq });
-                        }
-                    }
-                    Ok(Some(Message::Text(body))) => {
-                        let summary = summarize(&body);
-                        self.count(summary, &body);
-                        on_frame(summary);
-                    }
-                    Ok(Some(Message::Close(code))) => return Error::Closed(code),
-                    Ok(Some(_)) => {}
-                    Ok(None) => break,
-                    Err(error) => return error.into(),
+            match self.incoming.next_payload(Format::Json, &mut BytesMut::new()) {
+                Ok(Some(body)) => {
+                    self.count(&body, &mut on_frame);
+                    continue;
                 }
-            }
-            if self.incoming.buffer.is_empty() {
-                self.incoming.buffer = BytesMut::new();
+                Ok(None) => {}
+                Err(error) => return error,
             }
             if let Err(error) = self.stream.readable().await {
                 return Error::Lost(error);
@@ -168,48 +104,37 @@ impl Reader {
         }
     }
 
-    fn record_delivery(&mut self, room: RoomId, seq: u64) {
-        self.counts.deliveries.fetch_add(1, Ordering::Relaxed);
-        let last = self.last.insert(room, seq).unwrap_or(seq - 1);
-        if last + 1 != seq {
-            self.counts.breaks.fetch_add(1, Ordering::Relaxed);
-        }
-    }
-
-    fn count(&mut self, summary: FrameSummary, body: &[u8]) {
-        match summary {
-            FrameSummary::Delivered { room, seq } => {
-                self.counts.frames.fetch_add(1, Ordering::Relaxed);
-                self.record_delivery(room, seq);
+    fn count(&mut self, body: &[u8], mut on_frame: impl FnMut(FrameSummary)) {
+        let counts = &self.counts;
+        let add = |count: &AtomicU64, amount: bool| count.fetch_add(amount.into(), Ordering::Relaxed);
+        let summaries = match body.starts_with(br#"{"events":"#).then(|| ServerEvent::from_json(body)) {
+            Some(Ok(ServerEvent::Events(batch))) => {
+                add(&counts.decoded, true);
+                batch.events.iter().map(|event| FrameSummary::Delivered { room: event.room, seq: event.seq }).collect()
             }
-            FrameSummary::Refused { .. } => {
-                self.counts.refusals.fetch_add(1, Ordering::Relaxed);
-                if matches!(ServerEvent::from_json(body), Ok(ServerEvent::Error(refusal)) if refusal.code == ErrorCode::Busy) {
-                    self.counts.busy.fetch_add(1, Ordering::Relaxed);
-                }
+            _ => vec![summarize(body)],
+        };
+        add(&counts.frames, matches!(summaries.first(), Some(FrameSummary::Delivered { .. })));
+        for summary in summaries {
+            if let FrameSummary::Delivered { room, seq } = summary {
+                add(&counts.deliveries, true);
+                add(&counts.breaks, self.last.insert(room, seq).is_some_and(|last| last + 1 != seq));
             }
-            FrameSummary::Behind => {
-                self.counts.behinds.fetch_add(1, Ordering::Relaxed);
-            }
-            FrameSummary::Told => {
-                self.counts.told.fetch_add(1, Ordering::Relaxed);
-            }
-            FrameSummary::Acked { .. } | FrameSummary::Page { .. } | FrameSummary::Other => {}
+            add(&counts.refusals, matches!(summary, FrameSummary::Refused { .. }));
+            add(&counts.behinds, summary == FrameSummary::Behind);
+            add(&counts.told, summary == FrameSummary::Told);
+            on_frame(summary);
         }
     }
 }
 
-/// Parses `{"event":{"room":"…","seq":N` and `{"ok":{"id":N` in place, recognises a page by its prefix, and decodes all other frames fully.
+/// Parses events and acknowledgements in place, recognises a page by its prefix, and decodes all other frames fully.
 pub fn summarize(body: &[u8]) -> FrameSummary {
-    if let Some(rest) = body.strip_prefix(br#"{"event":{"room":""#)
-        && let Some((room, rest)) = rest.split_at_checked(36)
-        && let Some(rest) = rest.strip_prefix(br#"","seq":"#)
-        && let Ok(room) = uuid::Uuid::try_parse_ascii(room)
-    {
-        return FrameSummary::Delivered { room: RoomId(room), seq: parse_number(rest) };
+    if let Some((room, seq)) = hubbub::event_position(body) {
+        return FrameSummary::Delivered { room, seq };
     }
-    if let Some(rest) = body.strip_prefix(br#"{"ok":{"id":"#) {
-        return FrameSummary::Acked { id: parse_number(rest) as u32 };
+    if let Kind::Accepted(id) = hubbub::classify(body) {
+        return FrameSummary::Acked { id };
     }
     if body.starts_with(br#"{"history":"#) {
         return FrameSummary::Page { bytes: body.len() };
@@ -222,10 +147,6 @@ pub fn summarize(body: &[u8]) -> FrameSummary {
         Ok(ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_)) => FrameSummary::Told,
         _ => FrameSummary::Other,
     }
-}
-
-fn parse_number(digits: &[u8]) -> u64 {
-    digits.iter().take_while(|byte| byte.is_ascii_digit()).fold(0, |n, digit| n * 10 + u64::from(digit - b'0'))
 }
 
 pub fn write_post(out: &mut BytesMut, id: u32, room: RoomId, after: u64, text: &str) {
@@ -243,8 +164,7 @@ fn write_request(out: &mut BytesMut, id: u32, room: RoomId, after: u64, command:
 
 /// Appends a request for a room's last page.
 pub fn write_history(out: &mut BytesMut, id: u32, room: RoomId, limit: u16) {
-    let request = schema::client::History { id, room, before: None, after: None, around: None, at: None, limit: Some(limit) };
-    frame::write_event(out, Format::Json, &ClientEvent::History(request));
+    hubbub::write_history(out, id, room, None, limit);
 }
 
 #[cfg(test)]
@@ -253,44 +173,7 @@ mod tests {
     use schema::event::{Event, EventBody, Message};
     use schema::server::{Done, Refusal};
     use schema::wire::to_json;
-    use schema::{Cmid, UserId};
-
-    #[test]
-    fn batch_counts_only_if_its_events_are_consecutive() {
-        let room = RoomId::from_bytes([3; 16]);
-        let frame = |seqs: &[u64]| {
-            let body = EventBody::React { target: 1, emoji: "\"seq\":9".into(), on: true };
-            let (user, cmid) = (UserId::default(), Cmid::default());
-            let events = seqs.iter().map(|seq| Event { room, seq: *seq, ordinal: 1, at: 1, user, cmid, body: body.clone() }).collect();
-            to_json(&ServerEvent::Events(schema::server::Events { room, events }))
-        };
-        let counts = Counts::default();
-        for seqs in [[7, 8, 9], [7, 8, 9], [10, 11, 12]] {
-            assert_eq!(counts.batch_range(&frame(&seqs)), Some(SeqRange { room, from: seqs[0], to: seqs[2] }));
-        }
-        assert_eq!((counts.batch_range(&frame(&[13, 15])), counts.batch_range(br#"{"event":{}}"#)), (None, None));
-    }
-
-    #[test]
-    fn interleaved_batches_are_decoded_only_once() {
-        let room = RoomId::from_bytes([3; 16]);
-        let event = |seq| Event {
-            room,
-            seq,
-            ordinal: 1,
-            at: 1,
-            user: UserId::default(),
-            cmid: Cmid::default(),
-            body: EventBody::React { target: 1, emoji: "👋".into(), on: true },
-        };
-        let frames =
-            [2, 4].map(|seq| to_json(&ServerEvent::Events(schema::server::Events { room, events: vec![event(seq), event(seq + 1)] })));
-        let counts = Counts::default();
-        for _ in 0..10 {
-            assert!(frames.iter().all(|frame| counts.batch_range(frame).is_some()));
-        }
-        assert_eq!(counts.decoded.load(Ordering::Relaxed), 2);
-    }
+    use schema::{Cmid, ErrorCode, UserId};
 
     #[test]
     fn summary_agrees_with_the_decoder() {

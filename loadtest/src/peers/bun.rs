@@ -3,31 +3,24 @@
 //!
 //! The `bun-our-bytes` variant wraps the text in a Hubbub event, so that both servers send the same payload.
 
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::process::Command;
 
 use anyhow::Error;
 use bytes::BytesMut;
 use schema::event::{Event, EventBody, Message};
-use schema::{Cmid, RoomId, ServerEvent, UserId};
-use uuid::Uuid;
+use schema::{ServerEvent, UserId};
 
-use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::{RunningServer, Setup, websocket};
+use super::{RunningServer, Setup};
+use crate::client::{Target, frame};
+use crate::counting::adapter::{Adapter, Kind, Post};
+use crate::counting::{Connection, Transport};
 use crate::process::free_address;
 
 const SCRIPT: &str = include_str!("../../peers/bun.js");
 
 pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
-    start(setup, Body::Text)
-}
-
-pub fn launch_with_hubbub_payload(setup: &Setup<'_>) -> Result<RunningServer, Error> {
-    start(setup, Body::Event(Uuid::now_v7()))
-}
-
-fn start(setup: &Setup<'_>, body: Body) -> Result<RunningServer, Error> {
     let address = free_address()?;
     let script = setup.folder.join("server.js");
     std::fs::write(&script, SCRIPT)?;
@@ -35,47 +28,29 @@ fn start(setup: &Setup<'_>, body: Body) -> Result<RunningServer, Error> {
     command.arg("run").arg(script).env("PORT", address.port().to_string());
     let version = super::version_from_output(Command::new(setup.program).arg("--version"))?;
     let server = Server::start(command, setup.folder, setup.cpus, address, version)?;
-    Ok(RunningServer { server, adapter: Box::new(Bun { address, body }) })
+    Ok(RunningServer { server, adapter: adapter(address, setup.layout.shape()) })
+}
+
+pub fn launch_with_hubbub_payload(setup: &Setup<'_>) -> Result<RunningServer, Error> {
+    let RunningServer { server, adapter } = launch(setup)?;
+    Ok(RunningServer { server, adapter: Adapter { post: write_event, ..adapter } })
 }
 
 /// The client of any server with this protocol.
-pub fn text_adapter(address: SocketAddr) -> Box<dyn Adapter> {
-    Box::new(Bun { address, body: Body::Text })
+pub fn adapter(address: SocketAddr, shape: (usize, usize)) -> Adapter {
+    let join = move |_, room| {
+        let mut connection = Connection::open(Target::new(address), Transport::WebSocket(format!("/?room={room}")))?;
+        connection.receive("the subscription confirmation")?;
+        Ok(connection)
+    };
+    Adapter::peer(shape, join, |_| Kind::Event(None), |out, _, text| frame::write_text(out, text.as_bytes()))
 }
 
-struct Bun {
-    address: SocketAddr,
-    body: Body,
-}
-
-/// The payload of a post.
-enum Body {
-    Text,
-    /// The text as Hubbub would deliver it. The UUID is used for every ID in the event.
-    Event(Uuid),
-}
-
-impl Adapter for Bun {
-    fn join(&mut self, _member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let mut connection = websocket::open(self.address, &format!("/?room={room}"))?;
-        websocket::read(&mut connection, "the subscription confirmation")?;
-        Ok(connection.into_parts())
-    }
-
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
-        websocket::split(bytes)
-    }
-
-    fn post(&mut self, out: &mut BytesMut, _room: usize, text: &str, seen: u64) {
-        match self.body {
-            Body::Text => websocket::write(out, text.as_bytes()),
-            Body::Event(id) => {
-                let at = id.get_timestamp().map_or(0, |timestamp| timestamp.to_unix().0 * 1000);
-                let body = EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() });
-                let (seq, ordinal) = (seen + 2, seen + 1);
-                let event = Event { room: RoomId(id), seq, ordinal, at, user: UserId(id), cmid: Cmid(id), body };
-                websocket::write(out, &schema::wire::to_json(&ServerEvent::Event(event)));
-            }
-        }
-    }
+/// Writes the text as Hubbub would deliver it.
+fn write_event(out: &mut BytesMut, post: &Post, text: &str) {
+    let cmid = post.header.cmid;
+    let at = cmid.0.get_timestamp().map_or(0, |timestamp| timestamp.to_unix().0 * 1000);
+    let body = EventBody::Message(Message { text: text.to_owned(), ..Default::default() });
+    let event = Event { room: post.header.room, seq: post.number + 1, ordinal: post.number, at, user: UserId(cmid.0), cmid, body };
+    frame::write_text(out, &schema::wire::to_json(&ServerEvent::Event(event)));
 }

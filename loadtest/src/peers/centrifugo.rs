@@ -3,7 +3,7 @@
 //! The token's `channels` claim subscribes the member on the server side, so connecting takes one command and one HMAC check.
 //! The adapter fails the run unless every subscription is recoverable and every publication carries its stream offset.
 
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
 
@@ -13,11 +13,12 @@ use jsonwebtoken::{EncodingKey, Header};
 use serde_json::{Value, json};
 use uuid::Uuid;
 
-use super::adapter::{Adapter, FrameKind};
 use super::server::Server;
-use super::text::Finder;
-use super::{RunningServer, Setup, websocket};
-use crate::client::frame;
+use super::{RunningServer, Setup};
+use crate::client::{Target, frame};
+use crate::counting::adapter::{Adapter, Post};
+use crate::counting::centrifugo::{classify, publish};
+use crate::counting::{Connection, Transport};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/centrifugo.toml");
@@ -48,7 +49,9 @@ fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error>
     let mut command = Command::new(setup.program);
     command.arg("--config").arg(file);
     let server = Server::start(command, setup.folder, setup.cpus, address, version(setup.program))?;
-    Ok(RunningServer { server, adapter: Box::new(Centrifugo { address, key: EncodingKey::from_secret(secret.as_bytes()), command_id: 1 }) })
+    let key = EncodingKey::from_secret(secret.as_bytes());
+    let adapter = Adapter::peer(setup.layout.shape(), move |member, room| join(address, &key, member, room), classify, post);
+    Ok(RunningServer { server, adapter: Adapter { acknowledges: true, ..adapter } })
 }
 
 /// `go install` leaves Centrifugo's own version at 0.0.0, so the version comes from the Go build information in the binary.
@@ -63,41 +66,20 @@ fn module_version(build_information: &str) -> Option<&str> {
     module.split_whitespace().nth(1)?.strip_prefix('v')
 }
 
-struct Centrifugo {
-    address: SocketAddr,
-    key: EncodingKey,
-    command_id: u32,
+fn join(address: SocketAddr, key: &EncodingKey, member: usize, room: usize) -> Result<Connection, Error> {
+    let channel = format!("room{room}");
+    let expires = jsonwebtoken::get_current_timestamp() + TOKEN_LIFETIME_S;
+    let claims = json!({ "sub": format!("member{member}"), "exp": expires, "channels": [channel] });
+    let token = jsonwebtoken::encode(&Header::default(), &claims, key)?;
+    let mut connection = Connection::open(Target::new(address), Transport::Centrifugo)?;
+    connection.send(format!(r#"{{"id":1,"connect":{{"token":"{token}"}}}}"#))?;
+    let reply = connection.receive("the connect reply")?;
+    check_subscription(&reply, &channel).with_context(|| format!("connect reply {}", String::from_utf8_lossy(&reply)))?;
+    Ok(connection)
 }
 
-impl Adapter for Centrifugo {
-    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let (channel, expires) = (format!("room{room}"), jsonwebtoken::get_current_timestamp() + TOKEN_LIFETIME_S);
-        let claims = json!({ "sub": format!("member{member}"), "exp": expires, "channels": [channel] });
-        let token = jsonwebtoken::encode(&Header::default(), &claims, &self.key)?;
-        let mut connection = websocket::open(self.address, "/connection/websocket")?;
-        websocket::send(&mut connection, format!(r#"{{"id":1,"connect":{{"token":"{token}"}}}}"#).as_bytes())?;
-        let reply = websocket::read(&mut connection, "the connect reply")?;
-        check_subscription(&reply, &channel).with_context(|| format!("connect reply {}", String::from_utf8_lossy(&reply)))?;
-        Ok(connection.into_parts())
-    }
-
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
-        websocket::split_with(bytes, FrameKind::Lines)
-    }
-
-    fn classify_line<'a>(&self, line: &'a [u8]) -> FrameKind<'a> {
-        classify(line)
-    }
-
-    fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, _seen: u64) {
-        self.command_id += 1;
-        write_publish(out, self.command_id, room, text);
-    }
-}
-
-/// `text` must contain nothing that JSON would escape.
-pub(super) fn write_publish(out: &mut BytesMut, id: u32, room: usize, text: &str) {
-    websocket::write(out, format!(r#"{{"id":{id},"publish":{{"channel":"room{room}","data":"{text}"}}}}"#).as_bytes());
+fn post(out: &mut BytesMut, post: &Post, text: &str) {
+    frame::write_text(out, publish(post.header.id.into(), &format!("room{}", post.room), text).as_bytes());
 }
 
 fn check_subscription(reply: &[u8], channel: &str) -> Result<(), Error> {
@@ -108,55 +90,9 @@ fn check_subscription(reply: &[u8], channel: &str) -> Result<(), Error> {
     Ok(())
 }
 
-fn classify(line: &[u8]) -> FrameKind<'_> {
-    if line.starts_with(br#"{"push":"#) {
-        // A channel starts empty, so a post's number is also its offset.
-        let post = Finder::default().find(line).map(|(_, post)| post);
-        if post.is_some() && post == offset(line) { FrameKind::Delivery(line) } else { FrameKind::Refused(line) }
-    } else if line.starts_with(br#"{"id":"#) && line.ends_with(br#","publish":{}}"#) {
-        FrameKind::Other
-    } else if line == b"{}" {
-        FrameKind::Ping(websocket::encode(frame::TEXT, b"{}"))
-    } else {
-        FrameKind::Refused(line)
-    }
-}
-
-/// The stream offset, which is near the end of a publication.
-pub(super) fn offset(push: &[u8]) -> Option<u64> {
-    const KEY: &[u8] = br#""offset":"#;
-    let value = &push[push.windows(KEY.len()).rposition(|window| window == KEY)? + KEY.len()..];
-    std::str::from_utf8(value.split(|byte| !byte.is_ascii_digit()).next()?).ok()?.parse().ok()
-}
-
 #[cfg(test)]
 mod tests {
-    use super::super::text;
     use super::*;
-
-    fn push(post: u64, more_fields: &str) -> Vec<u8> {
-        let mut data = String::new();
-        text::write(&mut data, 3, post);
-        format!(r#"{{"push":{{"channel":"room3","pub":{{"data":"{data}","info":{{"user":"member6"}}{more_fields}}}}}}}"#).into_bytes()
-    }
-
-    #[test]
-    fn a_publication_must_carry_its_offset() {
-        for good in [push(12, r#","offset":12"#), push(1, r#","offset":1,"epoch":"x""#)] {
-            assert_eq!(classify(&good), FrameKind::Delivery(&good));
-        }
-        for bad in [push(12, ""), push(12, r#","offset":13"#), push(12, r#","time":12"#)] {
-            assert_eq!(classify(&bad), FrameKind::Refused(&bad));
-        }
-    }
-
-    #[test]
-    fn replies_and_pings_are_not_deliveries() {
-        assert_eq!(classify(br#"{"id":7,"publish":{}}"#), FrameKind::Other);
-        assert!(matches!(classify(b"{}"), FrameKind::Ping(_)));
-        assert!(matches!(classify(br#"{"id":7,"error":{"code":103,"message":"permission denied"}}"#), FrameKind::Refused(_)));
-        assert!(matches!(classify(br#"{"push":{"channel":"room3","unsubscribe":{"code":2500}}}"#), FrameKind::Refused(_)));
-    }
 
     #[test]
     fn a_subscription_must_be_recoverable() {

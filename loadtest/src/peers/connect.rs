@@ -8,7 +8,6 @@ use anyhow::{Context, Error};
 use serde::Serialize;
 
 use super::cost::{self, Both, Comparison, Cost};
-use super::open_loop::{self, Timings};
 use super::usage::{Snapshot, resident_bytes};
 use super::workload::BATCH_CONNECTIONS;
 use super::{Layout, Peer, Testbed, schedule};
@@ -39,7 +38,7 @@ pub struct ConnectRow {
 /// The servers must have no connections yet.
 pub fn compare(peer: &Peer, layout: Layout, testbeds: &mut [Testbed; 2]) -> Result<ConnectRow, Error> {
     sleep(STARTUP);
-    let empty_bytes = [resident_bytes(&testbeds[0].running.server)?, resident_bytes(&testbeds[1].running.server)?];
+    let empty_bytes = [resident_bytes(&testbeds[0].server)?, resident_bytes(&testbeds[1].server)?];
     let batch = |_, testbed: &mut Testbed| {
         testbed.join(BATCH_CONNECTIONS)?;
         sleep(SETTLE);
@@ -56,21 +55,20 @@ pub fn compare(peer: &Peer, layout: Layout, testbeds: &mut [Testbed; 2]) -> Resu
     }
 
     eprintln!("{}, connect: idling for {} s before measuring memory", peer.name, IDLE.as_secs());
-    let before_idle = [Snapshot::take(&testbeds[0].running.server)?, Snapshot::take(&testbeds[1].running.server)?];
+    let before_idle = [Snapshot::take(&testbeds[0].server)?, Snapshot::take(&testbeds[1].server)?];
     sleep(IDLE);
     let (mut idle_cpu_us, mut idle_bytes, connections) = ([0.0; 2], [0.0; 2], layout.connections() as f64);
     for (side, testbed) in testbeds.iter().enumerate() {
-        idle_cpu_us[side] = Snapshot::take(&testbed.running.server)?.since(&before_idle[side]).cpu_us as f64 / connections;
-        idle_bytes[side] = (resident_bytes(&testbed.running.server)? as f64 - empty_bytes[side] as f64) / connections;
+        idle_cpu_us[side] = Snapshot::take(&testbed.server)?.since(&before_idle[side]).cpu_us as f64 / connections;
+        idle_bytes[side] = (resident_bytes(&testbed.server)? as f64 - empty_bytes[side] as f64) / connections;
     }
 
     // One post per room proves that every connection is still open and subscribed.
     let check = schedule::poisson(0, layout.rooms, CHECK_POSTS_PER_SECOND, layout.rooms);
-    cost::round(testbeds, |_, testbed| open_loop::play(testbed, layout, &check, &mut Timings::default()))
-        .context("checking subscriptions")?;
+    cost::round(testbeds, |_, testbed| Ok(testbed.play(&check)?.live)).context("checking subscriptions")?;
     Ok(ConnectRow {
         peer: peer.name,
-        version: testbeds[1].running.server.version().to_owned(),
+        version: testbeds[1].server.version().to_owned(),
         layout,
         cpu: Comparison::new(rounds),
         idle_period_cpu_us: idle_cpu_us.into(),

@@ -56,8 +56,7 @@ impl Cost {
 
 /// Loads Hubbub (index 0) and then the peer (index 1). `load` returns the number of operations that it completed.
 pub fn round(testbeds: &mut [Testbed; 2], mut load: impl FnMut(usize, &mut Testbed) -> Result<u64, Error>) -> Result<Both<Cost>, Error> {
-    let snapshots =
-        |testbeds: &[Testbed; 2]| anyhow::Ok([Snapshot::take(&testbeds[0].running.server)?, Snapshot::take(&testbeds[1].running.server)?]);
+    let snapshots = |testbeds: &[Testbed; 2]| anyhow::Ok([Snapshot::take(&testbeds[0].server)?, Snapshot::take(&testbeds[1].server)?]);
     let mut costs = [Cost::default(); 2];
     let mut before = snapshots(testbeds)?;
     for (loaded, name) in ["hubbub", "the peer"].into_iter().enumerate() {

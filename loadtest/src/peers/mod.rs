@@ -3,10 +3,8 @@
 //!
 //! Each row states the server's persistence guarantee. This module installs nothing: the caller supplies the paths of the programs.
 
-pub(crate) mod adapter;
 mod bun;
 pub(crate) mod centrifugo;
-mod clients;
 mod connect;
 mod cost;
 pub mod counts;
@@ -20,35 +18,32 @@ mod open_loop;
 pub mod overload;
 mod report;
 mod results;
-mod room;
 mod schedule;
 pub(crate) mod server;
 mod socketio;
-mod sockets;
-pub(crate) mod text;
-mod timer;
 pub(crate) mod usage;
-pub(crate) mod websocket;
 mod workload;
 
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
-use adapter::Adapter;
 use anyhow::{Context, Error, ensure};
-use clients::Clients;
 use report::Pair;
 pub use report::{Report, Row, Sample};
 pub use results::Results;
-pub(crate) use room::Room as Posts;
 pub(crate) use server::Server;
 use tempfile::TempDir;
 use workload::Layout;
 pub use workload::Workload;
 
+use crate::counting::adapter::Adapter;
+use crate::counting::{Arrival, Clients, Counts, Wait, now_us};
+use crate::measure::own;
 use crate::process::{self, ConfigOverride, parse_override};
 
 pub const ROOMS: usize = 10;
 pub const MEMBERS: usize = 100;
+const IN_FLIGHT_MAX: usize = 64;
 
 /// What to measure and which servers to compare.
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -136,7 +131,7 @@ impl<'a> Setup<'a> {
 
 struct RunningServer {
     server: Server,
-    adapter: Box<dyn Adapter>,
+    adapter: Adapter,
 }
 
 impl Options {
@@ -216,11 +211,7 @@ impl Options {
 
     fn validate(&self) -> Result<(), Error> {
         ensure!(!self.under_way.is_empty() && self.turns > 0 && self.turn_seconds > 0.0, "there is nothing to measure");
-        ensure!(
-            self.under_way.iter().all(|n| (1..=room::IN_FLIGHT_MAX).contains(n)),
-            "posts in flight must be between 1 and {}",
-            room::IN_FLIGHT_MAX
-        );
+        ensure!(self.under_way.iter().all(|n| (1..=IN_FLIGHT_MAX).contains(n)), "posts in flight must be between 1 and {IN_FLIGHT_MAX}");
         let has_own_peer = self.peers.iter().any(|(name, _)| name == "another-hubbub");
         ensure!(
             has_own_peer || (self.peer_set.is_empty() && self.peer_env.is_empty()),
@@ -248,15 +239,15 @@ impl Options {
             }
             let mut pairs = Vec::new();
             for _ in 0..self.turns {
-                let before = (hubbub.running.server.cpu_us()?, other.running.server.cpu_us()?);
+                let before = (hubbub.server.cpu_us()?, other.server.cpu_us()?);
                 let mut ours = hubbub.run_round(*in_flight, self.turn_seconds)?;
                 let mut theirs = other.run_round(*in_flight, self.turn_seconds)?;
                 // Work that a server defers until the other's turn counts too.
-                ours.server_cpu_us = hubbub.running.server.cpu_us()? - before.0;
-                theirs.server_cpu_us = other.running.server.cpu_us()? - before.1;
+                ours.server_cpu_us = hubbub.server.cpu_us()? - before.0;
+                theirs.server_cpu_us = other.server.cpu_us()? - before.1;
                 pairs.push(Pair { ours, theirs });
             }
-            rows.push(Row::new(peer.name, other.running.server.version(), peer.persistence, *in_flight, pairs));
+            rows.push(Row::new(peer.name, other.server.version(), peer.persistence, *in_flight, pairs));
         }
         Ok(rows)
     }
@@ -286,28 +277,47 @@ fn require_files(layout: Layout) -> Result<(), Error> {
 
 /// A server and the generator's connections to it.
 struct Testbed {
-    running: RunningServer,
+    server: Server,
     clients: Clients,
 }
 
 impl Testbed {
+    fn new(running: RunningServer) -> Result<Self, Error> {
+        Ok(Self { server: running.server, clients: Clients::new(running.adapter)? })
+    }
+
     /// Starts the server and, unless the start is cold, connects every member.
     fn start(launch: fn(&Setup<'_>) -> Result<RunningServer, Error>, setup: &Setup<'_>) -> Result<Self, Error> {
         std::fs::create_dir_all(setup.folder)?;
-        let mut testbed = Self { running: launch(setup)?, clients: Clients::new(setup.layout)? };
+        let mut testbed = Self::new(launch(setup)?)?;
         if !setup.cold {
             testbed.join(setup.layout.connections())?;
         }
         Ok(testbed)
     }
 
-    fn join(&mut self, count: usize) -> Result<(), Error> {
-        self.clients.join(self.running.adapter.as_mut(), count).with_context(|| self.running.server.log_tail())
+    /// Adds the end of the server's log to an error.
+    fn drive<T>(&mut self, work: impl FnOnce(&mut Clients) -> Result<T, Error>) -> Result<T, Error> {
+        work(&mut self.clients).with_context(|| self.server.log_tail())
     }
 
+    /// Connects the next `count` members.
+    fn join(&mut self, count: usize) -> Result<(), Error> {
+        let first = self.clients.ledger.members.len();
+        self.drive(|clients| clients.join(first..first + count))
+    }
+
+    /// Sends the scheduled posts and waits until every member has received them.
+    fn play(&mut self, schedule: &[Arrival]) -> Result<Counts, Error> {
+        self.drive(|clients| clients.open_loop(now_us(), schedule.iter().copied(), Wait::Exact).and_then(|()| clients.finish()))
+    }
+
+    /// Leaves the server's CPU time to the caller.
     fn run_round(&mut self, in_flight: usize, seconds: f64) -> Result<Sample, Error> {
-        let sample = self.clients.run_round(self.running.adapter.as_mut(), &self.running.server, in_flight, seconds);
-        sample.with_context(|| self.running.server.log_tail())
+        let started = Instant::now();
+        let own_cpu_us = own::cpu_us();
+        let deliveries = self.drive(|clients| clients.closed_loop(in_flight, Duration::from_secs_f64(seconds)))?.live;
+        Ok(Sample { deliveries, seconds: started.elapsed().as_secs_f64(), server_cpu_us: 0, own_cpu_us: own::cpu_us() - own_cpu_us })
     }
 }
 

@@ -2,16 +2,18 @@
 //! file-backed stream that is synced before the ack and before delivery, and a consumer per member that could resume from a sequence
 //! number. As with Hubbub, members do not acknowledge deliveries.
 
-use std::net::{SocketAddr, TcpStream};
+use std::net::SocketAddr;
 use std::process::Command;
 
-use anyhow::{Error, bail, ensure};
+use anyhow::{Error, ensure};
 use bytes::BytesMut;
-use serde_json::json;
+use serde_json::{Value, json};
 
-use super::adapter::{Adapter, BlockingConnection, FrameKind, find};
 use super::server::Server;
-use super::{Layout, RunningServer, Setup};
+use super::{RunningServer, Setup};
+use crate::client::Target;
+use crate::counting::adapter::{Adapter, Kind, Post, find, leading_number};
+use crate::counting::{Connection, Transport};
 use crate::process::free_address;
 
 /// Disables pings and slow-consumer disconnects: both cost CPU, and neither is measured.
@@ -20,13 +22,21 @@ const JETSTREAM: &str = include_str!("../../peers/jetstream.conf");
 
 pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let (server, address) = start(setup, CONFIGURATION)?;
-    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: false, layout: setup.layout }) })
+    let join = move |_, room| connect(address, &format!("SUB room.{room} 1\r\n"));
+    Ok(RunningServer {
+        server,
+        adapter: Adapter::peer(setup.layout.shape(), join, classify, |out, post, text| publish(out, post, "", text)),
+    })
 }
 
 pub fn launch_jetstream(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let (server, address) = start(setup, &format!("{CONFIGURATION}{JETSTREAM}"))?;
     create_streams(address, setup.layout.rooms)?;
-    Ok(RunningServer { server, adapter: Box::new(Nats { address, is_jetstream: true, layout: setup.layout }) })
+    let members = setup.layout.members;
+    let join = move |member, room| join_stream(address, member, room, member % members == 0);
+    let adapter =
+        Adapter::peer(setup.layout.shape(), join, classify, |out, post, text| publish(out, post, &format!("acks.{} ", post.room), text));
+    Ok(RunningServer { server, adapter })
 }
 
 fn start(setup: &Setup<'_>, configuration: &str) -> Result<(Server, SocketAddr), Error> {
@@ -41,107 +51,83 @@ fn start(setup: &Setup<'_>, configuration: &str) -> Result<(Server, SocketAddr),
 
 /// Creates one stream per room, so that each has its own sequence like a Hubbub room.
 fn create_streams(address: SocketAddr, rooms: usize) -> Result<(), Error> {
-    let mut connection = connect(address)?;
-    connection.send(b"SUB answers 1\r\n")?;
+    let mut connection = connect(address, "SUB answers 1\r\n")?;
     for room in 0..rooms {
         let stream = json!({
             "name": format!("room{room}"), "subjects": [format!("room.{room}")], "storage": "file", "retention": "limits", "num_replicas": 1,
         });
-        call_api(&mut connection, &format!("$JS.API.STREAM.CREATE.room{room}"), &stream)?;
+        call_api(&mut connection, &format!("$JS.API.STREAM.CREATE.room{room}"), "answers", &stream)?;
     }
     Ok(())
 }
 
-/// Sends a JetStream API request and waits for the response on the subject `answers`.
-fn call_api(connection: &mut BlockingConnection, subject: &str, request: &serde_json::Value) -> Result<(), Error> {
-    let body = request.to_string();
-    connection.send(format!("PUB {subject} answers {}\r\n{body}\r\n", body.len()).as_bytes())?;
-    loop {
-        let frame = connection.read_frame("the JetStream response", split)?;
-        match split(&frame)? {
-            Some((_, FrameKind::Delivery(response))) => {
-                ensure!(find(response, b"\"error\"").is_none(), "{subject} was refused: {}", String::from_utf8_lossy(response));
-                return Ok(());
-            }
-            Some((_, FrameKind::Ping(pong))) => connection.send(&pong)?,
-            Some((_, FrameKind::Other)) => {}
-            other => bail!("expected a response, received {other:?}"),
-        }
-    }
-}
-
-fn connect(address: SocketAddr) -> Result<BlockingConnection, Error> {
-    let mut connection = BlockingConnection::open(address)?;
-    connection.read_until_bytes(b"\r\n")?;
-    connection.send(b"CONNECT {\"verbose\":false,\"pedantic\":false,\"headers\":false,\"protocol\":1,\"echo\":true}\r\n")?;
-    flush(&mut connection)?;
+fn join_stream(address: SocketAddr, member: usize, room: usize, is_author: bool) -> Result<Connection, Error> {
+    let acks = if is_author { format!("SUB acks.{room} 3\r\n") } else { String::new() };
+    let mut connection = connect(address, &format!("SUB answers.{member} 1\r\nSUB member.{member} 2\r\n{acks}"))?;
+    let consumer = json!({
+        "stream_name": format!("room{room}"),
+        "config": {
+            "deliver_subject": format!("member.{member}"), "deliver_policy": "new", "ack_policy": "none", "replay_policy": "instant",
+            "mem_storage": true, "inactive_threshold": 3_600_000_000_000u64, "max_deliver": 1,
+        },
+    });
+    call_api(&mut connection, &format!("$JS.API.CONSUMER.CREATE.room{room}"), &format!("answers.{member}"), &consumer)?;
     Ok(connection)
 }
 
-/// Waits for a pong, which proves that the server has processed all earlier commands.
-fn flush(connection: &mut BlockingConnection) -> Result<(), Error> {
-    connection.send(b"PING\r\n")?;
-    connection.read_until_bytes(b"PONG\r\n").map(drop)
-}
-
-/// Splits off the first protocol message: a line and, for `MSG`, the payload whose length it states.
-fn split(bytes: &[u8]) -> Result<Option<(usize, FrameKind<'_>)>, Error> {
-    let Some(line_bytes) = find(bytes, b"\r\n") else { return Ok(None) };
-    let (line, start) = (&bytes[..line_bytes], line_bytes + 2);
-    if line.starts_with(b"MSG ") {
-        let length = line.rsplit(|byte| *byte == b' ').next().unwrap_or_default();
-        let length = length.iter().fold(0usize, |n, digit| n * 10 + usize::from(digit.wrapping_sub(b'0')));
-        let Some(body) = bytes.get(start..start + length + 2) else { return Ok(None) };
-        let body = &body[..length];
-        let is_ack = body.starts_with(b"{\"stream\":");
-        return Ok(Some((start + length + 2, if is_ack { FrameKind::Other } else { FrameKind::Delivery(body) })));
-    }
-    let kind = if line == b"PING" {
-        FrameKind::Ping(b"PONG\r\n".to_vec())
-    } else if line.starts_with(b"-ERR") {
-        FrameKind::Refused(line)
-    } else {
-        FrameKind::Other
-    };
-    Ok(Some((start, kind)))
-}
-
-struct Nats {
-    address: SocketAddr,
-    is_jetstream: bool,
-    layout: Layout,
-}
-
-impl Adapter for Nats {
-    fn join(&mut self, member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        let mut connection = connect(self.address)?;
-        if self.is_jetstream {
-            connection.send(format!("SUB answers.{member} 1\r\nSUB member.{member} 2\r\n").as_bytes())?;
-            let consumer = json!({
-                "stream_name": format!("room{room}"),
-                "config": {
-                    "deliver_subject": format!("member.{member}"), "deliver_policy": "new", "ack_policy": "none", "replay_policy": "instant",
-                    "mem_storage": true, "inactive_threshold": 3_600_000_000_000u64, "max_deliver": 1,
-                },
-            });
-            let body = consumer.to_string();
-            connection.send(format!("PUB $JS.API.CONSUMER.CREATE.room{room} answers.{member} {}\r\n{body}\r\n", body.len()).as_bytes())?;
-            let response = connection.read_until_bytes(b"}\r\n")?;
-            ensure!(find(&response, b"\"error\"").is_none(), "cannot create a consumer: {}", String::from_utf8_lossy(&response));
-        } else {
-            connection.send(format!("SUB room.{room} 1\r\n").as_bytes())?;
+/// Sends a JetStream API request and waits for the response on the subject `reply_to`.
+fn call_api(connection: &mut Connection, subject: &str, reply_to: &str, request: &Value) -> Result<(), Error> {
+    let body = request.to_string();
+    connection.send(format!("PUB {subject} {reply_to} {}\r\n{body}\r\n", body.len()))?;
+    loop {
+        let response = connection.receive("the JetStream response")?;
+        match classify(&response) {
+            Kind::Ping(pong) => connection.send(pong)?,
+            Kind::Ignored => {}
+            kind => {
+                let is_success = kind != Kind::Unknown && find(&response, b"\"error\"").is_none();
+                ensure!(is_success, "{subject} was refused: {}", String::from_utf8_lossy(&response));
+                return Ok(());
+            }
         }
-        flush(&mut connection)?;
-        Ok(connection.into_parts())
     }
+}
 
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
-        split(bytes)
-    }
+/// Returns after a pong, which proves that the server has processed the `subscriptions`.
+fn connect(address: SocketAddr, subscriptions: &str) -> Result<Connection, Error> {
+    let mut connection = Connection::open(Target::new(address), Transport::Plain(message_length))?;
+    connection.receive("the server's INFO")?;
+    let options = r#"{"verbose":false,"pedantic":false,"headers":false,"protocol":1,"echo":true}"#;
+    connection.send(format!("CONNECT {options}\r\n{subscriptions}PING\r\n"))?;
+    connection.read_until("PONG\r\n")?;
+    Ok(connection)
+}
 
-    fn post(&mut self, out: &mut BytesMut, room: usize, text: &str, _seen: u64) {
-        let reply_subject = if self.is_jetstream { format!("answers.{} ", self.layout.author(room)) } else { String::new() };
-        out.extend_from_slice(format!("PUB room.{room} {reply_subject}{}\r\n{text}\r\n", text.len()).as_bytes());
+/// `reply_to` is empty, or a subject and a space.
+fn publish(out: &mut BytesMut, post: &Post, reply_to: &str, text: &str) {
+    out.extend_from_slice(format!("PUB room.{} {reply_to}{}\r\n{text}\r\n", post.room, text.len()).as_bytes());
+}
+
+/// A message is a line and, for `MSG`, the payload whose length the line ends with.
+fn message_length(bytes: &[u8]) -> Option<usize> {
+    let line = &bytes[..find(bytes, b"\r\n")?];
+    let payload = if line.starts_with(b"MSG ") { leading_number(line.rsplit(|byte| *byte == b' ').next()?) as usize + 2 } else { 0 };
+    Some(line.len() + 2 + payload).filter(|length| *length <= bytes.len())
+}
+
+fn classify(message: &[u8]) -> Kind {
+    match message {
+        _ if message.starts_with(b"MSG acks.") => {
+            if find(message, b"\"error\"").is_none() {
+                Kind::Ignored
+            } else {
+                Kind::Unknown
+            }
+        }
+        _ if message.starts_with(b"MSG ") => Kind::Event(None),
+        b"PING\r\n" => Kind::Ping(b"PONG\r\n"),
+        _ if message.starts_with(b"-ERR") => Kind::Unknown,
+        _ => Kind::Ignored,
     }
 }
 
@@ -150,12 +136,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn split_waits_for_complete_messages_and_ignores_acks() {
+    fn a_message_includes_its_payload_and_acks_are_ignored() {
         let bytes = b"MSG room.1 1 5\r\nhello\r\nPING\r\n";
-        assert_eq!(split(&bytes[..22]).unwrap(), None);
-        assert_eq!(split(bytes).unwrap(), Some((23, FrameKind::Delivery(b"hello"))));
-        assert_eq!(split(&bytes[23..]).unwrap(), Some((6, FrameKind::Ping(b"PONG\r\n".to_vec()))));
-        assert_eq!(split(b"MSG answers.0 1 14\r\n{\"stream\":\"a\"}\r\n").unwrap(), Some((36, FrameKind::Other)));
-        assert_eq!(split(b"-ERR 'no'\r\n").unwrap(), Some((11, FrameKind::Refused(b"-ERR 'no'"))));
+        assert_eq!([&bytes[..22], &bytes[..], &bytes[23..]].map(message_length), [None, Some(23), Some(6)]);
+        assert_eq!([&bytes[..23], &bytes[23..]].map(classify), [Kind::Event(None), Kind::Ping(b"PONG\r\n")]);
+        assert_eq!(classify(b"MSG acks.0 3 14\r\n{\"stream\":\"a\"}\r\n"), Kind::Ignored);
+        assert_eq!(classify(b"-ERR 'no'\r\n"), Kind::Unknown);
     }
 }

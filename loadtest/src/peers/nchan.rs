@@ -1,16 +1,16 @@
 //! nginx with nchan: a room is a channel, with publishing and subscribing on one WebSocket. nchan keeps a room's latest messages in memory
 //! and responds to the publisher once a message is stored there.
 
-use std::net::{SocketAddr, TcpStream};
 use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Error};
-use bytes::BytesMut;
 
-use super::adapter::{Adapter, FrameKind, find};
 use super::server::Server;
-use super::{RunningServer, Setup, websocket};
+use super::{RunningServer, Setup};
+use crate::client::{Target, frame};
+use crate::counting::adapter::{Adapter, Kind, find};
+use crate::counting::{Connection, Transport};
 use crate::process::free_address;
 
 const CONFIGURATION: &str = include_str!("../../peers/nginx.conf");
@@ -32,7 +32,9 @@ pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     command.env("LD_LIBRARY_PATH", &libraries);
     let version = super::version_from_output(Command::new(&nginx).arg("-v").env("LD_LIBRARY_PATH", libraries))?;
     let server = Server::start(command, setup.folder, setup.cpus, address, version)?;
-    Ok(RunningServer { server, adapter: Box::new(Nchan { address }) })
+    let join = move |_, room| Connection::open(Target::new(address), Transport::WebSocket(format!("/room/{room}")));
+    let adapter = Adapter::peer(setup.layout.shape(), join, classify, |out, _, text| frame::write_text(out, text.as_bytes()));
+    Ok(RunningServer { server, adapter })
 }
 
 /// Debian's nginx with nchan writes to /var/lib/nginx regardless of its configuration, so it runs with a private /var/lib.
@@ -46,24 +48,10 @@ fn command_with_private_var_lib(nginx: &Path) -> Command {
     command
 }
 
-struct Nchan {
-    address: SocketAddr,
-}
-
-impl Adapter for Nchan {
-    fn join(&mut self, _member: usize, room: usize) -> Result<(TcpStream, Vec<u8>), Error> {
-        Ok(websocket::open(self.address, &format!("/room/{room}"))?.into_parts())
-    }
-
-    fn split<'a>(&self, bytes: &'a [u8]) -> Result<Option<(usize, FrameKind<'a>)>, Error> {
-        websocket::split_with(bytes, |body| match body {
-            _ if body.starts_with(b"post #") => FrameKind::Delivery(body),
-            _ if find(body, b"queued messages").is_some() => FrameKind::Other,
-            _ => FrameKind::Refused(body),
-        })
-    }
-
-    fn post(&mut self, out: &mut BytesMut, _room: usize, text: &str, _seen: u64) {
-        websocket::write(out, text.as_bytes());
+fn classify(message: &[u8]) -> Kind {
+    match message {
+        _ if message.starts_with(b"post #") => Kind::Event(None),
+        _ if find(message, b"queued messages").is_some() => Kind::Ignored,
+        _ => Kind::Unknown,
     }
 }

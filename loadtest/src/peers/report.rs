@@ -120,7 +120,7 @@ impl fmt::Display for Both<f64> {
 impl fmt::Display for Report {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         writeln!(f, "{}", self.machine)?;
-        writeln!(f, "Posts of {} bytes; Hubbub configuration: {}", super::text::TEXT_BYTES, self.changed.join(", "))?;
+        writeln!(f, "Posts of {} bytes; Hubbub configuration: {}", crate::counting::text::TEXT_BYTES, self.changed.join(", "))?;
         writeln!(f, "Hubbub persists everything, synced to disk before ack and delivery, with resume and history from any position")?;
         writeln!(f, "Pairs of values are Hubbub | peer")?;
         self.missing.iter().try_for_each(|(name, reason)| writeln!(f, "{name} not measured: {reason}"))?;

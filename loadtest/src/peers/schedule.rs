@@ -2,14 +2,8 @@
 
 use std::time::Duration;
 
+use crate::counting::Arrival;
 use crate::plan::Random;
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Arrival {
-    /// Time since the start of the round.
-    pub at: Duration,
-    pub room: usize,
-}
 
 /// The same arguments give the same schedule.
 pub fn poisson(seed: u64, rooms: usize, posts_per_second: f64, posts: usize) -> Vec<Arrival> {

@@ -65,30 +65,18 @@ impl Layout {
         self.rooms * self.members
     }
 
-    pub fn room_of(self, member: usize) -> usize {
-        member / self.members
+    pub fn shape(self) -> (usize, usize) {
+        (self.rooms, self.members)
     }
 
     pub fn members_of(self, room: usize) -> Range<usize> {
         room * self.members..(room + 1) * self.members
-    }
-
-    /// The member who posts in `room`.
-    pub fn author(self, room: usize) -> usize {
-        self.members_of(room).start
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn members_are_numbered_room_by_room() {
-        let layout = Workload::SmallRooms.layout(5);
-        assert_eq!((layout.members_of(3), layout.author(3)), (30..40, 30));
-        assert_eq!([29, 30, 39, 40].map(|member| layout.room_of(member)), [2, 3, 3, 4]);
-    }
 
     #[test]
     fn connect_adds_a_warm_up_batch_and_caps_the_batches() {

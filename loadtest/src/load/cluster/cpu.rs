@@ -8,7 +8,8 @@ use std::time::{Duration, Instant};
 
 use super::{Launcher, lock_nodes};
 use crate::cluster::LocalCluster;
-use crate::load::fan_out::{Audience, IN_FLIGHT, Round};
+use crate::counting::Clients;
+use crate::load::fan_out::{self, IN_FLIGHT};
 use crate::load::{Error, Measurement};
 use crate::measure::Samples;
 use crate::peers::{MEMBERS, ROOMS};
@@ -21,7 +22,7 @@ const ROUNDS: u64 = 3;
 /// A cluster with its connected users.
 struct Setup {
     cluster: LocalCluster,
-    audience: Audience,
+    clients: Clients,
     rounds: Vec<Cost>,
 }
 
@@ -50,7 +51,7 @@ async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<M
     for in_flight in IN_FLIGHT {
         for setup in [&mut one, &mut wide, &mut many] {
             setup.rounds.clear();
-            setup.audience.round(in_flight, 1).await?;
+            setup.clients.closed_loop(in_flight, Duration::from_secs(1))?;
         }
         for _ in 0..ROUNDS {
             for setup in [&mut one, &mut wide, &mut many] {
@@ -91,12 +92,10 @@ async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<M
 impl Setup {
     async fn start(launcher: &Launcher<'_>, name: &str, nodes: usize, shape: (usize, usize)) -> Result<Self, Error> {
         let cluster = launcher.start(name, &vec![100; nodes], 0, vec![0]).await?;
-        let audience = {
-            let nodes = lock_nodes(&cluster).await?;
-            let targets: Vec<_> = nodes.iter().map(|node| node.target()).collect();
-            Audience::connect(&nodes[0], &targets, shape).await?
-        };
-        Ok(Self { cluster, audience, rounds: Vec::new() })
+        let guards = lock_nodes(&cluster).await?;
+        // The offset puts each room's first member, who posts, on a different node.
+        let clients = fan_out::connect(&guards[0], "member", shape, |member| guards[(member + member / shape.1) % nodes].target()).await?;
+        Ok(Self { cluster, clients, rounds: Vec::new() })
     }
 
     async fn cpu_us(&self) -> Result<(u64, u64), Error> {
@@ -109,7 +108,7 @@ impl Setup {
 
     async fn measure_round(&mut self, in_flight: usize, seconds: u64) -> Result<(), Error> {
         let before = self.cpu_us().await?;
-        let Round { deliveries, .. } = self.audience.round(in_flight, seconds).await?;
+        let deliveries = self.clients.closed_loop(in_flight, Duration::from_secs(seconds))?.live;
         let after = self.cpu_us().await?;
         let per_delivery = |before: u64, after: u64| (after - before) as f64 / deliveries.max(1) as f64;
         self.rounds.push(Cost { nodes: per_delivery(before.0, after.0), store: per_delivery(before.1, after.1) });

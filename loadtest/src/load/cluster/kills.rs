@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use anyhow::ensure;
 
-use super::traffic::{Plan, Traffic};
+use super::traffic::{Generator, Plan, Traffic};
 use super::{Launcher, with_log_tail};
 use crate::cluster::LocalCluster;
 use crate::load::{Error, Measurement, create_pairs, create_users, progress};
@@ -49,14 +49,14 @@ async fn measure_failovers(
         (users, rooms)
     };
     let addresses = cluster.addresses().await?;
-    let traffic = Traffic::start(Plan { users, addresses, connect_to_all: true, rooms, busy_rooms: count / 2, per_second }).await?;
+    let mut traffic = Traffic::start(Plan { users, addresses, connect_to_all: true, rooms, busy_rooms: count / 2, per_second })?;
     let (mut moved_us, mut worst_us, mut refused) = (Vec::<u64>::new(), Vec::<u64>::new(), 0);
     let bar = progress("killing", kills);
     for n in 0..kills {
         let (index, node) = (n % NODES, cluster.nodes()[n % NODES].clone());
-        traffic.close(index).await?;
+        traffic.call(move |generator| generator.close(index))?;
         node.process().await?.kill()?;
-        let moved: Vec<u64> = traffic.burst().await?.into_iter().filter(|us| *us > MOVED_THRESHOLD_US).collect();
+        let moved: Vec<u64> = traffic.call(Generator::burst)?.into_iter().filter(|us| *us > MOVED_THRESHOLD_US).collect();
         ensure!(moved.len() > count / NODES / 2, "of {count} rooms only {} failed over", moved.len());
         worst_us.extend(moved.iter().max());
         moved_us.extend(moved);
@@ -64,12 +64,12 @@ async fn measure_failovers(
         tokio::time::sleep(Duration::from_secs(1)).await;
         node.restart().await?;
         cluster.wait_until_settled().await?;
-        traffic.open(index).await?;
-        refused += traffic.take_stats().await?.refused;
+        traffic.call(move |generator| generator.open(index))?;
+        refused += traffic.call(Generator::take_stats)?.counts.refused;
         bar.inc(1);
     }
     bar.finish_and_clear();
-    traffic.end().await?;
+    traffic.call(Generator::wait_for_responses)?;
     let [moved, worst] = [&moved_us, &worst_us].map(|all| Samples::from_iter(all.iter().map(|us| *us as f64 / 1e6)));
     let detail = format!(
         "{kills} kills, {idle_rooms} other active rooms, {} rooms moved: p50 {:.2} s, p90 {:.2}, max {:.2}; slowest room per kill: \

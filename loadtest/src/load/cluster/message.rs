@@ -2,12 +2,10 @@
 //! `load/message.rs`, at two rates: one that keeps the CPU shared by all nodes and the store process 30 % busy, and 30 % of each route's
 //! batched capacity, which single messages may saturate. The first node owns all rooms and sessions, so the routes are known.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Launcher, lock_nodes};
 use crate::load::message::{Echo, PAIRS, connect_echo, connect_pairs, format_percentiles, measure_alternately};
-use crate::load::raw::Counts;
 use crate::load::{Error, Measurement};
 use crate::measure::Latencies;
 
@@ -25,20 +23,18 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let echo = Echo::start(launcher.options, launcher.folder, &cpus)?;
     let nodes = lock_nodes(&cluster).await?;
     let duration = Duration::from_secs(launcher.options.seconds);
-    let mut echo_load = connect_echo(&echo).await?;
+    let mut echo_load = connect_echo(&echo)?;
     let (mut results, mut single_node) = (Vec::new(), Vec::new());
     for (n, (name, [from, to])) in ROUTES.into_iter().enumerate() {
-        let counts = Arc::new(Counts::default());
         let targets = [nodes[from].target(), nodes[to].target()];
-        let mut node_load = connect_pairs(&nodes[0], &format!("way{n}x"), targets, &counts).await?;
-        let capacity = node_load.closed_loop(Duration::from_secs(2)).await?;
+        let mut node_load = connect_pairs(&nodes[0], &format!("way{n}x"), targets).await?;
+        let capacity = node_load.capacity()?;
         let cpu_us = async || {
             let nodes: u64 = nodes.iter().map(|node| node.cpu_us()).sum::<Result<_, _>>()?;
             Ok(nodes + cluster.store_cpu_us().await?)
         };
         for (index, (load, per_second)) in node_load.rates(capacity, cpu_us).await?.into_iter().enumerate() {
-            let (latencies, echo_latencies) = measure_alternately(&mut node_load, &mut echo_load, per_second, duration).await?;
-            node_load.check_deliveries(&counts).await?;
+            let (latencies, echo_latencies) = measure_alternately(&mut node_load, &mut echo_load, per_second, duration)?;
             if n == 0 {
                 single_node.push(latencies.clone());
             }

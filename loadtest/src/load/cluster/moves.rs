@@ -1,9 +1,10 @@
 //! Measures planned slot moves under load. Three nodes hold 10,000 rooms, then two nodes join and leave again. Reports refusals and
 //! acknowledgement latency for the clients of the three original nodes.
 
-use super::traffic::{Plan, Traffic, TrafficStats};
+use super::traffic::{Generator, Plan, Traffic, TrafficStats};
 use super::{Launcher, with_log_tail};
 use crate::cluster::LocalCluster;
+use crate::counting::Counts;
 use crate::load::{Error, Measurement, create_pairs, create_users};
 use crate::measure::Samples;
 
@@ -28,32 +29,32 @@ async fn measure_moves(cluster: &LocalCluster) -> Result<Vec<Measurement>, Error
         (users, rooms)
     };
     let addresses = cluster.addresses().await?;
-    let traffic =
-        Traffic::start(Plan { users, addresses, connect_to_all: false, rooms, busy_rooms: BUSY_ROOMS, per_second: PER_SECOND }).await?;
+    let mut traffic =
+        Traffic::start(Plan { users, addresses, connect_to_all: false, rooms, busy_rooms: BUSY_ROOMS, per_second: PER_SECOND })?;
     tokio::time::sleep(std::time::Duration::from_secs(2)).await;
-    traffic.take_stats().await?;
+    traffic.call(Generator::take_stats)?;
     tokio::time::sleep(std::time::Duration::from_secs(5)).await;
-    let baseline = traffic.take_stats().await?;
+    let baseline = traffic.call(Generator::take_stats)?;
     for _ in 0..JOINING_NODES {
         cluster.add_node().await?;
     }
     cluster.wait_until_settled().await?;
-    let grown = traffic.take_stats().await?;
+    let grown = traffic.call(Generator::take_stats)?;
     for _ in 0..JOINING_NODES {
         cluster.remove_last_node().await?;
     }
     cluster.wait_until_settled().await?;
-    let shrunk = traffic.take_stats().await?;
-    traffic.end().await?;
+    let shrunk = traffic.call(Generator::take_stats)?;
+    traffic.call(Generator::wait_for_responses)?;
     let phases = [("nothing moves", baseline), ("3 to 5 nodes", grown), ("5 to 3 nodes", shrunk)];
     Ok(phases.into_iter().flat_map(|(name, phase)| phase_results(name, phase)).collect())
 }
 
 fn phase_results(name: &str, phase: TrafficStats) -> [Measurement; 2] {
-    let TrafficStats { acked, refused, waits, longest_us } = phase;
-    let longest_ms: Samples = longest_us.values().map(|us| *us as f64 / 1_000.0).collect();
+    let TrafficStats { counts: Counts { accepted, refused, waits, .. }, longest_us } = phase;
+    let longest_ms: Samples = longest_us.iter().map(|us| *us as f64 / 1_000.0).collect();
     let detail = format!(
-        "{acked} posts acknowledged at {PER_SECOND}/s over {ROOMS} rooms: p50 {:.1} p99 {:.1} max {:.1} ms; longest wait per \
+        "{accepted} posts acknowledged at {PER_SECOND}/s over {ROOMS} rooms: p50 {:.1} p99 {:.1} max {:.1} ms; longest wait per \
          room ({} rooms, one post every {:.1} s): p50 {:.1} ms, p99 {:.1} ms",
         waits.ms(0.5),
         waits.ms(0.99),

@@ -2,12 +2,11 @@
 //! counts come from the nodes' metrics for the chat lane. The idle rates of that lane and of the Raft lane, which carries no posts, are
 //! reported too.
 
-use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
 use super::{Launcher, lock_nodes};
-use crate::load::connections::Members;
-use crate::load::{Error, Measurement, TEXT, create_groups, create_users, wait_until};
+use crate::counting::Clients;
+use crate::load::{Error, Measurement, create_groups, create_users};
 use crate::process::Process;
 
 const NODES: usize = 3;
@@ -21,23 +20,16 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let nodes = lock_nodes(&cluster).await?;
     let users = create_users(&nodes[0], "member", SIZES[2]).await?;
     let rooms = create_groups(&nodes[0], &users, &SIZES.map(|size| (0..size).collect())).await?;
-    let targets: Vec<_> = nodes.iter().map(|node| node.target()).collect();
-    let members = Members::connect(&targets, 0, &users).await?;
+    let mut clients = Clients::of_users(&rooms, &users, |member| nodes[member % NODES].target())?;
     // Let the peer messages caused by the initial syncs finish.
     tokio::time::sleep(Duration::from_secs(3)).await;
     let idle = idle_rates(&nodes).await?;
-    let (mut results, mut expected) = (Vec::new(), 0);
-    for (size, room) in SIZES.into_iter().zip(rooms) {
+    let mut results = Vec::new();
+    for (room, size) in SIZES.into_iter().enumerate() {
         for (from, name) in [(0, "its owner's node"), (1, "another node")] {
             let (before, started) = (sum_metric(&nodes, CHAT_MESSAGES).await?, Instant::now());
-            // The head counts the creation, the invitations and any posts already sent through the first node.
-            members.progress.head.store(size.saturating_sub(200).max(1) as u64 + if from == 0 { 0 } else { POSTS }, Ordering::Relaxed);
-            for n in 0..POSTS {
-                expected += size as u64;
-                members.post(from, n + 1, room, TEXT)?;
-                wait_until("delivery of a post to all members", || members.received() >= expected).await?;
-            }
-            members.check(expected).await?;
+            (0..POSTS).try_for_each(|_| clients.post_and_wait(from, room))?;
+            clients.finish()?;
             let (messages, seconds) = (sum_metric(&nodes, CHAT_MESSAGES).await? - before, started.elapsed().as_secs_f64());
             let detail = format!(
                 "{POSTS} sequential posts in {seconds:.1} s, {messages:.0} peer messages on the chat lane; {:.1} per second when idle",

@@ -1,25 +1,18 @@
 //! Background traffic for cluster benchmarks: users post continuously to many rooms through several nodes. The open loop runs on its own
 //! thread, so other work does not affect its timing. Its connections never retry, so the results show exactly what the nodes returned.
 
-use std::collections::HashMap;
 use std::net::SocketAddr;
-use std::sync::Arc;
-use std::time::{Duration, Instant};
+use std::sync::mpsc::{self, Sender, TryRecvError};
+use std::thread::JoinHandle;
+use std::time::Duration;
 
 use anyhow::{Context, anyhow, ensure};
-use parking_lot::Mutex;
 use schema::RoomId;
-use tokio::sync::{mpsc, oneshot};
-use tokio::time::sleep_until;
 
 use crate::client::Target;
-use crate::load::connections::Connection;
-use crate::load::raw::{self, Counts, FrameSummary};
-use crate::load::{Error, TEXT};
-use crate::measure::Latencies;
+use crate::counting::{Clients, Counts, Policy, hubbub, now_us};
+use crate::load::Error;
 use crate::users::TestUser;
-
-const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub struct Plan {
     pub users: Vec<TestUser>,
@@ -34,248 +27,129 @@ pub struct Plan {
 }
 
 /// Statistics since the previous sample.
-#[derive(Default)]
 pub struct TrafficStats {
-    pub acked: u64,
-    pub refused: u64,
-    /// Latency from the scheduled time.
-    pub waits: Latencies,
-    /// The longest latency of each busy room that had a post, by room number.
-    pub longest_us: HashMap<usize, u64>,
+    pub counts: Counts,
+    /// The longest latency of each busy room that had a post.
+    pub longest_us: Vec<u64>,
 }
 
-enum Command {
-    TakeStats(oneshot::Sender<TrafficStats>),
-    /// Stops sending through a node, and replies once no post is in flight there.
-    Close(usize, oneshot::Sender<()>),
-    Open(usize, oneshot::Sender<Result<(), Error>>),
-    /// Posts to every room now. Replies with the latencies, or with an error if a post stays unanswered.
-    Burst(oneshot::Sender<Result<Vec<u64>, Error>>),
-    End(oneshot::Sender<Result<(), Error>>),
-}
+type Command = Box<dyn FnOnce(&mut Generator) -> Result<(), Error> + Send>;
 
-/// A handle to the traffic thread, which stops when the handle is dropped.
+/// A handle to the traffic thread, which stops at the first error or when the handle is dropped.
 pub struct Traffic {
-    commands: mpsc::UnboundedSender<Command>,
+    commands: Sender<Command>,
+    thread: Option<JoinHandle<Result<(), Error>>>,
 }
 
 impl Traffic {
-    pub async fn start(plan: Plan) -> Result<Self, Error> {
-        let (commands, receiver) = mpsc::unbounded_channel();
-        let (started_tx, started_rx) = oneshot::channel();
-        std::thread::spawn(move || {
-            let runtime = match tokio::runtime::Builder::new_current_thread().enable_all().build() {
-                Ok(runtime) => runtime,
-                Err(error) => return drop(started_tx.send(Err(error.into()))),
-            };
-            runtime.block_on(async {
-                match Generator::open(plan).await {
-                    Ok(generator) => {
-                        started_tx.send(Ok(())).ok();
-                        generator.run(receiver).await;
-                    }
-                    Err(error) => drop(started_tx.send(Err(error))),
-                }
-            });
-        });
-        started_rx.await.context("the traffic thread exited")??;
-        Ok(Self { commands })
+    pub fn start(plan: Plan) -> Result<Self, Error> {
+        ensure!(plan.busy_rooms > 0 && plan.busy_rooms < plan.rooms.len(), "both busy and quiet rooms are required");
+        let nodes = plan.addresses.len();
+        let logins: Vec<_> = plan.users.iter().flat_map(|user| vec![user.clone(); nodes]).collect();
+        let mut clients = Clients::new(hubbub::adapter(&plan.rooms, &logins, |member| Target::new(plan.addresses[member % nodes])))?;
+        clients.ledger.policy = Policy::CountRefusals;
+        let mut generator = Generator { plan, clients, is_open: vec![false; logins.len()], posted: 0 };
+        (0..nodes).try_for_each(|node| generator.open(node))?;
+        let (commands, receiver) = mpsc::channel();
+        Ok(Self { commands, thread: Some(std::thread::spawn(move || generator.run(&receiver))) })
     }
 
-    async fn call<T>(&self, make: impl FnOnce(oneshot::Sender<T>) -> Command) -> Result<T, Error> {
-        let (reply, response) = oneshot::channel();
-        self.commands.send(make(reply)).map_err(|_| anyhow!("traffic has stopped"))?;
-        response.await.context("traffic has stopped")
-    }
-
-    /// Returns and resets the statistics.
-    pub async fn take_stats(&self) -> Result<TrafficStats, Error> {
-        self.call(Command::TakeStats).await
-    }
-    pub async fn close(&self, node: usize) -> Result<(), Error> {
-        self.call(|reply| Command::Close(node, reply)).await
-    }
-    pub async fn open(&self, node: usize) -> Result<(), Error> {
-        self.call(|reply| Command::Open(node, reply)).await?
-    }
-    pub async fn burst(&self) -> Result<Vec<u64>, Error> {
-        self.call(Command::Burst).await?
-    }
-    /// Waits for all responses. Fails if a post is unanswered, or a delivery was duplicated or out of order.
-    pub async fn end(self) -> Result<(), Error> {
-        self.call(Command::End).await?
+    /// Runs `command` between two posts. The posts that fall due meanwhile are sent afterwards.
+    pub fn call<T: Send + 'static>(
+        &mut self,
+        command: impl FnOnce(&mut Generator) -> Result<T, Error> + Send + 'static,
+    ) -> Result<T, Error> {
+        let (reply, response) = mpsc::channel();
+        self.commands.send(Box::new(move |generator| command(generator).map(|value| drop(reply.send(value))))).ok();
+        response.recv().map_err(|_| match self.thread.take().map(JoinHandle::join) {
+            Some(Ok(Err(error))) => error,
+            _ => anyhow!("traffic has stopped"),
+        })
     }
 }
 
-struct PendingPost {
-    room: usize,
-    node: usize,
-    intended: Instant,
-    in_burst: bool,
-}
-
-#[derive(Default)]
-struct Ledger {
-    busy_rooms: usize,
-    heads: HashMap<RoomId, u64>,
-    pending: HashMap<u32, PendingPost>,
-    last_id: u32,
-    stats: TrafficStats,
-    burst_us: Vec<u64>,
-}
-
-impl Ledger {
-    fn on_frame(&mut self, summary: FrameSummary) {
-        let (id, is_acked) = match summary {
-            FrameSummary::Acked { id } => (id, true),
-            FrameSummary::Refused { id } => (id, false),
-            FrameSummary::Delivered { room, seq } => {
-                let head = self.heads.entry(room).or_default();
-                *head = seq.max(*head);
-                return;
-            }
-            _ => return,
-        };
-        let Some(post) = self.pending.remove(&id) else { return };
-        let us = post.intended.elapsed().as_micros() as u64;
-        if post.in_burst {
-            self.burst_us.push(us);
-        }
-        if !is_acked {
-            self.stats.refused += 1;
-            return;
-        }
-        self.stats.acked += 1;
-        self.stats.waits.record(us);
-        if post.room < self.busy_rooms {
-            let longest = self.stats.longest_us.entry(post.room).or_default();
-            *longest = us.max(*longest);
-        }
-    }
-}
-
-struct Generator {
+/// User `u` is member `u * nodes + n` on node `n`.
+pub struct Generator {
     plan: Plan,
-    /// For each open node, its connections by user index.
-    connections: Vec<Option<HashMap<usize, Connection>>>,
-    counts: Arc<Counts>,
-    ledger: Arc<Mutex<Ledger>>,
-    posted: u64,
+    clients: Clients,
+    /// By member.
+    is_open: Vec<bool>,
+    posted: usize,
 }
 
 impl Generator {
-    async fn open(plan: Plan) -> Result<Self, Error> {
-        ensure!(plan.busy_rooms > 0 && plan.busy_rooms < plan.rooms.len(), "both busy and quiet rooms are required");
-        let ledger = Ledger { busy_rooms: plan.busy_rooms, ..Ledger::default() };
-        let connections = plan.addresses.iter().map(|_| None).collect();
-        let mut generator = Self { plan, connections, counts: Arc::default(), ledger: Arc::new(Mutex::new(ledger)), posted: 0 };
-        for node in 0..generator.connections.len() {
-            generator.connect_node(node).await?;
-        }
-        Ok(generator)
-    }
-
-    async fn connect_node(&mut self, node: usize) -> Result<(), Error> {
-        let mut open = HashMap::new();
-        for (n, user) in self.plan.users.iter().enumerate() {
-            if !self.plan.connect_to_all && n % self.connections.len() != node {
-                continue;
-            }
-            let target = Target::new(self.plan.addresses[node]).with_source(node as u32 * 1_000, n);
-            let (reader, writer) = raw::open(target, user, Arc::clone(&self.counts)).await?;
-            let ledger = Arc::clone(&self.ledger);
-            open.insert(n, Connection::spawn(reader.run(move |summary| ledger.lock().on_frame(summary)), writer));
-        }
-        self.connections[node] = Some(open);
-        Ok(())
-    }
-
-    async fn run(mut self, mut commands: mpsc::UnboundedReceiver<Command>) {
-        let mut due = Instant::now();
-        let interval = Duration::from_secs_f64(1.0 / self.plan.per_second);
-        let mut failure = None;
+    fn run(mut self, commands: &mpsc::Receiver<Command>) -> Result<(), Error> {
+        let start_us = now_us();
+        let busy_rooms = self.plan.busy_rooms;
+        let quiet_rooms = self.plan.rooms.len() - busy_rooms;
+        let mut n: usize = 0;
         loop {
-            tokio::select! {
-                () = sleep_until(due.into()), if failure.is_none() => {
-                    while due <= Instant::now() && failure.is_none() {
-                        failure = self.post_next(due).err();
-                        due += interval;
-                    }
-                }
-                command = commands.recv() => match command {
-                    None => return,
-                    Some(Command::TakeStats(reply)) => drop(reply.send(std::mem::take(&mut self.ledger.lock().stats))),
-                    Some(Command::Close(node, reply)) => {
-                        let connections = self.connections[node].take();
-                        self.wait_for_responses(|post| post.node == node).await.ok();
-                        drop(connections);
-                        reply.send(()).ok();
-                    }
-                    Some(Command::Open(node, reply)) => drop(reply.send(self.connect_node(node).await)),
-                    Some(Command::Burst(reply)) => drop(reply.send(self.burst().await)),
-                    Some(Command::End(reply)) => {
-                        let outcome = match failure.take() {
-                            Some(error) => Err(error),
-                            None => self.wait_for_responses(|_| true).await.and_then(|()| self.check_counts()),
-                        };
-                        reply.send(outcome).ok();
-                        return;
-                    }
-                },
+            while let Some(due_us) = Some(start_us + (n as f64 * 1e6 / self.plan.per_second) as u64).filter(|due_us| *due_us <= now_us()) {
+                self.post(if n.is_multiple_of(5) { busy_rooms + (n / 5) % quiet_rooms } else { (n - n / 5) % busy_rooms }, due_us)?;
+                n += 1;
+            }
+            self.clients.step(Duration::from_millis(1))?;
+            match commands.try_recv() {
+                Ok(command) => command(&mut self)?,
+                Err(TryRecvError::Empty) => {}
+                Err(TryRecvError::Disconnected) => return Ok(()),
             }
         }
-    }
-
-    fn post_next(&mut self, intended: Instant) -> Result<(), Error> {
-        let (n, busy_rooms, all) = (self.posted as usize, self.plan.busy_rooms, self.plan.rooms.len());
-        self.posted += 1;
-        let room = if n.is_multiple_of(5) { busy_rooms + (n / 5) % (all - busy_rooms) } else { (n - n / 5) % busy_rooms };
-        self.post(room, intended, false)
     }
 
     /// Posts through one of the open nodes that the author is connected to, in round-robin order.
-    fn post(&mut self, room: usize, intended: Instant, in_burst: bool) -> Result<(), Error> {
-        let mut ledger = self.ledger.lock();
-        let author = room % self.plan.users.len();
-        let at = |node: &usize| Some((*node, self.connections[*node].as_ref()?.get(&author)?));
-        let open: Vec<(usize, &Connection)> = (0..self.connections.len()).filter_map(|node| at(&node)).collect();
-        ensure!(!open.is_empty(), "the author of room {room} is not connected to a running node");
-        let (id, room_id) = (ledger.last_id + 1, self.plan.rooms[room]);
-        let (node, connection) = open[id as usize % open.len()];
-        let head = ledger.heads.get(&room_id).copied().unwrap_or(1);
-        let sent = connection.send(|out| raw::write_post(out, id, room_id, head, TEXT));
-        sent.with_context(|| format!("user {author} on node {}", node + 1))?;
-        ledger.last_id = id;
-        ledger.pending.insert(id, PendingPost { room, node, intended, in_burst });
+    fn post(&mut self, room: usize, due_us: u64) -> Result<(), Error> {
+        let nodes = self.plan.addresses.len();
+        let first = room % self.plan.users.len() * nodes;
+        let open = (first..first + nodes).filter(|member| self.is_open[*member]);
+        let member = open.clone().nth(self.posted % open.count().max(1));
+        let member = member.with_context(|| format!("the author of room {room} is not connected to a running node"))?;
+        self.posted += 1;
+        self.clients.ledger.offer(member, room, due_us);
+        self.clients.flush(member)
+    }
+
+    fn members_on(&self, node: usize) -> Vec<usize> {
+        let nodes = self.plan.addresses.len();
+        let users = (0..self.plan.users.len()).filter(|user| self.plan.connect_to_all || user % nodes == node);
+        users.map(|user| user * nodes + node).collect()
+    }
+
+    pub fn open(&mut self, node: usize) -> Result<(), Error> {
+        let members = self.members_on(node);
+        members.iter().for_each(|member| self.is_open[*member] = true);
+        self.clients.join(members.into_iter())
+    }
+
+    /// Disconnects from a node once no post is in flight.
+    pub fn close(&mut self, node: usize) -> Result<(), Error> {
+        self.wait_for_responses()?;
+        for member in self.members_on(node) {
+            self.is_open[member] = false;
+            self.clients.suspend(member)?;
+        }
         Ok(())
     }
 
-    async fn burst(&mut self) -> Result<Vec<u64>, Error> {
-        let now = Instant::now();
-        self.ledger.lock().burst_us.clear();
-        for room in 0..self.plan.rooms.len() {
-            self.post(room, now, true)?;
-        }
-        self.wait_for_responses(|post| post.in_burst).await?;
-        Ok(std::mem::take(&mut self.ledger.lock().burst_us))
+    /// Posts to every room now, and returns each room's longest wait for a response.
+    pub fn burst(&mut self) -> Result<Vec<u64>, Error> {
+        self.take_longest_waits();
+        let now_us = now_us();
+        (0..self.plan.rooms.len()).try_for_each(|room| self.post(room, now_us))?;
+        self.wait_for_responses()?;
+        Ok(self.take_longest_waits())
     }
 
-    /// Waits until no post that matches `filter` is in flight.
-    async fn wait_for_responses(&self, filter: impl Fn(&PendingPost) -> bool) -> Result<(), Error> {
-        let started = Instant::now();
-        loop {
-            let pending = self.ledger.lock().pending.values().filter(|post| filter(post)).count();
-            if pending == 0 {
-                return Ok(());
-            }
-            ensure!(started.elapsed() < RESPONSE_TIMEOUT, "{pending} posts are unanswered after {} s", RESPONSE_TIMEOUT.as_secs());
-            tokio::time::sleep(Duration::from_millis(1)).await;
-        }
+    pub fn take_stats(&mut self) -> Result<TrafficStats, Error> {
+        let longest_us = self.take_longest_waits().into_iter().take(self.plan.busy_rooms).filter(|us| *us > 0).collect();
+        Ok(TrafficStats { counts: self.clients.take_counts(), longest_us })
     }
 
-    fn check_counts(&self) -> Result<(), Error> {
-        let [breaks, behinds] = [&self.counts.breaks, &self.counts.behinds].map(|count| count.load(std::sync::atomic::Ordering::Relaxed));
-        ensure!(breaks == 0 && behinds == 0, "{breaks} deliveries were out of sequence; clients fell behind {behinds} times");
-        self.connections.iter().flatten().flat_map(HashMap::values).try_for_each(Connection::check_open)
+    pub fn wait_for_responses(&mut self) -> Result<(), Error> {
+        self.clients.wait_until("the responses to posts", |ledger| ledger.is_answered())
+    }
+
+    fn take_longest_waits(&mut self) -> Vec<u64> {
+        self.clients.ledger.rooms.iter_mut().map(|room| std::mem::take(&mut room.longest_wait_us)).collect()
     }
 }

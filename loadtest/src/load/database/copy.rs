@@ -44,7 +44,7 @@ async fn fill(node: &Process, messages: u64) -> Result<u64, Error> {
     let rooms = create_pairs(node, &users, ROOMS).await?;
     let mut posted = 0;
     while posted < messages {
-        posted += posts::run(node, &users, &rooms, Pace::Closed, 1).await?.acked;
+        posted += posts::run(node, &users, &rooms, Pace::Closed, 1)?.acked;
     }
     Ok(posted)
 }

@@ -38,7 +38,7 @@ impl<'a> Meter<'a> {
 
     /// Must precede the warm-up. Repeated calls have no effect.
     pub fn enable(&self, testbed: &Testbed) -> Result<(), Error> {
-        self.callgrind.as_ref().map_or(Ok(()), |callgrind| callgrind.instrument(testbed.running.server.pid()))
+        self.callgrind.as_ref().map_or(Ok(()), |callgrind| callgrind.instrument(testbed.server.pid()))
     }
 
     /// Returns the counts per operation. `load` returns the number of operations, and must wait for the work that they defer.
@@ -48,16 +48,16 @@ impl<'a> Meter<'a> {
         profile: Option<PathBuf>,
         load: impl FnOnce(&mut Testbed) -> Result<usize, Error>,
     ) -> Result<BTreeMap<Count, f64>, Error> {
-        let pid = testbed.running.server.pid();
+        let pid = testbed.server.pid();
         self.callgrind.as_mut().map_or(Ok(()), |callgrind| callgrind.start(pid))?;
         let system_calls = self.counts.contains(&Count::SystemCalls).then(|| Counter::start(pid)).transpose()?;
-        let (allocations_before, before) = (self.allocations()?, Snapshot::take(&testbed.running.server)?);
+        let (allocations_before, before) = (self.allocations()?, Snapshot::take(&testbed.server)?);
 
         let operations = load(testbed)?;
 
         let (mut totals, mut printouts) = (BTreeMap::new(), 0);
         if self.counts.contains(&Count::ContextSwitches) {
-            totals.insert(Count::ContextSwitches, Snapshot::take(&testbed.running.server)?.since(&before).context_switches);
+            totals.insert(Count::ContextSwitches, Snapshot::take(&testbed.server)?.since(&before).context_switches);
         }
         if let Some((before, after)) = allocations_before.zip(self.allocations()?) {
             printouts = after.printouts - before.printouts;

@@ -9,12 +9,11 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Error, ensure};
 
-use super::super::clients::{Clients, STALL_TIMEOUT};
-use super::super::open_loop::{self, Timings};
 use super::super::usage::Snapshot;
 use super::super::{Layout, Server, Setup, Testbed, Workload as Shape, hubbub, require_files, schedule, server_cpus};
 use super::meter::Meter;
 use super::{Count, Idle, Options, Report, Workload, run_tool};
+use crate::counting::{Arrival, Clients, STALL_TIMEOUT, now_us};
 use crate::process::{self, Process};
 
 /// The `direct` workload has this many posts per read window. Bursts stretch that window tenfold.
@@ -97,13 +96,13 @@ impl Trial<'_> {
             Pace::Bursts => BURST_POSTS as f64 / BURST_INTERVAL.as_secs_f64(),
         };
         meter.enable(testbed)?;
-        self.post(testbed, layout, &schedule::poisson(0, layout.rooms, rate, layout.rooms))?;
+        self.post(testbed, &schedule::poisson(0, layout.rooms, rate, layout.rooms))?;
         let load = schedule::poisson(1, layout.rooms, rate, (rate * f64::from(self.options.seconds)).round() as usize);
         if self.pace == Pace::Bursts && self.counts.contains(&Count::Allocations) {
             let duration = Duration::from_secs(u64::from(self.options.seconds) + u64::from(self.options.settle));
             sleep(delay_to_avoid_planner(started.elapsed(), duration));
         }
-        let counts = meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, layout, &load).map(|()| load.len()))?;
+        let counts = meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, &load).map(|()| load.len()))?;
         report.add(workload, counts);
         Ok(())
     }
@@ -122,9 +121,9 @@ impl Trial<'_> {
         let setup = Setup { cpus, overrides, ..Setup::new(self.server, folder, self.processors, layout, false) };
         let mut running = hubbub::launch(&setup)?;
         if let Server::Hubbub(node) = &mut running.server {
-            runtime()?.block_on(node.restart_within(prefix))?;
+            process::runtime()?.block_on(node.restart_within(prefix))?;
         }
-        Ok(Testbed { running, clients: Clients::new(layout)? })
+        Testbed::new(running)
     }
 
     fn commit_after(&self) -> Duration {
@@ -135,11 +134,11 @@ impl Trial<'_> {
         self.options.profiles.as_ref().map(|folder| folder.join(format!("{workload}.callgrind")))
     }
 
-    fn post(&self, testbed: &mut Testbed, layout: Layout, load: &[schedule::Arrival]) -> Result<(), Error> {
+    fn post(&self, testbed: &mut Testbed, load: &[Arrival]) -> Result<(), Error> {
         let commit_due = Instant::now() + self.commit_after();
         match self.pace {
-            Pace::RealTime => drop(open_loop::play(testbed, layout, load, &mut Timings::default())?),
-            Pace::Bursts => post_in_bursts(testbed, layout, load).with_context(|| testbed.running.server.log_tail())?,
+            Pace::RealTime => drop(testbed.play(load)?),
+            Pace::Bursts => testbed.drive(|clients| post_in_bursts(clients, load))?,
         }
         if Instant::now() > commit_due {
             eprintln!("the node fell behind the load, so its counts may include a second index commit");
@@ -151,7 +150,7 @@ impl Trial<'_> {
     /// Waits for `--settle` and at least until `earliest`, and then until the node uses less than half of a core.
     fn settle(&self, testbed: &Testbed, earliest: Instant) -> Result<(), Error> {
         sleep(earliest.saturating_duration_since(Instant::now()).max(Duration::from_secs(self.options.settle.into())));
-        let (server, started) = (&testbed.running.server, Instant::now());
+        let (server, started) = (&testbed.server, Instant::now());
         loop {
             let before = Snapshot::take(server)?;
             sleep(QUIET_SAMPLE);
@@ -174,20 +173,15 @@ fn delay_to_avoid_planner(uptime: Duration, duration: Duration) -> Duration {
 }
 
 /// Ignores the arrival times. Deliveries are read when the next burst is due, so that the harness does not interrupt the node.
-fn post_in_bursts(testbed: &mut Testbed, layout: Layout, load: &[schedule::Arrival]) -> Result<(), Error> {
-    let (clients, adapter) = (&mut testbed.clients, testbed.running.adapter.as_mut());
+fn post_in_bursts(clients: &mut Clients, load: &[Arrival]) -> Result<(), Error> {
     let mut next_burst = Instant::now();
     for burst in load.chunks(BURST_POSTS) {
         for arrival in burst {
-            clients.post_now(adapter, arrival.room)?;
+            clients.post(arrival.room, 1, now_us())?;
         }
         next_burst += BURST_INTERVAL;
         sleep(next_burst.saturating_duration_since(Instant::now()));
-        let (mut outstanding, started) = (burst.len() * layout.members, Instant::now());
-        while outstanding > 0 {
-            clients.receive(adapter, &mut |_, _| outstanding -= 1)?;
-            ensure!(started.elapsed() < STALL_TIMEOUT, "{outstanding} deliveries of a burst did not arrive");
-        }
+        clients.finish()?;
     }
     Ok(())
 }
@@ -197,7 +191,7 @@ pub fn idle(options: &Options, server: &Path, processors: usize) -> Result<Idle,
     eprintln!("idle: measuring a node without users");
     let (folder, keys) = (tempfile::tempdir()?, process::with_overrides(Vec::new(), &options.set));
     let cpus = Some(server_cpus(processors).to_vec()).filter(|cpus| !cpus.is_empty());
-    let node = Server::Hubbub(runtime()?.block_on(Process::start(server, folder.path(), &keys, cpus))?);
+    let node = Server::Hubbub(process::runtime()?.block_on(Process::start(server, folder.path(), &keys, cpus))?);
     // Longer than `STARTUP`, because here a few late wake-ups would dominate the result.
     sleep(2 * STARTUP);
     let (before, started) = (Snapshot::take(&node)?, Instant::now());
@@ -207,10 +201,6 @@ pub fn idle(options: &Options, server: &Path, processors: usize) -> Result<Idle,
         cpu_ms_per_second: usage.cpu_us as f64 / 1000.0 / seconds,
         context_switches_per_second: usage.context_switches as f64 / seconds,
     })
-}
-
-fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
-    tokio::runtime::Builder::new_current_thread().enable_all().build()
 }
 
 #[cfg(test)]

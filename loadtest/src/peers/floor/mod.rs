@@ -23,7 +23,7 @@ pub(super) fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let mut command = Command::new(setup.program);
     command.args(["floor", "--listen", &address.to_string(), "--log", "posts"]);
     let server = Server::start(command, setup.folder, setup.cpus, address, String::new())?;
-    Ok(RunningServer { server, adapter: bun::text_adapter(address) })
+    Ok(RunningServer { server, adapter: bun::adapter(address, setup.layout.shape()) })
 }
 
 /// Returns only on an error.
@@ -35,30 +35,27 @@ pub fn serve(address: SocketAddr, log: &Path) -> Result<(), Error> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::adapter::find;
-    use super::super::websocket;
+    use std::time::Duration;
+
     use super::*;
+    use crate::counting::{Clients, adapter, text};
 
     #[test]
-    fn a_post_is_logged_and_reaches_only_its_room() {
+    fn posts_are_logged_and_reach_only_their_rooms() {
         let folder = tempfile::tempdir().unwrap();
         let (path, listener) = (folder.path().join("posts"), mio::net::TcpListener::bind(([127, 0, 0, 1], 0).into()).unwrap());
         let address = listener.local_addr().unwrap();
         let floor = server::Floor::new(listener, log::Log::create(&path).unwrap()).unwrap();
         std::thread::spawn(move || floor.run());
-        let [mut author, mut member, mut outsider] = [7, 7, 8].map(|room| {
-            let mut connection = websocket::open(address, &format!("/?room={room}")).unwrap();
-            assert_eq!(websocket::read(&mut connection, "the confirmation").unwrap(), b"joined");
-            connection
-        });
+        let mut clients = Clients::new(bun::adapter(address, (2, 3))).unwrap();
+        clients.join(0..6).unwrap();
+        clients.ledger.padding = 200;
 
-        let text = "to room seven ".repeat(20).into_bytes();
-        websocket::send(&mut author, &text).unwrap();
-        for connection in [&mut member, &mut author] {
-            assert_eq!(websocket::read(connection, "the post").unwrap(), text);
-        }
-        assert!(find(&std::fs::read(&path).unwrap(), &text).is_some());
-        websocket::send(&mut outsider, b"to room eight").unwrap();
-        assert_eq!(websocket::read(&mut outsider, "its own post").unwrap(), b"to room eight");
+        clients.post_and_wait(0, 0).unwrap();
+        let counts = clients.closed_loop(4, Duration::from_millis(20)).unwrap();
+        assert_eq!((counts.live, counts.completions.count()), (3 * counts.offered, counts.offered));
+        let mut first = String::new();
+        text::write(&mut first, 0, 1);
+        assert!(adapter::find(&std::fs::read(&path).unwrap(), first.as_bytes()).is_some());
     }
 }

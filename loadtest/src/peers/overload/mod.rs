@@ -3,21 +3,19 @@
 //! Posts are offered on a schedule, whatever the server does. Clients retry and page as the SDKs do, and give up on a post that is still not
 //! accepted after a second. The run fails unless both members of each room receive exactly the acknowledged posts, in order.
 
-mod author;
-mod clients;
 mod report;
 mod servers;
-mod wire;
 
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
 
-use self::clients::Clients;
-use self::report::Counts;
+use self::report::SLICE_US;
 pub use self::report::{Phase, Report, Run};
 use self::servers::Target;
-use super::{Layout, parse_pair, require_files};
+use super::{Layout, parse_pair, require_files, schedule};
+use crate::counting::adapter::Adapter;
+use crate::counting::{Clients, Counts, Policy, Wait, now_us};
 use crate::process::{ConfigOverride, parse_override};
 
 const MULTIPLES: [f64; 5] = [0.5, 1.0, 2.0, 4.0, 0.5];
@@ -74,8 +72,11 @@ pub fn run(options: &Options, processors: usize) -> Result<Report> {
     Ok(Report { rooms: options.rooms, runs })
 }
 
-fn measure(options: &Options, (target, mut clients): (Target, Clients)) -> Result<Run> {
-    let mut run_phases = || {
+fn measure(options: &Options, (target, adapter): (Target, Adapter)) -> Result<Run> {
+    let run_phases = || {
+        let mut clients = Clients::new(adapter)?;
+        clients.ledger.policy = Policy::Recover;
+        clients.join(0..2 * options.rooms)?;
         let capacity = match options.capacity {
             Some(capacity) => capacity,
             None => find_capacity(&target.name, &mut clients)?,
@@ -83,22 +84,39 @@ fn measure(options: &Options, (target, mut clients): (Target, Clients)) -> Resul
         let (mut phases, mut slices) = (Vec::new(), Vec::new());
         for multiple in MULTIPLES {
             eprintln!("{}: offering {multiple} × {capacity:.0} posts/s", target.name);
-            slices = clients.offer(multiple * capacity, options.seconds)?;
+            slices = offer(&mut clients, multiple * capacity, options.seconds)?;
             phases.push(Phase::new(multiple, options.seconds, &Counts::sum(&slices), target.resident_bytes()));
         }
         let recovery_s = report::recovery_s(&phases[0], &slices);
         let late = clients.finish()?;
         let behind = late.behind + phases.iter().map(|phase| phase.behind).sum::<u64>();
-        anyhow::Ok(Run { server: target.name.clone(), capacity, phases, recovery_s, behind, acknowledged: clients.acknowledged() })
+        let acknowledged = clients.ledger.rooms.iter().map(|room| room.acknowledged.count).sum();
+        anyhow::Ok(Run { server: target.name.clone(), capacity, phases, recovery_s, behind, acknowledged })
     };
     run_phases().with_context(|| format!("{}; {}", target.name, target.log_tail()))
+}
+
+/// Offers posts for `seconds`, and returns what happened in each slice of that time. Posts may still be pending afterwards.
+fn offer(clients: &mut Clients, rate: f64, seconds: f64) -> Result<Vec<Counts>> {
+    let schedule = schedule::poisson(rate as u64, clients.ledger.rooms.len(), rate, (rate * seconds) as usize);
+    let mut arrivals = schedule.into_iter().peekable();
+    let duration_us = (seconds * 1e6) as u64;
+    let start_us = now_us();
+    let slice = |number: u64| {
+        let end_us = duration_us.min(number * SLICE_US);
+        let due = std::iter::from_fn(|| arrivals.next_if(|arrival| arrival.at.as_micros() < u128::from(end_us)));
+        clients.open_loop(start_us, due, Wait::Millisecond)?;
+        clients.run_until(start_us + end_us, Wait::Millisecond)?;
+        Ok(clients.take_counts())
+    };
+    (1..=duration_us.div_ceil(SLICE_US)).map(slice).collect()
 }
 
 /// The highest rate that the server sustained before it failed twice at the next one.
 fn find_capacity(name: &str, clients: &mut Clients) -> Result<f64> {
     let (mut rate, mut sustained, mut failures) = (FIRST_RATE, None, 0);
     while failures < 2 {
-        let counts = Counts::sum(&clients.offer(rate, STEP_SECONDS)?);
+        let counts = Counts::sum(&offer(clients, rate, STEP_SECONDS)?);
         eprintln!("{name}: {rate:.0} posts/s: p99 {} ms, {} refused", counts.waits.at(0.99) / 1_000, counts.refused);
         if counts.is_sustained() {
             (sustained, failures) = (Some(rate), 0);

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::Serialize;
 
-use crate::measure::Latencies;
+use crate::counting::Counts;
 use crate::report::Figure;
 use crate::report::file::Benchmark;
 use crate::report::table::Table;
@@ -17,39 +17,8 @@ const NORMAL_P99_MIN_MS: f64 = 50.0;
 /// The server has recovered at the start of this many normal slices in a row.
 const RECOVERED_SLICES: usize = 4;
 
-#[derive(Default)]
-pub struct Counts {
-    pub offered: u64,
-    pub accepted: u64,
-    pub refused: u64,
-    pub given_up: u64,
-    pub live: u64,
-    pub paged: u64,
-    pub behind: u64,
-    /// From the attempt that was accepted to each live delivery.
-    pub deliveries: Latencies,
-    /// From the offer to the acknowledgement, including retries.
-    pub waits: Latencies,
-}
-
 impl Counts {
-    pub fn sum(slices: &[Self]) -> Self {
-        let mut sum = Self::default();
-        for slice in slices {
-            sum.offered += slice.offered;
-            sum.accepted += slice.accepted;
-            sum.refused += slice.refused;
-            sum.given_up += slice.given_up;
-            sum.live += slice.live;
-            sum.paged += slice.paged;
-            sum.behind += slice.behind;
-            sum.deliveries.merge(&slice.deliveries);
-            sum.waits.merge(&slice.waits);
-        }
-        sum
-    }
-
-    pub fn is_sustained(&self) -> bool {
+    pub(super) fn is_sustained(&self) -> bool {
         self.is_undisturbed() && self.accepted * 10 >= self.offered * 8 && self.waits.at(0.99) <= SUSTAINED_P99_US
     }
 

@@ -1,14 +1,13 @@
-//! Starts the servers of the overload scenario and connects their members.
+//! Starts the servers of the overload scenario.
 
 use std::path::Path;
 
 use anyhow::Result;
-use tokio::runtime::{Builder, Runtime};
+use tokio::runtime::Runtime;
 
 use super::Options;
-use super::clients::Clients;
-use super::wire::Wire;
 use crate::cluster::{ClusterSpec, LocalCluster};
+use crate::counting::adapter::Adapter;
 use crate::peers::usage::process_resident_bytes;
 use crate::peers::{Layout, RunningServer, Server, Setup, hubbub, server_cpus};
 use crate::process::{self, Process};
@@ -39,40 +38,30 @@ impl Target {
 }
 
 /// The queues keep their default sizes. Members are spread evenly over the nodes.
-pub fn hubbub(options: &Options, nodes: usize, folder: &Path, processors: usize, layout: Layout) -> Result<(Target, Clients)> {
+pub fn hubbub(options: &Options, nodes: usize, folder: &Path, processors: usize, layout: Layout) -> Result<(Target, Adapter)> {
     let name = if nodes == 1 { "hubbub".to_owned() } else { format!("hubbub, {nodes} nodes") };
     eprintln!("{name}: starting");
-    let runtime = Builder::new_current_thread().enable_all().build()?;
+    let runtime = process::runtime()?;
     let cpus = Some(server_cpus(processors).to_vec()).filter(|cpus| !cpus.is_empty());
     let mut keys = process::quiet_keys();
     keys.push(("limits", "heartbeat_ms", "600000".to_owned()));
     let keys = process::with_overrides(keys, &options.set);
     if nodes == 1 {
         let node = runtime.block_on(Process::start(&options.server, folder, &keys, cpus))?;
-        let clients = connect(&runtime, &[&node], layout)?;
-        return Ok((Target { name, pids: vec![node.pid()], processes: Processes::One(Server::Hubbub(node)) }, clients));
+        let adapter = runtime.block_on(hubbub::populate(&[&node], layout, false))?;
+        return Ok((Target { name, pids: vec![node.pid()], processes: Processes::One(Server::Hubbub(node)) }, adapter));
     }
     let spec = ClusterSpec { cpus, ..ClusterSpec::new(nodes, &keys) };
     let cluster = runtime.block_on(LocalCluster::start_pinned(&options.server, folder, spec))?;
     let guards = cluster.nodes().iter().map(|node| runtime.block_on(node.process())).collect::<Result<Vec<_>>>()?;
-    let clients = connect(&runtime, &guards.iter().map(|node| &**node).collect::<Vec<_>>(), layout)?;
+    let adapter = runtime.block_on(hubbub::populate(&guards.iter().map(|node| &**node).collect::<Vec<_>>(), layout, false))?;
     let pids = guards.iter().map(|node| node.pid()).collect();
-    Ok((Target { name, pids, processes: Processes::Cluster(Box::new(cluster), runtime) }, clients))
+    Ok((Target { name, pids, processes: Processes::Cluster(Box::new(cluster), runtime) }, adapter))
 }
 
-fn connect(runtime: &Runtime, nodes: &[&Process], layout: Layout) -> Result<Clients> {
-    let (users, rooms) = runtime.block_on(hubbub::populate(nodes[0], layout, false))?;
-    Clients::connect(layout, Wire::Hubbub { rooms: rooms.clone() }, |member| {
-        let target = nodes[member % nodes.len()].target().with_source(0, member);
-        runtime.block_on(hubbub::connect(target, &users[member], rooms[layout.room_of(member)]))
-    })
-}
-
-pub fn centrifugo(program: &Path, folder: &Path, processors: usize, layout: Layout) -> Result<(Target, Clients)> {
+pub fn centrifugo(program: &Path, folder: &Path, processors: usize, layout: Layout) -> Result<(Target, Adapter)> {
     eprintln!("centrifugo: starting");
-    let RunningServer { server, mut adapter } = crate::peers::centrifugo::launch(&Setup::new(program, folder, processors, layout, false))?;
-    let join = |member| adapter.join(member, layout.room_of(member)).map(|(stream, input)| (stream, input, 0));
-    let clients = Clients::connect(layout, Wire::Centrifugo, join)?;
+    let RunningServer { server, adapter } = crate::peers::centrifugo::launch(&Setup::new(program, folder, processors, layout, false))?;
     let name = format!("centrifugo {}", server.version());
-    Ok((Target { name, pids: server.pids()?, processes: Processes::One(server) }, clients))
+    Ok((Target { name, pids: server.pids()?, processes: Processes::One(server) }, adapter))
 }
