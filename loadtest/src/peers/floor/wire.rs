@@ -3,7 +3,7 @@
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 
-use super::super::adapter::find;
+use crate::counting::adapter::find;
 
 const FINAL_TEXT: u8 = 0x81;
 const MASKED: u8 = 0x80;
@@ -63,7 +63,6 @@ mod tests {
     use bytes::BytesMut;
     use proptest::prelude::*;
 
-    use super::super::super::websocket;
     use super::*;
 
     #[test]
@@ -79,7 +78,7 @@ mod tests {
         #[test]
         fn a_frame_is_read_only_when_complete(text in prop::collection::vec(any::<u8>(), 0..300)) {
             let mut frame = BytesMut::new();
-            websocket::write(&mut frame, &text);
+            crate::client::frame::write_text(&mut frame, &text);
             for length in 0..frame.len() {
                 prop_assert_eq!(unmask_frame(&mut frame[..length]).unwrap(), None);
             }
