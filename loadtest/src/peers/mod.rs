@@ -138,15 +138,15 @@ impl Options {
     /// Runs the given workloads against every peer; `server` is the node's binary.
     pub fn run_workloads(&self, server: &Path, processors: usize, workloads: &[Workload]) -> Result<Results, Error> {
         self.validate()?;
-        let report = if workloads.contains(&Workload::LargeRooms) { self.run(server, processors)? } else { self.empty_report(processors) };
+        let report = Report { missing: self.missing.clone(), ..Report::new(processors) };
         let mut results = Results { report, open_loop: Vec::new(), connect: Vec::new() };
-        for workload in workloads.iter().copied().filter(|workload| *workload != Workload::LargeRooms) {
-            self.run_workload(server, processors, workload, &mut results)?;
+        for workload in workloads {
+            self.run_workload(server, processors, *workload, &mut results)?;
         }
         Ok(results)
     }
 
-    /// Every peer is new. One node serves all open-loop comparisons with other products; a comparison of first connections or with
+    /// Every peer is new. One node serves all comparisons with other products; a comparison of first connections or with
     /// another Hubbub gets a new node, so that both sides have the same history.
     fn run_workload(&self, server: &Path, processors: usize, workload: Workload, results: &mut Results) -> Result<(), Error> {
         let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
@@ -156,7 +156,9 @@ impl Options {
             eprintln!("{label}: starting");
             let reusable = previous.take().filter(|_| !cold && peer.name != ANOTHER_HUBBUB);
             let peer_folder = tempfile::tempdir()?;
-            let peer_setup = self.for_peer(Setup::new(program, peer_folder.path(), processors, layout, cold));
+            let peer_setup = Setup::new(program, peer_folder.path(), processors, layout, cold);
+            let peer_setup = Setup { overrides: &self.peer_set, environment: &self.peer_env, ..peer_setup };
+            // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
             let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
                 Ok(testbed) => testbed,
                 Err(error) => {
@@ -175,7 +177,8 @@ impl Options {
             let mut testbeds = [hubbub, peer_testbed];
             match workload.posts_per_second() {
                 Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, &mut testbeds).context(label)?),
-                None => results.connect.push(connect::compare(peer, layout, &mut testbeds).context(label)?),
+                None if cold => results.connect.push(connect::compare(peer, layout, &mut testbeds).context(label)?),
+                None => results.report.rows.extend(self.compare(peer, &mut testbeds).context(label)?),
             }
             let [hubbub, _] = testbeds;
             previous = Some((hubbub, folder));
@@ -183,30 +186,9 @@ impl Options {
         Ok(())
     }
 
-    fn for_peer<'a>(&'a self, setup: Setup<'a>) -> Setup<'a> {
-        Setup { overrides: &self.peer_set, environment: &self.peer_env, ..setup }
-    }
-
     /// Runs the `large-rooms` workload against every peer; `server` is the node's binary.
     pub fn run(&self, server: &Path, processors: usize) -> Result<Report, Error> {
-        self.validate()?;
-        let layout = Workload::LargeRooms.layout(self.turns);
-        require_files(layout)?;
-        let folder = tempfile::tempdir()?;
-        let hubbub_folder = folder.path().join("hubbub");
-        let setup = Setup::new(server, &hubbub_folder, processors, layout, false);
-        let mut hubbub = Testbed::start(hubbub::launch, &setup).context("hubbub")?;
-        let mut report = self.empty_report(processors);
-        for (peer, program) in self.selected()? {
-            let name = peer.name;
-            eprintln!("{name}: starting");
-            // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
-            match Testbed::start(peer.launch, &self.for_peer(Setup { program, folder: &folder.path().join(name), ..setup })) {
-                Ok(testbed) => report.rows.extend(self.compare(&mut hubbub, peer, testbed).with_context(|| format!("against {name}"))?),
-                Err(error) => report.missing.push((name.to_owned(), format!("{error:#}"))),
-            }
-        }
-        Ok(report)
+        Ok(self.run_workloads(server, processors, &[Workload::LargeRooms])?.report)
     }
 
     fn validate(&self) -> Result<(), Error> {
@@ -225,16 +207,12 @@ impl Options {
         self.peers.iter().map(|(name, program)| Ok((find(name)?, Path::new(program)))).collect()
     }
 
-    fn empty_report(&self, processors: usize) -> Report {
-        Report { missing: self.missing.clone(), ..Report::new(processors) }
-    }
-
-    fn compare(&self, hubbub: &mut Testbed, peer: &Peer, mut other: Testbed) -> Result<Vec<Row>, Error> {
+    fn compare(&self, peer: &Peer, [hubbub, other]: &mut [Testbed; 2]) -> Result<Vec<Row>, Error> {
         let mut rows = Vec::new();
         for in_flight in &self.under_way {
             eprintln!("{}: {in_flight} in flight per room", peer.name);
             // A warm-up round for both servers lets a JIT compiler do its work before the measurement.
-            for testbed in [&mut *hubbub, &mut other] {
+            for testbed in [&mut *hubbub, &mut *other] {
                 testbed.run_round(*in_flight, self.turn_seconds)?;
             }
             let mut pairs = Vec::new();

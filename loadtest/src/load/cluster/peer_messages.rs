@@ -5,9 +5,9 @@
 use std::time::{Duration, Instant};
 
 use super::{Launcher, lock_nodes};
+use crate::cluster::LocalCluster;
 use crate::counting::Clients;
 use crate::load::{Error, Measurement, create_groups, create_users};
-use crate::process::Process;
 
 const NODES: usize = 3;
 const SIZES: [usize; 3] = [10, 100, 1_000];
@@ -21,16 +21,17 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let users = create_users(&nodes[0], "member", SIZES[2]).await?;
     let rooms = create_groups(&nodes[0], &users, &SIZES.map(|size| (0..size).collect())).await?;
     let mut clients = Clients::of_users(&rooms, &users, |member| nodes[member % NODES].target())?;
+    drop(nodes);
     // Let the peer messages caused by the initial syncs finish.
     tokio::time::sleep(Duration::from_secs(3)).await;
-    let idle = idle_rates(&nodes).await?;
+    let idle = idle_rates(&cluster).await?;
     let mut results = Vec::new();
     for (room, size) in SIZES.into_iter().enumerate() {
         for (from, name) in [(0, "its owner's node"), (1, "another node")] {
-            let (before, started) = (sum_metric(&nodes, CHAT_MESSAGES).await?, Instant::now());
+            let (before, started) = (cluster.metric(CHAT_MESSAGES).await?, Instant::now());
             (0..POSTS).try_for_each(|_| clients.post_and_wait(from, room))?;
             clients.finish()?;
-            let (messages, seconds) = (sum_metric(&nodes, CHAT_MESSAGES).await? - before, started.elapsed().as_secs_f64());
+            let (messages, seconds) = (cluster.metric(CHAT_MESSAGES).await? - before, started.elapsed().as_secs_f64());
             let detail = format!(
                 "{POSTS} sequential posts in {seconds:.1} s, {messages:.0} peer messages on the chat lane; {:.1} per second when idle",
                 idle.0
@@ -44,17 +45,9 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
 }
 
 /// Returns the messages per second on the chat lane and the Raft lane.
-async fn idle_rates(nodes: &[impl std::ops::Deref<Target = Process>]) -> Result<(f64, f64), Error> {
-    let (chat, raft, started) = (sum_metric(nodes, CHAT_MESSAGES).await?, sum_metric(nodes, RAFT_MESSAGES).await?, Instant::now());
+async fn idle_rates(cluster: &LocalCluster) -> Result<(f64, f64), Error> {
+    let (chat, raft, started) = (cluster.metric(CHAT_MESSAGES).await?, cluster.metric(RAFT_MESSAGES).await?, Instant::now());
     tokio::time::sleep(Duration::from_secs(5)).await;
     let seconds = started.elapsed().as_secs_f64();
-    Ok(((sum_metric(nodes, CHAT_MESSAGES).await? - chat) / seconds, (sum_metric(nodes, RAFT_MESSAGES).await? - raft) / seconds))
-}
-
-async fn sum_metric(nodes: &[impl std::ops::Deref<Target = Process>], name: &str) -> Result<f64, Error> {
-    let mut sum = 0.0;
-    for node in nodes {
-        sum += node.metric(name).await?;
-    }
-    Ok(sum)
+    Ok(((cluster.metric(CHAT_MESSAGES).await? - chat) / seconds, (cluster.metric(RAFT_MESSAGES).await? - raft) / seconds))
 }
