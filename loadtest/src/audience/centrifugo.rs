@@ -1,47 +1,57 @@
 //! A channel on Centrifugo with its publisher, which posts over a WebSocket like Hubbub's.
 
-use std::net::SocketAddr;
 use std::path::Path;
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 use tempfile::TempDir;
+use tokio::time::sleep_until;
 
-use super::Broadcaster;
-use super::job::{Endpoint, Protocol};
+use super::load::Load;
 use super::report::Usage;
-use super::requests::{CENTRIFUGO_CONNECT, CENTRIFUGO_PATH};
-use crate::peers::adapter::BlockingConnection;
-use crate::peers::{Server, centrifugo, text, usage, websocket};
+use super::{Broadcaster, Options};
+use crate::client::Target;
+use crate::counting::centrifugo::publish;
+use crate::counting::text::TEXT_BYTES;
+use crate::counting::{Connection, Transport};
+use crate::peers::{Server, centrifugo, usage};
 use crate::process::free_address;
+use crate::run::text::Marker;
+use crate::run::{self, CENTRIFUGO_CONNECT, Prepared, Protocol, RunClock, ViewedRoom};
 
 const CONFIGURATION: &str = include_str!("../../peers/centrifugo-audience.toml");
 const CHANNEL: &str = "audience";
 
 pub struct Centrifugo {
     server: Server,
-    address: SocketAddr,
-    publisher: BlockingConnection,
-    published: u64,
-    acknowledged: u64,
+    publisher: Connection,
+    rate: f64,
+    published: u32,
     _folder: TempDir,
 }
 
 impl Centrifugo {
-    pub fn start(program: &Path, core: Option<usize>) -> Result<Self> {
+    /// Also returns the load of its audience.
+    pub fn start(program: &Path, options: &Options) -> Result<(Self, Load)> {
         let (folder, address) = (tempfile::tempdir()?, free_address()?);
         let file = folder.path().join("centrifugo.toml");
         std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()))?;
         // The server runs in its own directory, where a relative path would not resolve.
         let mut command = Command::new(program.canonicalize().unwrap_or_else(|_| program.to_owned()));
         command.arg("--config").arg(file);
-        let server = Server::start(command, folder.path(), core.as_slice(), address, centrifugo::version(program))?;
-        let publisher = websocket::open(address, CENTRIFUGO_PATH)?;
-        let mut started = Self { server, address, publisher, published: 0, acknowledged: 0, _folder: folder };
-        websocket::send(&mut started.publisher, CENTRIFUGO_CONNECT.as_bytes())?;
+        let server = Server::start(command, folder.path(), options.server_core.as_slice(), address, centrifugo::version(program))?;
+        let mut publisher = Connection::open(Target::new(address), Transport::Centrifugo)?;
+        publisher.send(CENTRIFUGO_CONNECT)?;
+        let mut started = Self { server, publisher, rate: options.rate, published: 0, _folder: folder };
         started.read_replies("connect")?;
-        Ok(started)
+
+        let run = run::Options::new("audience", address);
+        let mut prepared = Prepared::existing(Vec::new(), Vec::new(), &run);
+        let protocol = Protocol::Centrifugo { channel: CHANNEL.to_owned() };
+        prepared.audience.rooms.push(ViewedRoom { number: 0, viewers: options.viewers, protocol });
+        Ok((started, Load::new(options.scenario()?.scenario, &run, prepared, options).without_users()))
     }
 
     pub fn name(&self) -> String {
@@ -53,8 +63,8 @@ impl Centrifugo {
     }
 
     /// Reads one frame of successful replies to `command`, and returns their number.
-    fn read_replies(&mut self, command: &str) -> Result<u64> {
-        let (frame, mut count) = (websocket::read(&mut self.publisher, "a reply")?, 0);
+    fn read_replies(&mut self, command: &str) -> Result<u32> {
+        let (frame, mut count) = (self.publisher.receive("a reply")?, 0);
         for reply in serde_json::Deserializer::from_slice(&frame).into_iter::<Value>() {
             let reply = reply?;
             ensure!(reply[command].is_object(), "Centrifugo replied to `{command}` with {reply}");
@@ -65,35 +75,32 @@ impl Centrifugo {
 }
 
 impl Broadcaster for Centrifugo {
-    fn endpoint(&self) -> Endpoint {
-        Endpoint { nodes: vec![self.address], protocol: Protocol::Centrifugo { channel: CHANNEL.to_owned() } }
-    }
-
-    async fn publish(&mut self, number: u64) -> Result<()> {
-        let mut data = String::new();
-        text::write(&mut data, 0, number);
-        self.published += 1;
-        // The text contains nothing that JSON would escape.
-        let command = format!(r#"{{"id":{},"publish":{{"channel":"{CHANNEL}","data":"{data}"}}}}"#, number + 1);
-        websocket::send(&mut self.publisher, command.as_bytes())
-    }
-
-    /// The channel starts empty, so a post's number is also its offset.
-    async fn acknowledged(&mut self) -> Result<Vec<u64>> {
-        while self.acknowledged < self.published {
-            self.acknowledged += self.read_replies("publish")?;
+    /// Publishes on an open-loop schedule. The channel starts empty, so a post's number is also its offset.
+    async fn accompany(&mut self, duration: Duration, _: bool, clock: RunClock) -> Result<u64> {
+        let start_us = clock.now_us();
+        let count = (self.rate * duration.as_secs_f64()).round() as u32;
+        for index in 0..count {
+            let intended_us = start_us + (f64::from(index) * 1e6 / self.rate) as u64;
+            sleep_until(clock.at(intended_us).into()).await;
+            self.published += 1;
+            let text = Marker { number: self.published, intended_us, ..Marker::default() }.text(TEXT_BYTES);
+            self.publisher.send(publish(u64::from(self.published) + 1, CHANNEL, &text))?;
         }
-        Ok((1..=self.published).collect())
+        let mut acknowledged = 0;
+        while acknowledged < count {
+            acknowledged += self.read_replies("publish")?;
+        }
+        Ok(self.published.into())
     }
 
     async fn usage(&self) -> Result<Usage> {
-        let writes = self.server.pids()?.into_iter().map(write_calls).sum::<Result<u64>>()?;
-        Ok(Usage { cpu_us: self.server.cpu_us()?, memory_bytes: usage::resident_bytes(&self.server)?, writes })
+        let writes = self.server.pids()?.into_iter().map(write_calls).sum::<Result<f64>>()?;
+        Ok(Usage { cpu_us: self.server.cpu_us()? as f64, memory_bytes: usage::resident_bytes(&self.server)? as f64, writes })
     }
 }
 
 /// The number of `write` system calls of a process. Go writes to sockets with them, and the server writes little else.
-fn write_calls(pid: u32) -> Result<u64> {
+fn write_calls(pid: u32) -> Result<f64> {
     let path = format!("/proc/{pid}/io");
     let counters = std::fs::read_to_string(&path).with_context(|| format!("cannot read {path}"))?;
     counters.lines().find_map(|line| line.strip_prefix("syscw: ")?.parse().ok()).with_context(|| format!("{path} has no `syscw`"))

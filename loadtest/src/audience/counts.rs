@@ -1,15 +1,17 @@
 //! Regression checks for what an audience costs. They compare counts, so they give the same result on any machine and build.
 
+use std::future::ready;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
 use tokio::time::{Instant, sleep};
 
 use super::hubbub::Room;
-use super::nodes::Nodes;
-use super::viewers::Viewers;
-use super::{Broadcaster, Options, run};
+use super::{Options, run};
+use crate::deployment::Deployment;
+use crate::modes::session::Session;
 use crate::regression::CheckResult;
+use crate::run::{StopSignal, unix_us};
 
 const AUDIENCES: [u32; 2] = [500, 5_000];
 const DIFFERENCE_PERCENT_MAX: f64 = 10.0;
@@ -21,7 +23,7 @@ const DURATION: Duration = Duration::from_secs(10);
 const SUBSCRIPTIONS: u32 = 1_000;
 const READS_MAX: u64 = 10;
 /// More than a subscription returns.
-const EARLIER_MESSAGES: u64 = 60;
+const EARLIER_MESSAGES: f64 = 60.0;
 /// The store counts as idle after this long without a read or write.
 const IDLE_TIME: Duration = Duration::from_secs(4);
 /// With `IDLE_TIME`, this outlasts the deferred writes of the room's messages. The last follows the search commit, after 15 s.
@@ -47,7 +49,7 @@ impl Count {
         let result = match self {
             Self::Viewers => check_bytes(options).await,
             Self::Members => check_bytes(Options { members: true, ..options }).await,
-            Self::Store => check_store(&options).await,
+            Self::Store => check_store(options).await,
         };
         result.unwrap_or_else(|error| CheckResult { kept: false, said: format!("{error:#}") })
     }
@@ -70,35 +72,39 @@ struct StoreCalls {
 }
 
 /// An idle node uses its store in one burst every 30 s, which can fall into one measurement but not into two consecutive ones.
-async fn check_store(options: &Options) -> Result<CheckResult> {
-    let nodes = Nodes::start(options).await?;
+async fn check_store(options: Options) -> Result<CheckResult> {
+    let options = &Options { rate: EARLIER_MESSAGES, warm_up: Duration::ZERO, duration: Duration::from_secs(1), ..options };
+    let mut session = options.open_session(&StopSignal::default()).await?;
     let is_within_limits = |calls: StoreCalls| calls.writes == 0 && calls.reads <= READS_MAX;
-    let mut calls = nodes.explain(subscribe(&nodes, "first", options).await).await?;
-    if !is_within_limits(calls) {
-        eprintln!("{} writes and {} reads; repeating in a new room to rule out background work", calls.writes, calls.reads);
-        calls = nodes.explain(subscribe(&nodes, "second", options).await).await?;
+    let mut calls = subscribe(&session, options).await;
+    if let Ok(first) = calls
+        && !is_within_limits(first)
+    {
+        eprintln!("{} writes and {} reads; repeating in a new room to rule out background work", first.writes, first.reads);
+        session.deployment = Deployment::new(&session.scenario, session.targets.api_key.clone(), true);
+        calls = subscribe(&session, options).await;
     }
+    let calls = session.close(calls).await?;
     let said = format!("{SUBSCRIPTIONS} subscriptions made {} writes and {} reads", calls.writes, calls.reads);
     Ok(CheckResult { kept: is_within_limits(calls), said })
 }
 
 /// Returns the store calls that subscribing to a new room and leaving it caused.
-async fn subscribe(nodes: &Nodes, name: &str, options: &Options) -> Result<StoreCalls> {
-    let mut room = Room::create(nodes, name, options).await?;
-    for number in 1..=EARLIER_MESSAGES {
-        room.publish(number).await?;
-    }
-    room.acknowledged().await?;
+async fn subscribe(session: &Session, options: &Options) -> Result<StoreCalls> {
+    let (_, mut publisher, _) = Room::create(session, options).await?;
+    let viewers = publisher.clone().without_users();
+    publisher.prepared.audience.rooms.clear();
+    let _publisher = publisher.run_phase(publisher.connect(unix_us(), &|_| {}).await?, 0, ready(Ok(0))).await?;
     sleep(SETTLE_TIME).await;
-    let before = wait_until_idle(nodes).await?;
-    drop(Viewers::connect(room.endpoint(), options).await?);
-    let after = wait_until_idle(nodes).await?;
+    let before = wait_until_idle(session).await?;
+    drop(viewers.connect(unix_us(), &|_| {}).await?);
+    let after = wait_until_idle(session).await?;
     Ok(StoreCalls { reads: after.reads - before.reads, writes: after.writes - before.writes })
 }
 
 /// Returns the store's counters once they have stopped rising.
-async fn wait_until_idle(nodes: &Nodes) -> Result<StoreCalls> {
-    let (node, started) = (nodes.all[0].process().await?, Instant::now());
+async fn wait_until_idle(session: &Session) -> Result<StoreCalls> {
+    let (node, started) = (session.targets.nodes[0].process().await?, Instant::now());
     let (mut last, mut since) = (None, started);
     loop {
         let writes = node.metric("hubbub_store_appends_total").await? + node.metric("hubbub_store_rows_total").await?;

@@ -10,7 +10,9 @@ use serde_json::{Value, json};
 use tokio::sync::oneshot;
 
 use super::Options;
-use super::nodes::Nodes;
+use crate::modes::node::TargetNodes;
+
+const SCOPES: &str = "users,tokens,rooms,messages,webhooks,bots,moderation,privacy";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
@@ -31,10 +33,13 @@ pub struct Info {
 }
 
 impl Info {
-    pub fn new(options: &Options, nodes: &Nodes, owner: usize, room: RoomId, name: &str) -> Self {
-        let urls: Vec<_> = nodes.addresses.iter().map(|address| format!("http://{address}")).collect();
-        let content = json!({ "nodes": urls, "owner": owner, "room": room, "name": name, "api_key": nodes.api_key });
-        Self { file: options.info.clone(), wait: options.wait, content }
+    pub async fn new(options: &Options, targets: &TargetNodes, owner: usize, room: RoomId, name: &str) -> Result<Self> {
+        let urls: Vec<_> = targets.options.addresses.iter().map(|address| format!("http://{address}")).collect();
+        let mut content = json!({ "nodes": urls, "owner": owner, "room": room, "name": name });
+        if options.info.is_some() {
+            content["api_key"] = targets.nodes[0].process().await?.create_api_key(SCOPES).await?.into();
+        }
+        Ok(Self { file: options.info.clone(), wait: options.wait, content })
     }
 
     /// Replaces the file atomically. With `wait`, it then waits for a line when ready, and for the end of input when done.

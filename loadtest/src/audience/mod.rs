@@ -1,48 +1,45 @@
 //! The audience benchmark: many viewers of one room and one publisher. Every viewer must get every message once and in order.
 //!
-//! This file is the coordinator. Workers hold the viewers' connections.
+//! The scenario engine generates and verifies the load. This module adds the server's costs and the comparison with Centrifugo.
 
 mod centrifugo;
 mod counts;
-mod cursor;
-mod decoder;
 mod hubbub;
 mod info;
-mod job;
-mod log;
-mod nodes;
-mod outbox;
-mod private_chat;
+mod load;
 mod report;
-mod requests;
-mod viewer;
-mod viewers;
-mod worker;
 
+use std::future::ready;
+use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, Result, ensure};
-use tokio::time::{Instant, sleep, sleep_until};
+use anyhow::{Context, Result, anyhow, ensure};
+use clap::Parser;
+use tokio::time::{Instant, sleep};
 
 pub use counts::Count;
 #[doc(hidden)]
 pub use report::{FullReport, Participation};
 pub use report::{Measurement, Report};
-pub use worker::serve;
 
 use centrifugo::Centrifugo;
 use hubbub::Room;
 use info::State;
-use job::{Endpoint, Protocol, Schedule, Seen};
-use nodes::Nodes;
+use load::Load;
 use report::Usage;
-use viewers::Viewers;
 
-use crate::measure::Latencies;
+use crate::cluster::Database;
+use crate::modes::node::{self, Connection};
+use crate::modes::session::Session;
+use crate::process;
+use crate::run::{self, Protocol, RunClock, RunEvent, START_DELAY_US, StopSignal, fleet};
+use crate::scenario::FullScenario;
+use crate::view::View;
 
-/// The time between announcing the schedule to the workers and its first message.
-const SCHEDULE_LEAD: Duration = Duration::from_millis(50);
+/// Open files that a node needs besides its viewers' connections.
+const FILES_RESERVED: u32 = 1_000;
 
 #[derive(Clone, Debug)]
 #[non_exhaustive]
@@ -79,6 +76,8 @@ pub struct Options {
     pub info: Option<PathBuf>,
     /// Whether publishing waits for a line on standard input, and the nodes run until it is closed.
     pub wait: bool,
+    /// A running server to use instead of starting one.
+    pub(crate) running: Option<Connection>,
 }
 
 impl Options {
@@ -102,11 +101,41 @@ impl Options {
             centrifugo: None,
             info: None,
             wait: false,
+            running: None,
         }
     }
 
     fn messages_in(&self, duration: Duration) -> u64 {
         (self.rate * duration.as_secs_f64()).round() as u64
+    }
+
+    /// The accounts besides the publisher's: one for each viewer who signs in, and two for the private chat.
+    fn accounts(&self) -> u32 {
+        if self.likes { self.viewers + 2 } else { self.viewers * u32::from(self.members) }
+    }
+
+    fn scenario(&self) -> Result<FullScenario> {
+        let phases: Vec<_> = [self.warm_up, self.duration].into_iter().filter(|phase| !phase.is_zero()).collect();
+        load::scenario(1, self.rate, self.viewers, &phases)
+    }
+
+    /// Starts or checks the nodes. Started ones keep their default queue sizes and heartbeats.
+    async fn open_session(&self, stop: &StopSignal) -> Result<Session> {
+        let mut node = node::Options { database: Database::default(), ..node::Options::try_parse_from(["audience"])? };
+        if let Some(running) = &self.running {
+            node.connection = running.clone();
+        } else {
+            node.start = true;
+            node.server = self.server.clone();
+            node.set = self.keys.clone();
+            node.nodes = self.nodes as u32;
+            node.group = self.nodes > 1;
+            node.pins_clients = true;
+            node.cpus = self.server_core.map(|core| vec![core]);
+        }
+        let mut session = Session::prepare(self.scenario()?, "audience", &node, stop, |_| {}).await?;
+        session.deployment.extend_to(self.accounts() + 1, 2);
+        Ok(session)
     }
 
     fn validate(&self) -> Result<()> {
@@ -122,30 +151,23 @@ impl Options {
             "--likes cannot be combined with --members, --peer or --info"
         );
         ensure!(self.posters <= self.viewers, "--posters cannot exceed --viewers");
-        let per_process = viewers::connections_per_process();
+        let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX);
+        let per_process = files.saturating_sub(FILES_RESERVED.max(files / 100)).max(files / 2);
         let nodes_min = self.viewers.div_ceil(per_process) as usize + usize::from(self.kill_owner);
         ensure!(
-            self.nodes >= nodes_min,
+            self.running.is_some() || self.nodes >= nodes_min,
             "the open file limit allows {per_process} viewers per node; raise `ulimit -n` or use --nodes {nodes_min}"
         );
         Ok(())
     }
 }
 
-/// A server with one room and a publisher.
+/// A server with one room.
 trait Broadcaster {
-    fn endpoint(&self) -> Endpoint;
-    /// Sends the post with this number without waiting for its acknowledgement. Numbers start at 1.
-    async fn publish(&mut self, number: u64) -> Result<()>;
-    /// Waits until all posts are acknowledged, and returns their seqs.
-    async fn acknowledged(&mut self) -> Result<Vec<u64>>;
+    /// Runs during a phase. Returns a seq that every viewer must reach, if the scenario's users do not know it.
+    async fn accompany(&mut self, duration: Duration, is_measured: bool, clock: RunClock) -> Result<u64>;
     async fn usage(&self) -> Result<Usage>;
-    /// Returns the latencies of the private chat since this time, if the run has one.
-    async fn finish_private_chat(&mut self, _since_us: u64) -> Result<Option<Latencies>> {
-        Ok(None)
-    }
-    /// Called as the run progresses. `State::Killed` asks the server to kill the room's owner.
-    async fn enter(&mut self, _state: State) -> Result<()> {
+    async fn announce(&mut self, _state: State) -> Result<()> {
         Ok(())
     }
 }
@@ -163,74 +185,105 @@ pub async fn run_in_full(options: &Options) -> Result<FullReport> {
     let mut peer = None;
     if let Some(program) = &options.centrifugo {
         eprintln!("centrifugo: starting");
-        let mut server = Centrifugo::start(program, options.server_core)?;
+        let (mut server, load) = Centrifugo::start(program, options)?;
         let name = server.name();
-        peer = Some(measure(name, &mut server, options).await.with_context(|| server.log_tail())?.0);
+        peer = Some(measure(name, &mut server, &load, None, options).await.with_context(|| server.log_tail())?.0);
     }
     Ok(FullReport { audience: Report::new(options, hubbub, peer), participation })
 }
 
 async fn run_on_hubbub(options: &Options) -> Result<(Measurement, Option<Participation>)> {
     eprintln!("hubbub: starting");
-    let nodes = Nodes::start(options).await?;
-    let run = async { measure("hubbub".to_owned(), &mut Room::create(&nodes, "audience", options).await?, options).await };
-    nodes.explain(run.await).await
+    let stop = StopSignal::default();
+    if options.running.is_some() {
+        // Signals now request a stop, so that the run's data is still removed.
+        View::plain(&stop, None).await?;
+    }
+    let mut session = options.open_session(&stop).await?;
+    let run = async {
+        session.begin().await?;
+        let (mut room, load, chat) = Room::create(&session, options).await?;
+        measure("hubbub".to_owned(), &mut room, &load, chat.as_ref(), options).await
+    };
+    let result = tokio::select! {
+        result = Box::pin(run) => result,
+        () = stop.requested() => Err(anyhow!("interrupted")),
+    };
+    session.close(result).await
 }
 
-async fn measure(name: String, server: &mut impl Broadcaster, options: &Options) -> Result<(Measurement, Option<Participation>)> {
+async fn measure(
+    name: String,
+    server: &mut impl Broadcaster,
+    load: &Load,
+    chat: Option<&Load>,
+    options: &Options,
+) -> Result<(Measurement, Option<Participation>)> {
     sleep(options.settle).await;
     let empty = server.usage().await?;
     eprintln!("{name}: connecting {} viewers", options.viewers);
-    let mut viewers = Viewers::connect(server.endpoint(), options).await?;
-    server.enter(State::Ready).await?;
-    server.enter(State::Running).await?;
-
-    let (warm_up, messages) = (options.messages_in(options.warm_up), options.messages_in(options.duration));
-    publish(server, 1, warm_up, Instant::now(), options.rate, None).await?;
-    viewers.wait_for(server.acknowledged().await?.last().copied().unwrap_or(0)).await?;
+    let started_us = run::unix_us();
+    let clock = RunClock::since(started_us);
+    let peak_bytes = AtomicU64::new(0);
+    let on_event = |event: RunEvent| {
+        if let RunEvent::Second(second) = event {
+            peak_bytes.fetch_max(second.1.viewer_bytes, Ordering::Relaxed);
+        }
+    };
+    let mut audience = load.connect(started_us, &on_event).await?;
+    server.announce(State::Ready).await?;
+    server.announce(State::Running).await?;
+    let last_phase = load.scenario.phase.len() - 1;
+    if last_phase > 0 {
+        (_, _, audience) = load.run_phase(audience, 0, server.accompany(options.warm_up, false, clock)).await?;
+    }
     sleep(options.settle).await;
 
-    eprintln!("{name}: publishing {messages} messages");
+    eprintln!("{name}: publishing {} messages", options.messages_in(options.duration));
     let before = server.usage().await?;
-    let (start, start_us) = (Instant::now() + SCHEDULE_LEAD, job::now_us() + SCHEDULE_LEAD.as_micros() as u64);
-    let end_us = start_us + options.duration.as_micros() as u64;
-    viewers.measure(Schedule { first_post: warm_up + 1, start_us, end_us, rate: options.rate }).await?;
-    publish(server, warm_up + 1, messages, start, options.rate, options.kill_owner.then_some(messages / 2)).await?;
-    let seqs = server.acknowledged().await?;
-    viewers.wait_for(seqs.last().copied().unwrap_or(0)).await?;
-    let (elapsed, after) = (start.elapsed().max(options.duration), server.usage().await?);
-    let private = server.finish_private_chat(start_us).await?;
-
-    let outcomes = viewers.outcomes().await?;
-    outcomes.iter().try_for_each(|outcome| outcome.log.verify(&seqs))?;
-    let measurement = Measurement::new(name, options.viewers, messages, elapsed, [empty, before, after], &outcomes);
-    let participation = private.map(|private| Participation::new(&measurement, &outcomes, &private));
-    // Programs that join through the info file add and delete messages.
-    if options.info.is_none() {
-        let (posts, likes) = participation.as_ref().map_or((0, 0), |it| (it.accepted_posts, it.likes));
-        viewers.verify(Seen { messages: seqs.len() as u64 + posts, likes }).await?;
-        verify_late_viewer(server.endpoint(), likes, options).await.context("a late viewer failed")?;
+    peak_bytes.store(0, Ordering::Relaxed);
+    let broadcast = async {
+        let start = Instant::now() + Duration::from_micros(START_DELAY_US);
+        let (tally, cpu_percent, _audience) = load.run_phase(audience, last_phase, server.accompany(options.duration, true, clock)).await?;
+        let elapsed = start.elapsed();
+        anyhow::Ok((Measurement::new(name, options, elapsed, [empty, before, server.usage().await?], &tally, cpu_percent), tally))
+    };
+    let private = async {
+        let Some(chat) = chat else { return Ok(None) };
+        let ran = chat.run_phase(chat.connect(started_us, &|_| {}).await?, 0, ready(Ok(0))).await;
+        anyhow::Ok(Some(ran.context("the private chat failed")?.0))
+    };
+    let ((measurement, tally), private) = tokio::try_join!(Box::pin(broadcast), Box::pin(private))?;
+    let participation = private.map(|private| Participation::new(&measurement, &tally, peak_bytes.load(Ordering::Relaxed), &private));
+    if options.likes {
+        verify_late_viewer(load).await.context("a late viewer failed")?;
     }
-    server.enter(State::Done).await?;
+    server.announce(State::Done).await?;
     Ok((measurement, participation))
 }
 
-/// In a run with likes, an anonymous viewer who arrives afterwards must get their total.
-async fn verify_late_viewer(mut endpoint: Endpoint, likes: u64, options: &Options) -> Result<()> {
-    let Protocol::Viewers { participants: Some(participants), .. } = &mut endpoint.protocol else { return Ok(()) };
-    participants.logins.clear();
-    let mut viewers = Viewers::connect(endpoint, &Options { viewers: 1, ..options.clone() }).await?;
-    viewers.verify(Seen { messages: 0, likes }).await
+/// An anonymous viewer who arrives after the likes must get their total.
+async fn verify_late_viewer(load: &Load) -> Result<()> {
+    let mut late = load.clone().without_users();
+    late.scenario.phase = load::scenario(1, 0.0, 0, &[Duration::from_millis(1)])?.scenario.phase;
+    let room = &mut late.prepared.audience.rooms[0];
+    room.viewers = 1;
+    if let Protocol::Viewers { participants: Some(participants), .. } = &mut room.protocol {
+        participants.logins.clear();
+        participants.posters = 0;
+    }
+    late.run_phase(late.connect(run::unix_us(), &|_| {}).await?, 0, ready(Ok(0))).await.map(drop)
 }
 
-/// Publishes `count` posts on an open-loop schedule. `kill_at` is the index of the post before which the room's owner is killed.
-async fn publish(server: &mut impl Broadcaster, first: u64, count: u64, start: Instant, rate: f64, kill_at: Option<u64>) -> Result<()> {
-    for index in 0..count {
-        sleep_until(start + Duration::from_secs_f64(index as f64 / rate)).await;
-        if kill_at == Some(index) {
-            server.enter(State::Killed).await?;
-        }
-        server.publish(first + index).await?;
-    }
-    Ok(())
+/// Runs the job that arrives on `control`, until the coordinator closes it.
+pub fn serve(control: UnixStream) -> Result<()> {
+    control.set_nonblocking(true)?;
+    let run = move || {
+        process::runtime()?.block_on(async {
+            let (reader, writer) = tokio::net::UnixStream::from_std(control)?.into_split();
+            fleet::serve(reader, writer, 0).await
+        })
+    };
+    // The caller's thread may already belong to a runtime.
+    std::thread::spawn(run).join().ok().context("the worker panicked")?
 }

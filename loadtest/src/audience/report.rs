@@ -7,8 +7,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use super::Options;
-use super::job::{Outcome, Tally};
-use crate::measure::Latencies;
+use crate::measure::{ActionKind, Tally, ViewerAction};
 use crate::report::Figure;
 use crate::report::file::Benchmark;
 use crate::report::judge::CPU_PERCENT_MAX;
@@ -17,10 +16,15 @@ use crate::report::table::Table;
 /// A server's counters and resident memory at one moment.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Usage {
-    pub cpu_us: u64,
-    pub memory_bytes: u64,
+    pub cpu_us: f64,
+    pub memory_bytes: f64,
     /// Writes to client sockets.
-    pub writes: u64,
+    pub writes: f64,
+}
+
+impl Usage {
+    /// Of a server that the harness did not start. Its figures are `null` in JSON.
+    pub const UNKNOWN: Self = Self { cpu_us: f64::NAN, memory_bytes: f64::NAN, writes: f64::NAN };
 }
 
 impl AddAssign for Usage {
@@ -39,7 +43,7 @@ pub struct Measurement {
     pub messages: u64,
     /// Less than `viewers` × `messages` only if a message was deleted before a viewer got it.
     pub deliveries: u64,
-    /// From the first message until every viewer had the last.
+    /// From the start of the load until every viewer had the last message and was verified.
     pub elapsed_s: f64,
     /// Delivery latency, from a message's scheduled time.
     pub p50_ms: f64,
@@ -63,16 +67,18 @@ pub struct Measurement {
 
 impl Measurement {
     /// `usage` was taken without viewers, before the measured phase and after it.
-    pub(super) fn new(server: String, viewers: u32, messages: u64, elapsed: Duration, usage: [Usage; 3], outcomes: &[Outcome]) -> Self {
+    pub(super) fn new(server: String, options: &Options, elapsed: Duration, usage: [Usage; 3], tally: &Tally, generator_cpu: f64) -> Self {
         let [empty, before, after] = usage;
-        let mut latencies = Latencies::default();
-        outcomes.iter().for_each(|outcome| latencies.merge(&outcome.tally.latencies));
-        let sum = |field: fn(&Outcome) -> u64| outcomes.iter().map(field).sum::<u64>();
-        let (audience, elapsed_s, cpu_us) = (f64::from(viewers), elapsed.as_secs_f64(), after.cpu_us.saturating_sub(before.cpu_us) as f64);
-        let memory_per_viewer = |usage: Usage| (usage.memory_bytes as f64 - empty.memory_bytes as f64) / audience;
+        let mut latencies = tally.of_viewers(ViewerAction::Deliver).from_intended.clone();
+        latencies.merge(&tally.of_viewers(ViewerAction::Replay).from_intended);
+        // The posts to Centrifugo are not those of a scenario's user.
+        let messages = Some(tally.of(ActionKind::Post).done).filter(|posts| *posts > 0).unwrap_or(options.messages_in(options.duration));
+        let audience = f64::from(options.viewers);
+        let elapsed_s = elapsed.as_secs_f64();
+        let cpu_us = after.cpu_us - before.cpu_us;
         Self {
             server,
-            viewers,
+            viewers: options.viewers,
             messages,
             deliveries: latencies.count(),
             elapsed_s,
@@ -80,13 +86,13 @@ impl Measurement {
             p99_ms: latencies.ms(0.99),
             cpu_us_per_delivery: cpu_us / (audience * messages as f64),
             server_cpu_percent: cpu_us / elapsed_s / 1e4,
-            generator_cpu_percent: sum(|outcome| outcome.cpu_us) as f64 / elapsed_s / 1e4,
-            memory_bytes_per_viewer: memory_per_viewer(before),
-            loaded_memory_bytes_per_viewer: memory_per_viewer(after),
-            bytes_per_viewer_and_message: sum(|outcome| outcome.tally.bytes) as f64 / (audience * messages as f64),
-            writes_per_viewer_and_second: after.writes.saturating_sub(before.writes) as f64 / audience / elapsed_s,
-            resumed: sum(|outcome| outcome.tally.resumed),
-            skipped: sum(|outcome| outcome.tally.skipped),
+            generator_cpu_percent: generator_cpu,
+            memory_bytes_per_viewer: (before.memory_bytes - empty.memory_bytes) / audience,
+            loaded_memory_bytes_per_viewer: (after.memory_bytes - empty.memory_bytes) / audience,
+            bytes_per_viewer_and_message: tally.viewer_bytes as f64 / (audience * messages as f64),
+            writes_per_viewer_and_second: (after.writes - before.writes) / audience / elapsed_s,
+            resumed: tally.of_viewers(ViewerAction::Resume).done,
+            skipped: tally.of_viewers(ViewerAction::Gap).done,
         }
     }
 }
@@ -140,23 +146,21 @@ pub struct Participation {
 }
 
 impl Participation {
-    pub(super) fn new(run: &Measurement, outcomes: &[Outcome], private: &Latencies) -> Self {
-        let mut likes = Latencies::default();
-        outcomes.iter().for_each(|outcome| likes.merge(&outcome.tally.likes));
-        let sum = |field: &dyn Fn(&Tally) -> u64| outcomes.iter().map(|outcome| field(&outcome.tally)).sum::<u64>();
-        let bytes_in = |second: usize| sum(&|tally| tally.bytes_by_second.get(second).copied().unwrap_or(0));
-        let peak_bytes = (0..=run.elapsed_s as usize).map(bytes_in).max().unwrap_or(0);
+    /// `peak_bytes` is what all viewers read in the busiest second.
+    pub(super) fn new(run: &Measurement, tally: &Tally, peak_bytes: u64, private: &Tally) -> Self {
+        let likes = tally.of_viewers(ViewerAction::Like);
+        let posts = tally.of_viewers(ViewerAction::Post);
         Self {
-            likes: likes.count(),
-            like_p50_ms: likes.ms(0.5),
-            like_p99_ms: likes.ms(0.99),
-            accepted_posts: sum(&|tally| tally.accepted_posts),
-            refused_posts: sum(&|tally| tally.refused_posts),
-            resent: sum(&|tally| tally.resent),
-            bytes_per_viewer_and_second: sum(&|tally| tally.bytes) as f64 / f64::from(run.viewers) / run.elapsed_s,
+            likes: likes.done,
+            like_p50_ms: likes.from_intended.ms(0.5),
+            like_p99_ms: likes.from_intended.ms(0.99),
+            accepted_posts: posts.done,
+            refused_posts: posts.refused,
+            resent: likes.put_off + posts.put_off,
+            bytes_per_viewer_and_second: tally.viewer_bytes as f64 / f64::from(run.viewers) / run.elapsed_s,
             peak_bytes_per_viewer_and_second: peak_bytes as f64 / f64::from(run.viewers),
-            private_messages: private.count(),
-            private_p99_ms: private.ms(0.99),
+            private_messages: private.of(ActionKind::Post).done,
+            private_p99_ms: private.of(ActionKind::Deliver).from_intended.ms(0.99),
         }
     }
 
@@ -229,7 +233,9 @@ impl fmt::Display for Report {
         let nodes = if self.nodes == 1 { "one node".to_owned() } else { format!("{} nodes", self.nodes) };
         let kill = if self.killed_owner { "; the room's owner was killed" } else { "" };
         writeln!(f, "{viewers} {audience} on {nodes}, {messages} messages at {} per second{kill}", self.rate)?;
-        let mut table = Table::of(ROWS).text("", |(label, _)| label).number(server, |(_, value)| value(&self.hubbub));
+        let mut table = Table::of(ROWS.into_iter().filter(|(_, value)| !value(&self.hubbub).is_nan()))
+            .text("", |(label, _)| label)
+            .number(server, |(_, value)| value(&self.hubbub));
         if let Some(peer) = &self.peer {
             table = table.number(&peer.server, |(_, value)| value(peer)).number("ratio", |(_, value)| value(&self.hubbub) / value(peer));
         }

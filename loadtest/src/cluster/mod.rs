@@ -97,7 +97,7 @@ impl LocalCluster {
         Self::launch(binary, folder, spec, true).await
     }
 
-    async fn launch(binary: &Path, folder: &Path, spec: ClusterSpec, pins_clients: bool) -> Result<Self> {
+    pub(crate) async fn launch(binary: &Path, folder: &Path, spec: ClusterSpec, pins_clients: bool) -> Result<Self> {
         let net = if spec.net { Some(Net::create(1 + spec.nodes + spec.spare)?) } else { None };
         let mut relays = Vec::new();
         if let Some(net) = &net {

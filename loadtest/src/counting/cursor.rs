@@ -26,8 +26,9 @@ impl Cursor {
         self.gaps.last().map(|gap| gap.end - 1)
     }
 
-    pub fn has_all_up_to(&self, seq: u64) -> bool {
-        self.next > seq && self.gaps.is_empty()
+    /// The seq up to which nothing is missing.
+    pub fn complete_to(&self) -> Option<u64> {
+        self.first_missing().unwrap_or(self.next).checked_sub(1)
     }
 
     pub fn start(&mut self, head: u64) {
@@ -115,7 +116,7 @@ mod tests {
         assert_eq!(cursor.on_older_page(&(15..21)), 15..21);
         assert_eq!(cursor.last_missing(), Some(14));
         assert_eq!(cursor.on_older_page(&(1..15)), 8..15);
-        assert!(cursor.has_all_up_to(20));
+        assert_eq!(cursor.complete_to(), Some(20));
     }
 
     #[test]
@@ -128,8 +129,8 @@ mod tests {
         assert!(cursor.on_page(&(6..9)).is_err());
         assert_eq!(cursor.on_page(&(5..9)).unwrap(), 5..9);
         assert_eq!(cursor.on_page(&(9..15)).unwrap(), 9..11);
-        assert!(!cursor.has_all_up_to(14));
+        assert_eq!(cursor.complete_to(), Some(12));
         assert_eq!(cursor.on_page(&(13..20)).unwrap(), 13..15);
-        assert!(cursor.has_all_up_to(14) && !cursor.has_all_up_to(15));
+        assert_eq!(cursor.complete_to(), Some(14));
     }
 }

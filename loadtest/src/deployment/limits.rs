@@ -11,7 +11,7 @@ use uuid::Uuid;
 use super::Deployment;
 use crate::client::{Socket, Target};
 use crate::measure::ActionKind::{self, Edit, Post, React, Search, ServerPost, Thread, Typing, Upload, View};
-use crate::scenario::{Persona, Scenario};
+use crate::scenario::{FullScenario, Persona, Scenario};
 use crate::users::{TestUser, source};
 
 const PROBE_BATCH: u32 = 8;
@@ -77,14 +77,16 @@ async fn retry_delay_ms(socket: &mut Socket, room: RoomId) -> Result<u32> {
 }
 
 /// Returns a warning for each setting whose default is too low. `machines` generate the load; `None` means many loopback addresses.
-pub fn above_defaults(scenario: &Scenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
+pub fn above_defaults(scenario: &FullScenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
     let (users, accounts) = (scenario.people.users, scenario.people.accounts());
     let users_per_share = f64::from(users) / scenario.persona.values().map(|it| it.share).sum::<f64>();
     let total =
         |kinds| scenario.persona.values().map(|it| users_per_share * it.share * per_minute(scenario, it, kinds)).sum::<f64>() as u32;
     let per_address = |count: u32| machines.map_or(0, |machines| count.div_ceil(machines * nodes));
+    let viewers: u32 = scenario.viewers().sum();
     let needs = [
-        ("limits.connections_per_address_max", 200, per_address(users)),
+        ("limits.connections_per_address_max", 200, per_address(users + viewers)),
+        ("limits.anonymous_per_address_max", 100, per_address(viewers)),
         ("limits.connections_per_user_max", 20, users.div_ceil(accounts)),
         ("limits.anonymous_requests_per_minute", 240, per_address(total(&[View]))),
         ("auth.signups_per_address_burst", 60, if has_key || machines.is_none() { 0 } else { accounts + 1 }),
@@ -101,7 +103,7 @@ mod tests {
 
     #[test]
     fn limits_per_address_depend_on_the_nodes_and_machines() {
-        let town = built_in("town").unwrap();
+        let town = FullScenario::from(&built_in("town").unwrap());
         assert_eq!(
             above_defaults(&town, 2, Some(2), true),
             ["check that `limits.connections_per_address_max` is at least 500; its default is 200"]

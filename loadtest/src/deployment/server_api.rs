@@ -84,6 +84,13 @@ impl ServerApi {
         self.with_head(id).await
     }
 
+    /// Admits the holders of a viewer token, and returns one that lasts a day.
+    pub async fn open_to_viewers(&self, room: RoomId) -> Result<String> {
+        self.call(Method::PUT, &format!("rooms/{room}/access"), Some(json!({ "viewers": "token" }))).await?;
+        let mut token = self.call(Method::POST, &format!("rooms/{room}/viewer-tokens"), Some(json!({ "seconds": 86_400 }))).await?;
+        Ok(serde_json::from_value(token["token"].take())?)
+    }
+
     /// The first member owns the room.
     pub async fn create_group(&self, name: &str, members: &[UserId]) -> Result<RoomId> {
         let (first, more) = members.split_at(members.len().min(MEMBERS_PER_REQUEST));
@@ -107,7 +114,7 @@ impl ServerApi {
         stream::iter(rooms).map(|id| self.with_head(*id)).buffered(CONCURRENT_REQUESTS).try_collect().await
     }
 
-    async fn with_head(&self, id: RoomId) -> Result<(RoomId, u64)> {
+    pub async fn with_head(&self, id: RoomId) -> Result<(RoomId, u64)> {
         let room = self.call(Method::GET, &format!("rooms/{id}"), None).await?;
         Ok((id, room["head"].as_u64().context("the response has no `head`")?))
     }

@@ -9,3 +9,4 @@ pub use crate::compat::aliases::measure::*;
 pub use latencies::Latencies;
 pub(crate) use samples::Samples;
 pub use tally::{ActionKind, ActionStats, Tally};
+pub(crate) use tally::{VIEWER_ACTIONS, ViewerAction};

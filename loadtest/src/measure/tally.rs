@@ -51,6 +51,22 @@ impl ActionKind {
     }
 }
 
+/// What is timed for standing viewers. `ActionKind` is released and cannot gain variants.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum ViewerAction {
+    Deliver,
+    Replay,
+    Resume,
+    /// A range that the server did not replay. It is only counted.
+    Gap,
+    Like,
+    Post,
+}
+
+/// The name of each `ViewerAction`.
+pub(crate) const VIEWER_ACTIONS: [&str; 6] =
+    ["viewer_deliver", "viewer_replay", "viewer_resume", "viewer_gap", "viewer_like", "viewer_post"];
+
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct ActionStats {
     /// Started actions.
@@ -77,6 +93,12 @@ impl ActionStats {
         self.from_actual.merge(&other.from_actual);
     }
 
+    fn record(&mut self, from_intended_us: u64, from_actual_us: u64) {
+        self.done += 1;
+        self.from_intended.record(from_intended_us);
+        self.from_actual.record(from_actual_us);
+    }
+
     fn is_empty(&self) -> bool {
         self.begun + self.done + self.refused + self.put_off == 0
     }
@@ -85,6 +107,7 @@ impl ActionStats {
 /// The statistics of one interval.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Tally {
+    /// Each `ActionKind`, then each `ViewerAction`.
     timed: Vec<ActionStats>,
     pub lag: Latencies,
     /// Connection attempts that did not reach `ready`.
@@ -93,15 +116,19 @@ pub struct Tally {
     /// Ready connections that ended although the node had not asked the client to reconnect.
     #[serde(default)]
     pub(crate) lost_connections: u64,
+    /// The bytes that viewers read.
+    #[serde(default)]
+    pub(crate) viewer_bytes: u64,
 }
 
 impl Default for Tally {
     fn default() -> Self {
         Self {
-            timed: vec![ActionStats::default(); ActionKind::ALL.len()],
+            timed: vec![ActionStats::default(); ActionKind::ALL.len() + VIEWER_ACTIONS.len()],
             lag: Latencies::default(),
             failed_connects: 0,
             lost_connections: 0,
+            viewer_bytes: 0,
         }
     }
 }
@@ -114,14 +141,34 @@ impl Tally {
         &mut self.timed[kind as usize]
     }
 
+    pub(crate) fn of_viewers(&self, action: ViewerAction) -> &ActionStats {
+        &self.timed[ActionKind::ALL.len() + action as usize]
+    }
+    pub(crate) fn of_viewers_mut(&mut self, action: ViewerAction) -> &mut ActionStats {
+        &mut self.timed[ActionKind::ALL.len() + action as usize]
+    }
+
+    /// The name and statistics of every action, including those of viewers.
+    pub(crate) fn named(&self) -> impl Iterator<Item = (&'static str, &ActionStats)> {
+        ActionKind::ALL.iter().map(|kind| kind.text()).chain(VIEWER_ACTIONS).zip(&self.timed)
+    }
+
+    pub(crate) fn record_viewer(&mut self, action: ViewerAction, from_intended_us: u64, from_actual_us: u64) {
+        let stats = self.of_viewers_mut(action);
+        stats.begun += 1;
+        stats.record(from_intended_us, from_actual_us);
+    }
+    pub(crate) fn count_gap(&mut self) {
+        let stats = self.of_viewers_mut(ViewerAction::Gap);
+        stats.begun += 1;
+        stats.done += 1;
+    }
+
     pub fn record_start(&mut self, kind: ActionKind) {
         self.of_mut(kind).begun += 1;
     }
     pub fn record_done(&mut self, kind: ActionKind, from_intended_us: u64, from_actual_us: u64) {
-        let stats = self.of_mut(kind);
-        stats.done += 1;
-        stats.from_intended.record(from_intended_us);
-        stats.from_actual.record(from_actual_us);
+        self.of_mut(kind).record(from_intended_us, from_actual_us);
     }
 
     pub fn merge(&mut self, other: &Self) {
@@ -129,6 +176,7 @@ impl Tally {
         self.lag.merge(&other.lag);
         self.failed_connects += other.failed_connects;
         self.lost_connections += other.lost_connections;
+        self.viewer_bytes += other.viewer_bytes;
     }
 
     /// Marks all completed actions as late, which excludes them from rates.
@@ -148,15 +196,15 @@ impl Tally {
     }
 
     pub fn actions_over(&self, seconds: impl Fn(ActionKind) -> f64) -> Vec<Action> {
-        let present = ActionKind::ALL.iter().map(|kind| (kind, self.of(*kind))).filter(|(_, stats)| !stats.is_empty());
-        let actions = present.map(|(kind, stats)| Action {
-            name: kind.text().to_owned(),
+        let seconds = |name: &str| seconds(ActionKind::of(name).unwrap_or(ActionKind::Deliver));
+        let actions = self.named().filter(|(_, stats)| !stats.is_empty()).map(|(name, stats)| Action {
+            name: name.to_owned(),
             count: stats.begun,
             done: stats.done,
             late: stats.late,
             refused: stats.refused,
             put_off: stats.put_off,
-            per_second: if seconds(*kind) > 0.0 { (stats.done - stats.late) as f64 / seconds(*kind) } else { 0.0 },
+            per_second: if seconds(name) > 0.0 { (stats.done - stats.late) as f64 / seconds(name) } else { 0.0 },
             from_intended: stats.from_intended.summary(),
             from_actual: stats.from_actual.summary(),
         });
@@ -164,10 +212,9 @@ impl Tally {
     }
 
     pub fn samples(&self) -> impl Iterator<Item = (String, Beat)> {
-        let present = ActionKind::ALL.iter().map(|kind| (kind, self.of(*kind))).filter(|(_, stats)| stats.done > 0);
-        present.map(|(kind, stats)| {
+        self.named().filter(|(_, stats)| stats.done > 0).map(|(name, stats)| {
             let times = &stats.from_intended;
-            (kind.text().to_owned(), Beat { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
+            (name.to_owned(), Beat { count: stats.done, p50_us: times.at(0.5), p99_us: times.at(0.99), max_us: times.max() })
         })
     }
 }

@@ -8,16 +8,24 @@ use anyhow::Result;
 use clap::{ValueEnum, value_parser};
 
 use super::benchmark::{BenchmarkCommand, interruptible, pin_generator};
+use super::node::Connection;
 use super::output;
 use crate::audience::{self, Count};
-use crate::process::{ConfigOverride, parse_override};
+use crate::process::{self, ConfigOverride, parse_override};
 use crate::report::judge;
 
-/// The publisher's and members' access tokens expire after ten minutes.
+/// The members' access tokens expire after ten minutes.
 const SECONDS_MAX: u64 = 300;
 
+/// The options that need nodes which the harness has started.
+const NEED_OWN_NODES: [&str; 8] = ["nodes", "kill_owner", "peer", "set", "origin", "info", "wait", "check"];
+
 #[derive(Clone, Debug, clap::Args)]
+#[command(mut_group("Connection", |group| group.requires("api_key_file").conflicts_with_all(NEED_OWN_NODES)))]
+#[command(mut_arg("node", |arg| arg.hide_default_value(true).help("Use these running nodes or load balancers instead of starting nodes")))]
 pub struct Options {
+    #[command(flatten)]
+    running: Option<Connection>,
     /// Server binary; it runs in a temporary directory
     #[arg(long, env = "HUBBUB_BIN", default_value = "hubbub", value_name = "FILE")]
     server: PathBuf,
@@ -91,7 +99,12 @@ pub fn audience(command: &BenchmarkCommand<Options>) -> Result<u8> {
         let counts = if counts.is_empty() { Count::value_variants() } else { counts };
         return interruptible(async { Ok(check(counts, &benchmark).await) });
     }
-    let code = command.run("audience", |_| Ok((interruptible(audience::run_in_full(&benchmark))?, Vec::new())))?;
+    let code = command.run("audience", |options| {
+        let run = audience::run_in_full(&benchmark);
+        // With a running server, the benchmark handles signals itself, so that it can clean up.
+        let report = if options.running.is_some() { process::runtime()?.block_on(run) } else { interruptible(run) };
+        Ok((report?, Vec::new()))
+    })?;
     if let Some(reason) = &command.options.missing {
         output::print(&format!("Not compared: {reason}\n"));
     }
@@ -110,8 +123,9 @@ fn benchmark_options(options: &Options) -> Result<audience::Options> {
         keys.push(("edge".to_owned(), "origins".to_owned(), serde_json::to_string(&options.origin)?));
     }
     Ok(audience::Options {
-        server_core: if options.no_pin { None } else { pin_generator()? },
-        nodes: options.nodes,
+        server_core: if options.no_pin || options.running.is_some() { None } else { pin_generator()? },
+        nodes: options.running.as_ref().map_or(options.nodes, |running| running.node.len()),
+        running: options.running.clone(),
         keys,
         members: options.members,
         likes: options.likes,

@@ -9,7 +9,7 @@ mod cleanup;
 mod compare;
 mod components;
 mod counts;
-mod node;
+pub(crate) mod node;
 mod output;
 mod overload;
 mod peers;
@@ -19,7 +19,7 @@ mod record;
 mod regression;
 mod report;
 mod run;
-mod session;
+pub(crate) mod session;
 mod user_limit;
 mod user_memory;
 mod worker;
@@ -83,7 +83,7 @@ enum Mode {
     Realistic(BenchmarkCommand<realistic::Options>),
     /// Benchmark one open room with many viewers: latency, CPU, memory, bytes and socket writes, optionally compared with Centrifugo
     Audience(BenchmarkCommand<audience::Options>),
-    /// Hold a share of the viewers of `audience`, which starts this command
+    /// Run a worker whose coordinator is on standard input
     #[command(hide = true)]
     AudienceWorker,
     /// Compare CPU per delivery with other servers; `cargo xtask bench --peers` installs them and runs this

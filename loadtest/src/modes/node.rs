@@ -31,7 +31,7 @@ pub struct Connection {
     pub api_key_file: Option<PathBuf>,
 }
 
-#[derive(Clone, Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Parser)]
 #[group(id = "node_options")]
 pub struct Options {
     #[command(flatten)]
@@ -73,6 +73,11 @@ pub struct Options {
     pub needs_api_key: bool,
     #[arg(skip)]
     pub needs_files: bool,
+    /// Whether a started cluster leaves its clients where they connect, and the cores of the started processes.
+    #[arg(skip)]
+    pub pins_clients: bool,
+    #[arg(skip)]
+    pub cpus: Option<Vec<usize>>,
 }
 
 impl Connection {
@@ -209,9 +214,12 @@ impl TargetNodes {
         ensure!(options.connection.api_key_file.is_none(), "--api-key-file is for a running server, but this run starts its own");
         ensure!(
             !needs_api_key || options.group || options.nodes == 1,
-            "the actions `server_post` and `view` require one node or --cluster"
+            "viewers and the actions `server_post` and `view` require one node or --cluster"
         );
         let (folder, mut keys) = (tempfile::tempdir()?, process::quiet_keys());
+        if needs_api_key {
+            keys.extend(["anonymous_per_address_max", "anonymous_requests_per_minute"].map(|key| ("limits", key, "100000".to_owned())));
+        }
         let has_bucket = options.set.iter().any(|(_, key, _)| key == "s3_bucket");
         if options.group && !has_bucket && options.needs_files {
             keys.push(("files", "dir", serde_json::to_string(&folder.path().join("files"))?));
@@ -223,14 +231,15 @@ impl TargetNodes {
         let (mut nodes, mut addresses, mut cluster) = (Vec::new(), Vec::new(), None);
         if options.group {
             let base = ClusterSpec::new(options.nodes as usize, &keys);
-            let spec = ClusterSpec { spare: 1, net: options.net, database: options.database.clone(), ..base };
-            let started = Arc::new(LocalCluster::start(&options.server, folder.path(), spec).await.with_context(start_error)?);
+            let spec = ClusterSpec { spare: 1, net: options.net, database: options.database.clone(), cpus: options.cpus.clone(), ..base };
+            let started = LocalCluster::launch(&options.server, folder.path(), spec, options.pins_clients).await;
+            let started = Arc::new(started.with_context(start_error)?);
             (nodes, addresses) = (started.nodes(), started.addresses().await?);
             cluster = Some(started);
         } else {
             for number in 0..options.nodes {
                 let folder = folder.path().join(number.to_string());
-                let process = Process::start(&options.server, &folder, &keys, None).await.with_context(start_error)?;
+                let process = Process::start(&options.server, &folder, &keys, options.cpus.clone()).await.with_context(start_error)?;
                 addresses.push(process.target().node);
                 nodes.push(MonitoredNode::started(process).await);
             }

@@ -42,20 +42,34 @@ impl Session {
         let stop = StopSignal::default();
         process::shield_from_interrupts();
         let view = View::plain(&stop, output.metrics).await?;
+        let configure = |options: &mut run::Options| {
+            options.history.clone_from(&output.history);
+            configure(options);
+        };
+        Ok((Self::prepare(scenario, mode, node, &stop, configure).await?, view))
+    }
+
+    /// Like `open`, without output files or signal handlers.
+    pub async fn prepare(
+        scenario: FullScenario,
+        mode: &str,
+        node: &node::Options,
+        stop: &StopSignal,
+        configure: impl FnOnce(&mut run::Options),
+    ) -> Result<Self> {
         let needs_files = scenario.has_action(|kind| kind == ActionKind::Upload);
-        let needs_api_key = node.needs_api_key || scenario.has_action(ActionKind::needs_api_key) || scenario.viewers().any(|n| n > 0);
+        let needs_api_key = node.needs_api_key || scenario.needs_api_key();
         let node = &node::Options { needs_api_key, needs_files, ..node.clone() };
         let mut targets = stop.cancel_on_request(TargetNodes::prepare(node, mode)).await?;
-        targets.options.history.clone_from(&output.history);
         configure(&mut targets.options);
         targets.options.stop = stop.clone();
         let has_key = targets.api_key.is_some();
         let fitted = run::fit_to_nodes(&scenario, &targets.options, node.group || has_key, has_key)?;
         let scenario = FullScenario { scenario: fitted, ..scenario }.validated()?;
-        ensure!(has_key || scenario.viewers().all(|n| n == 0), "rooms with `viewers` require --api-key-file");
+        ensure!(has_key || !scenario.needs_api_key(), "rooms with `viewers` require --api-key-file");
         let deployment = Deployment::new(&scenario, targets.api_key.clone(), node.group || has_key);
         let warnings = stop.cancel_on_request(check_server(&scenario, &targets, &deployment)).await?;
-        Ok((Self { scenario, targets, deployment, warnings }, view))
+        Ok(Self { scenario, targets, deployment, warnings })
     }
 
     /// Creates the first data on a running server, to measure its rate limit, and prints the warnings. `close` must follow.
@@ -87,7 +101,7 @@ impl Session {
     }
 
     /// Removes the data from a running server and returns `code`. A failed cleanup is only printed, because `code` describes the run.
-    pub async fn close(self, code: Result<u8>) -> Result<u8> {
+    pub async fn close<T>(self, code: Result<T>) -> Result<T> {
         let Self { targets, deployment, .. } = self;
         if targets.running.is_empty() {
             return match code {
@@ -116,7 +130,7 @@ async fn check_server(scenario: &FullScenario, targets: &TargetNodes, deployment
     for target in running {
         deployment.check_access(*target).await?;
     }
-    let mut warnings = scrape::check(admins, scenario.people.users).await?;
+    let mut warnings = scrape::check(admins, scenario.people.users + scenario.viewers().sum::<u32>()).await?;
     let machines = (!running[0].node.ip().is_loopback()).then(|| hiring.total() - hiring.workers.saturating_sub(1));
     warnings.extend(limits::above_defaults(scenario, running.len().max(admins.len()) as u32, machines, api_key.is_some()));
     if api_key.is_none() {

@@ -1,7 +1,7 @@
 //! Pure. Evaluates a report: whether its latencies are certified, which thresholds it meets, and the exit code.
 
 use super::{Action, Integrity, Latency, Phase, RunReport, Threshold, Verdict};
-use crate::measure::ActionKind;
+use crate::measure::{ActionKind, VIEWER_ACTIONS};
 use crate::scenario::{self, PERSONA_ACTIONS};
 
 pub use crate::compat::aliases::report_judge::*;
@@ -75,7 +75,7 @@ impl Metric {
 }
 
 fn unknown_metric(text: &str) -> String {
-    let kinds: Vec<_> = ActionKind::ALL.iter().map(|kind| kind.text()).collect();
+    let kinds: Vec<_> = ActionKind::ALL.iter().map(|kind| kind.text()).chain(VIEWER_ACTIONS).collect();
     format!(
         "unknown metric `{text}`; use <action>.<intended|actual>.<p50|p90|p99|p999|max|mean>_ms, <action>.per_second or \
          <action|all>.<error|refused>_percent; actions are {}",
@@ -85,6 +85,12 @@ fn unknown_metric(text: &str) -> String {
 
 /// Returns the value of a `Metric` or an error rate, or `None` if it has no samples. Fails if the name is unknown.
 pub(crate) fn measure(name: &str, actions: &[Action]) -> Result<Option<f64>, String> {
+    // A `Metric` can only name an `ActionKind`, so a viewer's action is measured under the name of one.
+    if let Some((subject, statistic)) = name.split_once('.').filter(|(subject, _)| VIEWER_ACTIONS.contains(subject)) {
+        let action = actions.iter().find(|action| action.name == subject);
+        let renamed = action.map(|action| Action { name: "deliver".to_owned(), ..action.clone() });
+        return measure(&format!("deliver.{statistic}"), renamed.as_slice()).map_err(|_| unknown_metric(name));
+    }
     let Some((subject, rate @ ("error_percent" | "refused_percent"))) = name.split_once('.') else {
         return Ok(Metric::parse(name)?.value(actions));
     };

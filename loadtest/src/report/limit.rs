@@ -53,7 +53,11 @@ fn deferred_percent(actions: &[Action]) -> f64 {
     let (deferred, total) =
         actions.iter().filter(|it| it.name != "connect").fold((0, 0), |(deferred, total), it| (deferred + it.put_off, total + it.count));
     // Deliveries are not requests either.
-    let delivered: u64 = actions.iter().filter(|it| ["deliver", "replay"].contains(&it.name.as_str())).map(|it| it.count).sum();
+    let delivered: u64 = actions
+        .iter()
+        .filter(|it| ["deliver", "replay", "viewer_deliver", "viewer_replay"].contains(&it.name.as_str()))
+        .map(|it| it.count)
+        .sum();
     deferred as f64 * 100.0 / (total - delivered).max(1) as f64
 }
 

@@ -23,7 +23,7 @@ pub(super) fn build_report(
         .phases()
         .iter()
         .flat_map(|phase| &phase.actions)
-        .filter(|it| ["deliver", "replay"].contains(&it.name.as_str()))
+        .filter(|it| ["deliver", "replay", "viewer_deliver", "viewer_replay"].contains(&it.name.as_str()))
         .map(|it| it.done)
         .sum();
     let (phases, actions) = (collector.phases(), collector.actions());

@@ -172,17 +172,7 @@ fn percent((busy_us, seconds): (u64, u64)) -> f64 {
 /// Merges the outcomes of all workers.
 pub fn integrity(outcomes: Vec<Outcome>, rooms: u64) -> Integrity {
     let mut sum = Outcome::default();
-    for outcome in outcomes {
-        sum.counts.merge(outcome.counts);
-        sum.offences.merge(outcome.offences);
-        sum.unknown += outcome.unknown;
-        sum.due += outcome.due;
-        sum.delivered += outcome.delivered;
-        sum.receivers += outcome.receivers;
-        sum.uncompared += outcome.uncompared;
-        sum.rooms_audited.extend(outcome.rooms_audited);
-        sum.unfinished = sum.unfinished.or(outcome.unfinished);
-    }
+    outcomes.into_iter().for_each(|outcome| sum.merge(outcome));
     let violations = &sum.offences;
     Integrity {
         rooms,

@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use schema::RoomId;
+use schema::{DeviceId, RoomId};
 use serde::{Deserialize, Serialize};
 
 use super::accounting::Counts;
@@ -20,6 +20,7 @@ use crate::users::TestUser;
 pub struct Job {
     pub scenario: Scenario,
     pub additions: Additions,
+    pub audience: Audience,
     pub worker: u32,
     pub workers: u32,
     /// The nodes to connect to, and the source addresses.
@@ -49,9 +50,62 @@ pub struct Job {
     /// Replaces the default time without a new connection after which connecting fails.
     #[serde(default)]
     pub connect_stall_timeout: Option<Duration>,
-    /// Present only if the scenario's actions need it.
+    /// Present only if the scenario's actions or viewers need it.
     #[serde(default)]
     pub api_key: Option<String>,
+}
+
+/// The standing viewers of a run. Of n workers, each holds every nth.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Audience {
+    pub rooms: Vec<ViewedRoom>,
+    /// How long a viewer stays offline after losing its connection, besides up to a second of jitter.
+    pub reconnect_delay: Duration,
+    /// Whether other programs delete messages, so that the viewers cannot be compared with the history.
+    pub order_only: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ViewedRoom {
+    /// The room's number in the plan.
+    pub number: usize,
+    pub viewers: u32,
+    pub protocol: Protocol,
+}
+
+/// The access token and device of each viewer.
+pub type Logins = Vec<(String, DeviceId)>;
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub enum Protocol {
+    /// Viewers, who subscribe by name, with a viewer token unless the room is open to anyone.
+    Viewers {
+        room: RoomId,
+        name: String,
+        token: Option<String>,
+        participants: Option<Participants>,
+    },
+    /// Members who send `show` and receipts.
+    Members {
+        room: RoomId,
+        logins: Logins,
+    },
+    Centrifugo {
+        channel: String,
+    },
+}
+
+/// Viewers who sign in, like a message and post.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Participants {
+    /// A viewer without one is anonymous.
+    pub logins: Logins,
+    /// The seq of the message to like. It is pinned, so every snapshot has its total.
+    pub liked: u64,
+    /// That total at the end of the run.
+    pub likes: u64,
+    /// The viewers below this number also post.
+    pub posters: u32,
 }
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -129,4 +183,18 @@ pub struct Outcome {
     pub offences: Violations,
     /// Why a checkpoint is incomplete.
     pub unfinished: Option<String>,
+}
+
+impl Outcome {
+    pub fn merge(&mut self, other: Self) {
+        self.counts.merge(other.counts);
+        self.offences.merge(other.offences);
+        self.unknown += other.unknown;
+        self.due += other.due;
+        self.delivered += other.delivered;
+        self.receivers += other.receivers;
+        self.uncompared += other.uncompared;
+        self.rooms_audited.extend(other.rooms_audited);
+        self.unfinished = self.unfinished.take().or(other.unfinished);
+    }
 }

@@ -25,6 +25,7 @@ mod targets;
 pub mod text;
 mod ticker;
 mod user;
+mod viewers;
 mod violations;
 mod wire;
 mod worker;
@@ -42,13 +43,14 @@ pub use nodes::MonitoredNode;
 pub use stop::StopSignal;
 
 pub(crate) use build_report::machine;
-pub(crate) use clock::unix_us;
+pub(crate) use clock::{RunClock, unix_us};
 pub(crate) use copies::Copies;
-pub(crate) use job::ConnectStalled;
+pub(crate) use job::{ConnectStalled, Participants, Protocol, ViewedRoom};
 pub(crate) use prepare::{Prepared, prepare};
 pub(crate) use stages::Connected;
 #[doc(hidden)]
 pub use user::SdkTimers;
+pub(crate) use viewers::{CENTRIFUGO_CONNECT, Message};
 
 use crate::client::Trust;
 use crate::cluster::LocalCluster;
@@ -56,7 +58,6 @@ use crate::deployment::Deployment;
 use crate::measure::{ActionKind, Tally};
 use crate::report::{self, Moment, RunReport};
 use crate::scenario::{FaultRequirement, FullScenario, Scenario};
-use clock::RunClock;
 use collect::Collector;
 use faults::FaultInjector;
 use fleet::Fleet;
@@ -194,14 +195,14 @@ pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: b
 }
 
 /// Returns the requested number of local workers, raised so that each one's connections fit its open-file limit.
-fn worker_count(scenario: &Scenario, worker_options: WorkerOptions) -> u32 {
+fn worker_count(scenario: &Scenario, viewers: u32, worker_options: WorkerOptions) -> u32 {
     let files = u32::try_from(crate::process::raise_open_files()).unwrap_or(u32::MAX);
-    let min = scenario.people.users.div_ceil(files.saturating_sub(FILES_RESERVED).max(1));
+    let min = (scenario.people.users + viewers).div_ceil(files.saturating_sub(FILES_RESERVED).max(1));
     let remote_count = worker_options.total() - worker_options.workers;
     worker_options
         .workers
         .max(min.saturating_sub(remote_count))
-        .clamp(u32::from(remote_count == 0), scenario.people.accounts().saturating_sub(remote_count).max(1))
+        .clamp(u32::from(remote_count == 0), scenario.people.accounts().max(viewers).saturating_sub(remote_count).max(1))
 }
 
 async fn wait_until_connected(fleet: &mut Fleet, users: u32, on_event: RunEventSink<'_>) -> Result<()> {
@@ -231,7 +232,7 @@ struct LoadResults {
 /// Open files that a worker needs besides its users' connections.
 const FILES_RESERVED: u32 = 500;
 /// The time between the start command and the first scheduled action.
-const START_DELAY_US: u64 = 500_000;
+pub(crate) const START_DELAY_US: u64 = 500_000;
 
 /// `scenario` has only the phases to run, and `phases` is their position in the workers' scenario.
 async fn run_phases(
@@ -295,9 +296,10 @@ fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bo
 }
 
 /// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.
-async fn converge(rooms: usize, fleet: &mut Fleet, results: &mut LoadResults, is_checkpoint: bool) -> Result<Vec<Outcome>> {
+/// `heads` has a lower bound for each room.
+async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResults, is_checkpoint: bool) -> Result<Vec<Outcome>> {
     fleet.broadcast(&if is_checkpoint { CoordinatorMessage::SeenHeads } else { CoordinatorMessage::Heads }).await?;
-    let (mut heads, mut responses) = (vec![0_u64; rooms], 0);
+    let mut responses = 0;
     while responses < fleet.workers() {
         match fleet.receive().await? {
             (_, WorkerMessage::Heads(room_heads)) => {

@@ -3,11 +3,11 @@
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use schema::RoomId;
 
-use super::job::Job;
+use super::job::{Audience, Job, Protocol, ViewedRoom};
 use super::nodes::MonitoredNode;
 use super::targets::TargetConfig;
 use super::{Options, RunEvent, RunEventSink};
@@ -26,13 +26,15 @@ const TOKEN_AGE_MAX: Duration = Duration::from_secs(60);
 /// Independent nodes that are set up concurrently.
 const CONCURRENT_NODES: usize = 4;
 
+#[derive(Clone)]
 pub struct Prepared {
-    accounts: Vec<TestUser>,
+    pub accounts: Vec<TestUser>,
     /// The common prefix of the account names.
     prefix: String,
     created_at: Instant,
     pub rooms: Vec<(RoomId, u64)>,
     pub additions: Additions,
+    pub audience: Audience,
     pub target_config: TargetConfig,
     pub(super) prose: bool,
     /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
@@ -90,10 +92,19 @@ pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &De
         population.accounts_on(node).into_iter().zip(users).for_each(|(account, user)| accounts[account as usize] = Some(user));
     }
     let accounts = accounts.into_iter().flatten().collect();
-    let api_key = deployment.api_key.clone().filter(|_| scenario.has_action(ActionKind::needs_api_key));
+    let mut audience = Audience::default();
+    for (number, viewers) in scenario.viewers().enumerate().filter(|(_, viewers)| *viewers > 0) {
+        let api = deployment.server_api(target(0)).context("viewers need an API key")?;
+        let (room, _) = rooms[number];
+        let token = Some(api.open_to_viewers(room).await?);
+        rooms[number] = api.with_head(room).await?;
+        let protocol = Protocol::Viewers { room, name: deployment.id.name(number as u32), token, participants: None };
+        audience.rooms.push(ViewedRoom { number, viewers, protocol });
+    }
+    let api_key = deployment.api_key.clone().filter(|_| scenario.needs_api_key());
     let prose = scenario.has_action(ActionKind::uses_rest);
     let additions = scenario.additions.clone();
-    Ok(Prepared { prefix, created_at, additions, target_config, prose, api_key, ..Prepared::existing(accounts, rooms, options) })
+    Ok(Prepared { prefix, created_at, additions, audience, target_config, prose, api_key, ..Prepared::existing(accounts, rooms, options) })
 }
 
 impl Prepared {
@@ -107,6 +118,7 @@ impl Prepared {
             created_at: Instant::now(),
             rooms,
             additions: Additions::default(),
+            audience: Audience::default(),
             target_config,
             prose: true,
             show: None,
@@ -138,6 +150,7 @@ impl Prepared {
         Job {
             scenario: scenario.clone(),
             additions: self.additions.clone(),
+            audience: self.audience.clone(),
             worker,
             workers,
             places: self.target_config.clone(),

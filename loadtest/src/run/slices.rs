@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::measure::{ActionKind, Tally};
+use crate::measure::Tally;
 use crate::report::{Slice, Sliced};
 
 pub const SLICES_MAX: u32 = 60;
@@ -39,9 +39,9 @@ impl Slices {
 
     fn close(&mut self) {
         let Some((first, seconds, tally)) = self.current.take() else { return };
-        let actions = ActionKind::ALL.iter().map(|kind| (kind, tally.of(*kind))).filter(|(_, stats)| stats.done > 0);
+        let actions = tally.named().filter(|(_, stats)| stats.done > 0);
         let actions: BTreeMap<_, _> = actions
-            .map(|(kind, stats)| (kind.text().to_owned(), Sliced { count: stats.done - stats.late, hdr: stats.from_intended.hdr() }))
+            .map(|(name, stats)| (name.to_owned(), Sliced { count: stats.done - stats.late, hdr: stats.from_intended.hdr() }))
             .collect();
         self.slices.push(Slice { from_s: f64::from(first), to_s: f64::from(first + seconds), actions });
     }
@@ -55,7 +55,7 @@ impl Slices {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::measure::Latencies;
+    use crate::measure::{ActionKind, Latencies};
 
     fn second(us: u64) -> Tally {
         let mut tally = Tally::default();

@@ -16,6 +16,7 @@ use super::prepare::Prepared;
 use super::{LoadResults, Options, RunEvent, RunEventSink, converge, run_phases, wait_until_connected, worker_count};
 use crate::check::{self, Tolerances};
 use crate::history::Run;
+use crate::measure::Tally;
 use crate::report::RunReport;
 use crate::scenario::Scenario;
 
@@ -57,7 +58,8 @@ impl<'a> Connected<'a> {
         on_event: RunEventSink<'a>,
     ) -> Result<Self> {
         let clock = RunClock::since(started_us);
-        let worker_options = WorkerOptions { workers: worker_count(scenario, options.hiring), ..options.hiring };
+        let viewers: u32 = prepared.audience.rooms.iter().map(|room| room.viewers).sum();
+        let worker_options = WorkerOptions { workers: worker_count(scenario, viewers, options.hiring), ..options.hiring };
         let job = |worker| prepared.job(scenario, options, worker, worker_options.total(), started_us);
         if options.until_asleep {
             options.stop.cancel_on_request(nodes::wait_until_all_idle(&options.nodes, on_event)).await?;
@@ -66,7 +68,8 @@ impl<'a> Connected<'a> {
         let fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Wanted(instruction)));
         let mut fleet = options.stop.cancel_on_request(fleet).await?;
         prepared.release_accounts();
-        options.stop.cancel_on_request(wait_until_connected(&mut fleet, scenario.people.users, on_event)).await?;
+        let first = prepared.additions.users_online(scenario).at(0) + prepared.additions.viewers_online(scenario, viewers).at(0);
+        options.stop.cancel_on_request(wait_until_connected(&mut fleet, first, on_event)).await?;
         Ok(Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, fleet, monitor })
     }
 
@@ -94,19 +97,28 @@ impl<'a> Loaded<'a> {
     /// Verifies all deliveries so far and a sample of the histories, and keeps the users connected for further phases. The report's
     /// latencies cover the phases that just ran, and its integrity counts cover the whole run.
     pub async fn checkpoint(self) -> Result<(RunReport, Connected<'a>)> {
+        let heads = vec![0; self.setup.prepared.rooms.len()];
+        let (mut report, _, connected) = self.checkpoint_at(heads).await?;
+        let setup = &connected.setup;
+        report.server.version = server_version(setup.options, &setup.prepared).await?;
+        report.elapsed_s = setup.clock.now_us() as f64 / 1e6;
+        report.judge(&setup.scenario.threshold);
+        Ok((report, connected))
+    }
+
+    /// Like `checkpoint`, with a lower bound for each room's head. It does not judge the report, and also returns the totals.
+    pub async fn checkpoint_at(self, heads: Vec<u64>) -> Result<(RunReport, Tally, Connected<'a>)> {
         let Self { setup, mut fleet, scenario, mut results } = self;
         if let Some(error) = results.fatal_error.take() {
             return Err(error);
         }
         (setup.on_event)(RunEvent::Converging);
-        let outcomes = converge(setup.prepared.rooms.len(), &mut fleet, &mut results, true).await?;
+        let outcomes = converge(heads, &mut fleet, &mut results, true).await?;
         let sampled = outcomes.iter().map(|outcome| outcome.rooms_audited.len()).sum();
         let monitor = results.monitor.clone();
-        let mut report = build_report(&scenario, setup.options, results, outcomes, sampled, setup.started_us);
-        report.server.version = server_version(setup.options, &setup.prepared).await?;
-        report.elapsed_s = setup.clock.now_us() as f64 / 1e6;
-        report.judge(&scenario.threshold);
-        Ok((report, Connected { setup, fleet, monitor }))
+        let total = results.collector.total();
+        let report = build_report(&scenario, setup.options, results, outcomes, sampled, setup.started_us);
+        Ok((report, total, Connected { setup, fleet, monitor }))
     }
 
     /// Waits for all deliveries, audits every room and judges the run.
@@ -116,7 +128,7 @@ impl<'a> Loaded<'a> {
             on_event(RunEvent::Converging);
             let outcomes = match results.fatal_error.take() {
                 Some(error) => Err(error),
-                None => converge(prepared.rooms.len(), &mut fleet, &mut results, false).await,
+                None => converge(vec![0; prepared.rooms.len()], &mut fleet, &mut results, false).await,
             };
             drop(fleet);
             // Partial results are still reported, which matters most when a node crashed.

@@ -47,7 +47,7 @@ impl Marker {
     }
 
     /// Whether `text` is exactly what a sender posts with this marker.
-    pub(super) fn matches(&self, text: &str) -> bool {
+    pub(crate) fn matches(&self, text: &str) -> bool {
         self.text(text.len()) == text || self.prose(text.len()) == text
     }
 

@@ -15,11 +15,12 @@ use super::account::Accounts;
 use super::accounting::Accounting;
 use super::audit;
 use super::clock::RunClock;
-use super::fleet::{Reply, Work};
+use super::fleet::Reply;
 use super::job::{ConnectStalled, CoordinatorMessage, Job, Outcome, SecondStats, WorkerMessage};
 use super::product::ProductActions;
 use super::ticker::Ticker;
 use super::user::{Core, SdkTimers, Shared, Timing, User};
+use super::viewers::Viewers;
 use crate::history::Recorder;
 use crate::measure::own;
 use crate::plan::{Activity, Headcount, Plan, PlannedAction};
@@ -47,9 +48,10 @@ struct Worker {
     /// How many of the first `users` are online, and how many have ever been.
     online: usize,
     joined: usize,
+    viewers: Viewers,
     shared: Rc<Shared>,
     product: Rc<ProductActions>,
-    outgoing: mpsc::Sender<Reply<WorkerMessage>>,
+    outgoing: mpsc::Sender<Reply>,
     /// The start of the first phase, on the run clock.
     start_us: u64,
     seconds: u32,
@@ -58,17 +60,9 @@ struct Worker {
     checked_heads: Vec<u64>,
 }
 
-impl Work for Job {
-    type Command = CoordinatorMessage;
-    type Message = WorkerMessage;
-
-    async fn run(self, mut commands: mpsc::Receiver<CoordinatorMessage>, outgoing: mpsc::Sender<Reply<WorkerMessage>>) -> Result<()> {
-        Worker::new(self, outgoing)?.run(&mut commands).await
-    }
-
-    fn is_last(message: &WorkerMessage) -> bool {
-        matches!(message, WorkerMessage::Done(_))
-    }
+/// Ends when the job is complete or `commands` closes. It spawns local tasks.
+pub async fn run(job: Job, mut commands: mpsc::Receiver<CoordinatorMessage>, outgoing: mpsc::Sender<Reply>) -> Result<()> {
+    Worker::new(job, outgoing)?.run(&mut commands).await
 }
 
 fn format(scenario: &Scenario, user: u32) -> Format {
@@ -80,7 +74,7 @@ fn format(scenario: &Scenario, user: u32) -> Format {
 }
 
 impl Worker {
-    fn new(mut job: Job, outgoing: mpsc::Sender<Reply<WorkerMessage>>) -> Result<Self> {
+    fn new(mut job: Job, outgoing: mpsc::Sender<Reply>) -> Result<Self> {
         let plan = Plan::for_worker(&job.scenario, job.worker, job.workers);
         let recorder = match &job.history {
             Some(folder) => Recorder::worker(folder, job.worker).context("cannot write the history")?,
@@ -121,6 +115,7 @@ impl Worker {
             headcount: job.additions.users_online(&job.scenario),
             online: 0,
             joined: 0,
+            viewers: Viewers::start(&job, targets)?,
             job,
             plan: Some(plan),
             shared,
@@ -156,8 +151,9 @@ impl Worker {
                 CoordinatorMessage::Cut { .. } | CoordinatorMessage::Stop => {}
             }
         };
+        let viewed = self.viewers.verify(&self.job, &self.shared.targets, &heads).await?;
         self.converge(&heads).await?;
-        self.finish(&heads).await
+        self.finish(&heads, viewed).await
     }
 
     /// Makes the first `online` users connect and the others leave. Those who join act from `active_from_us`, on the run clock.
@@ -184,17 +180,21 @@ impl Worker {
         for (_, user) in users {
             tokio::task::spawn_local(Rc::clone(user).run(Rc::clone(&self.shared)));
         }
-        let (total, mut best, mut progress_at) = (self.online, 0, Instant::now());
+        let (total, mut best, mut progress_at) = (self.online + self.viewers.initial, 0, Instant::now());
         let stall_timeout = self.job.connect_stall_timeout.unwrap_or(CONNECT_STALL_TIMEOUT);
         loop {
-            let done = self.shared.connections.get() as usize;
+            if let Some(violation) = self.viewers.status.lock().violation.clone() {
+                bail!("a viewer's {violation}");
+            }
+            let done = self.connections() as usize;
             if done == total {
                 return Ok(());
             }
             if done > best {
                 (best, progress_at) = (done, Instant::now());
             } else if progress_at.elapsed() > stall_timeout {
-                let last_error = self.shared.last_error.borrow().clone().unwrap_or_else(|| "no reason was given".to_owned());
+                let last_error = self.shared.last_error.borrow().clone().or_else(|| self.viewers.status.lock().last_error.clone());
+                let last_error = last_error.unwrap_or_else(|| "no reason was given".to_owned());
                 let stalled = ConnectStalled { done: best, total, seconds: stall_timeout.as_secs(), last_error };
                 self.send(WorkerMessage::Stalled(stalled.clone())).await?;
                 bail!(stalled);
@@ -214,6 +214,7 @@ impl Worker {
             .take_while(move |action| action.at_us < to_us)
             .map(move |action| PlannedAction { at_us: action.at_us - from_us, ..action });
         let mut ticker = Ticker::start(actions, self.shared.clock.at(at_us));
+        self.viewers.send(move |viewers| viewers.begin(at_us, from_us..to_us));
         self.start_us = at_us;
         self.seconds = 0;
         self.cpu_us = own::cpu_us();
@@ -276,19 +277,25 @@ impl Worker {
         }
     }
 
-    /// Cuts the lowest-numbered users, so that every cut affects the same ones.
+    /// Cuts the lowest-numbered users and viewers, so that every cut affects the same ones.
     fn cut(&self, share: f64, duration: Duration) {
         self.users.iter().take((self.online as f64 * share).ceil() as usize).for_each(|user| user.cut(duration));
+        self.viewers.send(move |viewers| viewers.cut(share, duration.as_micros() as u64));
     }
 
     fn unanswered(&self) -> u64 {
-        self.shared.accounting.borrow().in_flight + self.product.in_flight.get()
+        self.shared.accounting.borrow().in_flight + self.product.in_flight.get() + self.viewers.status.lock().unanswered
+    }
+
+    fn connections(&self) -> u64 {
+        self.shared.connections.get() + self.viewers.status.lock().connections
     }
 
     async fn report_second(&mut self) -> Result<()> {
         let cpu = own::cpu_us();
-        let tally = self.shared.accounting.borrow_mut().tally.take();
-        let (number, connections, cpu_us) = (self.seconds, self.shared.connections.get(), cpu - self.cpu_us);
+        let mut tally = self.shared.accounting.borrow_mut().tally.take();
+        tally.merge(&self.viewers.status.lock().tally.take());
+        let (number, connections, cpu_us) = (self.seconds, self.connections(), cpu - self.cpu_us);
         (self.seconds, self.cpu_us) = (self.seconds + 1, cpu);
         let (unanswered, offences) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
         self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
@@ -332,10 +339,11 @@ impl Worker {
     /// Verifies the deliveries so far, and a sample of the histories that have grown. A device that is behind may still catch up in a
     /// later phase, so it is no violation.
     async fn checkpoint(&mut self, heads: Vec<u64>) -> Result<()> {
+        let viewed = self.viewers.verify(&self.job, &self.shared.targets, &heads).await?;
         let unsettled = self.settle(&heads).await;
         self.report_second().await?;
         self.users.iter().for_each(|user| user.checkpoint(&self.shared));
-        let grown = (0..heads.len() as u32).filter(|room| heads[*room as usize] > self.checked_heads[*room as usize]);
+        let grown = (0..self.job.rooms.len() as u32).filter(|room| heads[*room as usize] > self.checked_heads[*room as usize]);
         let audited = audit::audit_sample(&self.job, grown, &self.shared).await;
         let mut outcome = self.outcome(&heads, self.unanswered());
         outcome.receivers -= unsettled;
@@ -344,6 +352,7 @@ impl Worker {
             Ok(rooms) => outcome.rooms_audited = rooms,
             Err(error) => outcome.unfinished = Some(format!("{error:#}")),
         }
+        outcome.merge(viewed);
         self.checked_heads = heads;
         self.send(WorkerMessage::Checked(Box::new(outcome))).await
     }
@@ -372,13 +381,15 @@ impl Worker {
         }
     }
 
-    async fn finish(self, heads: &[u64]) -> Result<()> {
+    async fn finish(mut self, heads: &[u64], mut outcome: Outcome) -> Result<()> {
+        self.viewers = Viewers::default();
         let unknown = self.users[..self.joined].iter().map(|user| user.end(&self.shared)).sum::<u64>() + self.product.in_flight.get();
         self.wait_until_closed().await;
         let rooms_audited = audit::audit(&self.job, &self.numbers, &self.shared).await?;
         let recorder = std::mem::take(&mut *self.shared.recorder.borrow_mut());
         recorder.finish().context("cannot write the complete history")?;
-        self.send(WorkerMessage::Done(Box::new(Outcome { rooms_audited, ..self.outcome(heads, unknown) }))).await
+        outcome.merge(Outcome { rooms_audited, ..self.outcome(heads, unknown) });
+        self.send(WorkerMessage::Done(Box::new(outcome))).await
     }
 
     fn outcome(&self, heads: &[u64], unknown: u64) -> Outcome {

@@ -9,6 +9,7 @@ use toml::de::{DeTable, DeValue};
 
 use super::validate::{KeyErrors, locate_errors};
 use super::{Scenario, ScenarioError};
+use crate::measure::ActionKind;
 use crate::plan::Headcount;
 
 /// The array and key of each field below.
@@ -167,6 +168,10 @@ impl FullScenario {
         root.to_string()
     }
 
+    pub fn needs_api_key(&self) -> bool {
+        self.has_action(ActionKind::needs_api_key) || self.viewers().any(|viewers| viewers > 0)
+    }
+
     /// The number of viewers of each room, by room number.
     pub fn viewers(&self) -> impl Iterator<Item = u32> {
         let sizes = self.rooms.iter().zip(&self.additions.rooms);
@@ -186,7 +191,7 @@ mod tests {
         assert_eq!(full.viewers().take(2).collect::<Vec<_>>(), [5_000, 0]);
         assert_eq!(FullScenario::read(&full.to_toml()).unwrap(), full);
         for wrong in ["viewers = -1", "veiwers = 1"] {
-            let text = text.replace("viewers = 5000", wrong);
+            let text = text.replacen("viewers = 5000", wrong, 1);
             let error = FullScenario::read(&text).unwrap_err().remove(0);
             assert_eq!(text.lines().nth(error.line - 1), Some(wrong), "{error}");
         }

@@ -12,7 +12,7 @@ use super::lines::fault_line;
 use crate::report::judge::{CPU_PERCENT_MAX, LAG_US_MAX};
 use crate::report::screen::ms;
 
-const SHOWN_ACTIONS: [&str; 6] = ["deliver", "post", "replay", "resume", "page", "connect"];
+const SHOWN_ACTIONS: [&str; 7] = ["deliver", "viewer_deliver", "post", "replay", "resume", "page", "connect"];
 
 pub fn draw(frame: &mut Frame<'_>, dashboard: &Dashboard, is_stopping: bool) {
     let rows = [

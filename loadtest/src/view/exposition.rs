@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
-use crate::measure::{ActionKind, ActionStats, Latencies, Tally};
+use crate::measure::{ActionStats, Latencies, Tally};
 use crate::report::Moment;
 use crate::run::RunEvent;
 
@@ -52,17 +52,13 @@ impl Exposition {
         ];
         for (name, help, value) in counters {
             family_header(out, &format!("hubbub_bench_actions_{name}_total"), "counter", help)?;
-            for kind in ActionKind::ALL {
-                let value = value(self.totals.of(*kind));
-                writeln!(out, "hubbub_bench_actions_{name}_total{{action=\"{}\"}} {value}", kind.text())?;
+            for (action, stats) in self.totals.named() {
+                writeln!(out, "hubbub_bench_actions_{name}_total{{action=\"{action}\"}} {}", value(stats))?;
             }
         }
         family_header(out, "hubbub_bench_latency_seconds", "histogram", "Latency from an action's intended time to its completion.")?;
-        for kind in ActionKind::ALL {
-            let stats = self.totals.of(*kind);
-            if stats.done > 0 {
-                histogram(out, "hubbub_bench_latency_seconds", &format!("action=\"{}\"", kind.text()), &stats.from_intended)?;
-            }
+        for (action, stats) in self.totals.named().filter(|(_, stats)| stats.done > 0) {
+            histogram(out, "hubbub_bench_latency_seconds", &format!("action=\"{action}\""), &stats.from_intended)?;
         }
         family_header(out, "hubbub_bench_lag_seconds", "histogram", "Delay between an action's intended and actual send time.")?;
         histogram(out, "hubbub_bench_lag_seconds", "", &self.totals.lag)?;

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::*;
+use crate::measure::ActionKind;
 use crate::report::{Fault, NodeMoment};
 
 /// Returns the samples by name and labels. Panics if the text is malformed.

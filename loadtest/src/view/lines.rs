@@ -60,15 +60,17 @@ pub fn fault_line(fault: &Fault) -> String {
 fn second_line(moment: &Moment) -> String {
     let stats = |name: &str| moment.actions.get(name).cloned().unwrap_or_default();
     let (post, deliver) = (stats("post"), stats("deliver"));
+    let viewers = moment.actions.get("viewer_deliver").map(|it| format!(", {} to viewers p99 {} ms", it.count, ms(it.p99_us)));
     let violations = if moment.offences > 0 { format!(", {} VIOLATIONS", moment.offences) } else { String::new() };
     format!(
-        "{:>5.0} s  {} connections, {} posts/s p99 {} ms, {} deliveries/s p99 {} ms, {} in flight, harness lag p99 {} ms, CPU {:.0} %{violations}",
+        "{:>5.0} s  {} connections, {} posts/s p99 {} ms, {} deliveries/s p99 {} ms{}, {} in flight, harness lag p99 {} ms, CPU {:.0} %{violations}",
         moment.at_s,
         moment.connections,
         post.count,
         ms(post.p99_us),
         deliver.count,
         ms(deliver.p99_us),
+        viewers.unwrap_or_default(),
         moment.unanswered,
         ms(moment.lag_p99_us),
         moment.generator_cpu_percent,

@@ -16,8 +16,10 @@ pub fn latencies(report: &RunReport, out: &mut Markup) {
     for (action, title) in [("deliver", "Delivery"), ("post", "Post acknowledgement")] {
         over_time(report, action, title, out);
     }
-    if report.timeline.iter().any(|moment| moment.actions.contains_key("replay")) {
-        over_time(report, "replay", "Replay of missed messages", out);
+    for (action, title) in [("viewer_deliver", "Delivery to viewers"), ("replay", "Replay of missed messages")] {
+        if report.timeline.iter().any(|moment| moment.actions.contains_key(action)) {
+            over_time(report, action, title, out);
+        }
     }
     out.close("div");
 }
@@ -81,7 +83,7 @@ fn over_time(report: &RunReport, action: &str, title: &str, out: &mut Markup) {
 
 pub fn throughput(report: &RunReport, out: &mut Markup) {
     out.element("h2", "", "Throughput").open("div", "charts");
-    for (action, title) in [("deliver", "Deliveries"), ("post", "Posts acknowledged")] {
+    for (action, title) in [("deliver", "Deliveries"), ("viewer_deliver", "Deliveries to viewers"), ("post", "Posts acknowledged")] {
         if report.action(action).is_some() {
             let count = |moment: &Moment| moment.actions.get(action).map_or(0.0, |stats| stats.count as f64);
             plot(report, title, "per second", action, count, None, out);

@@ -10,12 +10,12 @@ pub fn write(report: &RunReport, out: &mut Markup) {
     for Figure { name, value, unit, detail, .. } in &report.figures {
         tile(out, "tile", name, &number(*value), unit, detail);
     }
-    for (action, name) in [("deliver", "Delivery"), ("post", "Acknowledgement")] {
+    for (action, name) in [("deliver", "Delivery"), ("viewer_deliver", "Delivery to viewers"), ("post", "Acknowledgement")] {
         let Some(latency) = report.action(action).and_then(|it| it.from_intended.as_ref()) else { continue };
         let detail = format!("p50 {} ms, p99.9 {} ms, max {} ms", ms(latency.p50_us), ms(latency.p999_us), ms(latency.max_us));
         tile(out, "tile", &format!("{name}, p99"), &ms(latency.p99_us), "ms", &detail);
     }
-    for (action, name) in [("deliver", "Deliveries"), ("post", "Posts")] {
+    for (action, name) in [("deliver", "Deliveries"), ("viewer_deliver", "Deliveries to viewers"), ("post", "Posts")] {
         let Some(stats) = report.action(action) else { continue };
         let refused = match (stats.refused, stats.put_off) {
             (0, 0) => String::new(),

@@ -9,18 +9,17 @@ use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
 
-use super::job::Job;
+use super::job::{CoordinatorMessage, Job, WorkerMessage};
 use crate::process::on_own_thread;
 use link::{Link, receive_all, send, send_all};
 pub use worker::join;
 use worker::run_and_report;
-pub(crate) use worker::{Reply, Work, serve};
+pub(crate) use worker::{Reply, serve};
 
 /// The capacity of each channel. A worker sends about one message per second.
 const QUEUE_MAX: usize = 64;
@@ -50,12 +49,12 @@ pub struct RemoteWorkers {
 }
 
 /// A worker's number and reply. `None` means that its connection has closed.
-type Received<M> = (u32, Option<Reply<M>>);
+type Received = (u32, Option<Reply>);
 
-pub(crate) struct Fleet<J: Work = Job> {
-    commands: Vec<mpsc::Sender<J::Command>>,
-    inbox: mpsc::Sender<Received<J::Message>>,
-    messages: mpsc::Receiver<Received<J::Message>>,
+pub(crate) struct Fleet {
+    commands: Vec<mpsc::Sender<CoordinatorMessage>>,
+    inbox: mpsc::Sender<Received>,
+    messages: mpsc::Receiver<Received>,
     /// Indexed by worker; `None` for threads and remote workers. The processes are killed when the fleet is dropped.
     children: Vec<Option<Child>>,
 }
@@ -79,7 +78,8 @@ impl WorkerOptions {
 impl Fleet {
     /// `job` builds the job for a worker number. `on_instruction` receives the instruction for starting remote workers.
     pub async fn start(options: WorkerOptions, job: impl Fn(u32) -> Job, on_instruction: impl FnOnce(String)) -> Result<Self> {
-        let mut fleet = Self::empty();
+        let (inbox, messages) = mpsc::channel(QUEUE_MAX);
+        let mut fleet = Self { commands: Vec::new(), inbox, messages, children: Vec::new() };
         if options.total() == 1 && options.guests.is_none() {
             fleet.add_thread(job(0));
             return Ok(fleet);
@@ -91,7 +91,7 @@ impl Fleet {
                 WorkerKind::Thread => listener.start_thread(),
             };
             let link = listener.accept(LOCAL_START_TIMEOUT).await.context("a worker did not connect within 30 s")?;
-            fleet.add_connected(link.reader, link.writer, job(worker), child).await?;
+            fleet.add_connected(link, job(worker), child).await?;
         }
         if let Some(RemoteWorkers { count, .. }) = options.guests {
             let WorkerListener { address, key, .. } = &listener;
@@ -102,35 +102,22 @@ impl Fleet {
             for joined in 0..count {
                 let timed_out = || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());
                 let link = listener.accept(REMOTE_JOIN_TIMEOUT).await.with_context(timed_out)?;
-                fleet.add_connected(link.reader, link.writer, job(options.workers + joined), None).await?;
+                fleet.add_connected(link, job(options.workers + joined), None).await?;
             }
         }
         Ok(fleet)
     }
-}
 
-impl<J: Work> Fleet<J> {
-    pub fn empty() -> Self {
-        let (inbox, messages) = mpsc::channel(QUEUE_MAX);
-        Self { commands: Vec::new(), inbox, messages, children: Vec::new() }
-    }
-
-    pub fn add_thread(&mut self, job: J) {
+    fn add_thread(&mut self, job: Job) {
         let (outgoing, replies) = mpsc::channel(QUEUE_MAX);
         let commands = self.add(replies, None);
         on_own_thread(move || run_and_report(job, commands, outgoing));
     }
 
     /// Adds the worker that runs [`serve`] at the other end of a connection.
-    pub async fn add_connected(
-        &mut self,
-        reader: impl AsyncRead + Unpin + Send + 'static,
-        mut writer: impl AsyncWrite + Unpin + Send + 'static,
-        job: J,
-        child: Option<Child>,
-    ) -> Result<()> {
+    async fn add_connected(&mut self, Link { reader, mut writer }: Link, job: Job, child: Option<Child>) -> Result<()> {
         send(&mut writer, &job).await.context("a worker disconnected before receiving its job")?;
-        let (outgoing, replies) = mpsc::channel::<Reply<J::Message>>(QUEUE_MAX);
+        let (outgoing, replies) = mpsc::channel::<Reply>(QUEUE_MAX);
         tokio::spawn(send_all(self.add(replies, child), writer));
         tokio::spawn(async move {
             if let Err(error) = receive_all(reader, outgoing.clone()).await {
@@ -141,12 +128,12 @@ impl<J: Work> Fleet<J> {
     }
 
     /// Collects a new worker's replies up to its last one, and returns its commands.
-    fn add(&mut self, mut replies: mpsc::Receiver<Reply<J::Message>>, child: Option<Child>) -> mpsc::Receiver<J::Command> {
+    fn add(&mut self, mut replies: mpsc::Receiver<Reply>, child: Option<Child>) -> mpsc::Receiver<CoordinatorMessage> {
         let (worker, inbox) = (self.workers(), self.inbox.clone());
         tokio::spawn(async move {
             loop {
                 let reply = replies.recv().await;
-                let continues = matches!(&reply, Some(Ok(message)) if !J::is_last(message));
+                let continues = matches!(&reply, Some(Ok(message)) if !matches!(message, WorkerMessage::Done(_)));
                 if inbox.send((worker, reply)).await.is_err() || !continues {
                     return;
                 }
@@ -162,7 +149,7 @@ impl<J: Work> Fleet<J> {
         self.commands.len() as u32
     }
 
-    pub async fn broadcast(&mut self, command: &J::Command) -> Result<()> {
+    pub async fn broadcast(&mut self, command: &CoordinatorMessage) -> Result<()> {
         for worker in &self.commands {
             // `receive` reports a disconnected worker.
             worker.send(command.clone()).await.ok();
@@ -171,7 +158,7 @@ impl<J: Work> Fleet<J> {
     }
 
     /// Waits for the next message from any worker. Cancel-safe.
-    pub async fn receive(&mut self) -> Result<(u32, J::Message)> {
+    pub async fn receive(&mut self) -> Result<(u32, WorkerMessage)> {
         let message = timeout(SILENCE_TIMEOUT, self.messages.recv()).await.context("no worker has reported for ten minutes")?;
         match message.context("all workers have disconnected")? {
             (worker, Some(Err(reason))) => Err(anyhow!("worker {worker}: {reason}")),

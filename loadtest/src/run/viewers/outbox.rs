@@ -1,13 +1,17 @@
 //! A participant's like and post. Each is repeated until it has a final response.
 
+use std::ops::Range;
+
+use bytes::BytesMut;
 use schema::Cmid;
 use schema::client::{RequestHeader, RoomCommand};
 use uuid::Uuid;
 
-use super::job::{Participants, Schedule, Tally};
 use super::requests::{self, LIKE_ID, POST_ID};
-use super::viewer::Shared;
 use crate::client::request;
+use crate::counting::now_us;
+use crate::measure::{Tally, ViewerAction};
+use crate::run::job::{Participants, Protocol};
 
 #[derive(Debug, Default)]
 pub struct Outbox(Vec<Request>);
@@ -22,14 +26,19 @@ struct Request {
     header: Option<RequestHeader>,
 }
 
+fn action(id: u32) -> ViewerAction {
+    if id == LIKE_ID { ViewerAction::Like } else { ViewerAction::Post }
+}
+
 impl Outbox {
-    /// Gives each request of the viewer with this number a random time in the schedule.
-    pub fn new(number: u32, participants: &Participants, schedule: Schedule) -> Self {
+    /// Gives each request of the viewer with this number a random time in `span`. An anonymous viewer has none.
+    pub fn new(number: u32, participants: &Participants, span: Range<u64>) -> Self {
         let request = |id| {
-            let scheduled_us = rand::random_range(schedule.start_us..=schedule.end_us);
+            let scheduled_us = rand::random_range(span.start..=span.end);
             Request { id, scheduled_us, due_us: Some(scheduled_us), header: None }
         };
-        Self([LIKE_ID].into_iter().chain((number < participants.posters).then_some(POST_ID)).map(request).collect())
+        let like = ((number as usize) < participants.logins.len()).then_some(LIKE_ID);
+        Self(like.into_iter().chain((number < participants.posters).then_some(POST_ID)).map(request).collect())
     }
 
     pub fn is_empty(&self) -> bool {
@@ -37,32 +46,29 @@ impl Outbox {
     }
 
     /// Returns when the next request is due. `after` is the viewer's position.
-    pub fn send_due(&mut self, after: u64, shared: &mut Shared) -> Option<u64> {
-        let target = shared.protocol.participants()?.liked;
-        let room = shared.protocol.room()?;
+    pub fn send_due(&mut self, after: u64, protocol: &Protocol, tally: &mut Tally, out: &mut BytesMut) -> Option<u64> {
+        let target = protocol.participants()?.liked;
+        let room = protocol.room()?;
         for pending in &mut self.0 {
-            if pending.due_us.take_if(|due_us| *due_us <= shared.now_us).is_none() {
+            if pending.due_us.take_if(|due_us| *due_us <= now_us()).is_none() {
                 continue;
             }
-            shared.tally.resent += u64::from(pending.header.is_some());
             let id = pending.id;
+            tally.of_viewers_mut(action(id)).put_off += u64::from(pending.header.is_some());
             let header = *pending.header.get_or_insert_with(|| RequestHeader { id, room, cmid: Cmid(Uuid::now_v7()), after, prev: None });
             let command = match id {
                 LIKE_ID => RoomCommand::React { target, emoji: "👍".to_owned(), on: true },
                 _ => RoomCommand::Post { text: "What a goal! Greetings from the back row.".to_owned(), reply: None, origin: None },
             };
-            requests::write(&mut shared.out, request::frame(header, command));
+            requests::write(out, request::frame(header, command));
         }
         self.0.iter().filter_map(|pending| pending.due_us).min()
     }
 
     pub fn on_acknowledged(&mut self, id: u32, now_us: u64, tally: &mut Tally) {
         let Some(index) = self.0.iter().position(|pending| pending.id == id) else { return };
-        let scheduled_us = self.0.swap_remove(index).scheduled_us;
-        match id {
-            LIKE_ID => tally.likes.record(now_us.saturating_sub(scheduled_us)),
-            _ => tally.accepted_posts += 1,
-        }
+        let latency_us = now_us.saturating_sub(self.0.swap_remove(index).scheduled_us);
+        tally.record_viewer(action(id), latency_us, latency_us);
     }
 
     /// Sends the same request again at `due_us`.

@@ -5,9 +5,10 @@ use schema::client::{Delivered, History, Messages, Ping, Read, Resume, Show, Sub
 use schema::wire::Format;
 use schema::{ClientEvent, RoomId, limits};
 
-use super::job::{Participants, Protocol};
 use crate::client::frame;
-use crate::client::handshake::{Upgrade, hello};
+use crate::client::handshake::hello;
+use crate::counting::Transport;
+use crate::run::job::{Participants, Protocol};
 
 // Each kind of request has a fixed id, so that all viewers get the same bytes in response.
 const SUBSCRIBE_ID: u32 = 1;
@@ -17,7 +18,6 @@ const PING_ID: u32 = 4;
 pub const LIKE_ID: u32 = 5;
 pub const POST_ID: u32 = 6;
 
-pub const CENTRIFUGO_PATH: &str = "/connection/websocket";
 pub const CENTRIFUGO_CONNECT: &str = r#"{"id":1,"connect":{}}"#;
 
 impl Protocol {
@@ -36,8 +36,8 @@ impl Protocol {
         }
     }
 
-    pub(super) fn upgrade(&self) -> Upgrade<'static> {
-        if self.room().is_some() { Upgrade::Node(Format::Json) } else { Upgrade::Path(CENTRIFUGO_PATH) }
+    pub fn transport(&self) -> Transport {
+        if self.room().is_some() { Transport::Node } else { Transport::Centrifugo }
     }
 
     /// The first message of the viewer with this number. A participant subscribes after `ready`.
@@ -51,11 +51,9 @@ impl Protocol {
     /// `after` is the viewer's resume position.
     pub fn subscribe(&self, out: &mut BytesMut, number: u32, after: Option<u64>) {
         match self {
-            Self::Viewers { name, .. } => {
-                write(
-                    out,
-                    ClientEvent::Subscribe(Subscribe { id: SUBSCRIBE_ID, room: None, name: Some(name.clone()), token: None, after }),
-                );
+            Self::Viewers { name, token, .. } => {
+                let subscribe = Subscribe { id: SUBSCRIBE_ID, room: None, name: Some(name.clone()), token: token.clone(), after };
+                write(out, ClientEvent::Subscribe(subscribe));
             }
             Self::Members { room, logins } => {
                 let (token, device) = logins[number as usize].clone();

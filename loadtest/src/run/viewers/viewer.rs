@@ -1,0 +1,301 @@
+//! One viewer's side of the protocol, from subscribing to resuming. Times are on the clock of `now_us`.
+
+use std::ops::Range;
+
+use anyhow::{Result, ensure};
+use bytes::BytesMut;
+
+use super::history::Digest;
+use super::outbox::Outbox;
+use super::requests;
+use crate::counting::cursor::Cursor;
+use crate::counting::decoder::{Batch, Decoder, Source, Update};
+use crate::counting::{Input, Session, Stop, now_us};
+use crate::measure::{Tally, ViewerAction};
+use crate::run::clock::RunClock;
+use crate::run::job::{Protocol, ViewedRoom};
+
+/// The delay before a request is repeated, unless the server asks for a longer one.
+const RETRY_US: u64 = 250_000;
+
+pub struct Room {
+    pub protocol: Protocol,
+    decoder: Decoder,
+}
+
+/// What all viewers of a worker share.
+pub struct Shared {
+    pub rooms: Vec<Room>,
+    pub tally: Tally,
+    /// The start of the run clock. It wraps around if this machine started later.
+    pub epoch_us: u64,
+    /// Participants start no request after this time.
+    pub end_us: u64,
+}
+
+impl Shared {
+    pub fn new(rooms: &[ViewedRoom], clock: RunClock) -> Self {
+        let rooms = rooms.iter().map(|ViewedRoom { protocol, .. }| {
+            let source = protocol.room().map_or(Source::Centrifugo, Source::Room);
+            Room { protocol: protocol.clone(), decoder: Decoder::new(source, protocol.participants().map(|all| all.liked)) }
+        });
+        Self { rooms: rooms.collect(), tally: Tally::default(), epoch_us: now_us().wrapping_sub(clock.now_us()), end_us: 0 }
+    }
+}
+
+/// What a viewer received after the head `start` of its first subscription. It has no gap up to `end`.
+#[derive(Clone, Copy)]
+pub struct Visit {
+    pub number: u32,
+    pub room: usize,
+    pub start: u64,
+    pub end: u64,
+    pub received: Digest,
+}
+
+#[derive(Debug, Default)]
+pub struct Viewer {
+    pub number: u32,
+    /// An index into the viewed rooms.
+    pub room: usize,
+    pub is_live: bool,
+    pub cursor: Cursor,
+    start: u64,
+    received: Digest,
+    pub outbox: Outbox,
+    /// The total of the liked message, the seq as of which it was counted, and the total that it must reach.
+    pub likes: u64,
+    likes_seq: u64,
+    pub likes_due: u64,
+    /// Whether the subscription is at level 5, where missing messages are fetched backwards and without reactions.
+    has_snapshot: bool,
+    timer_us: u64,
+    /// When the last live connection was lost.
+    lost_us: u64,
+    /// `None` if the server needs no pings.
+    heartbeat_ms: Option<u32>,
+    is_fetching: bool,
+    /// The seq and ordinal of the latest live event of the current read.
+    unread: Option<(u64, u64)>,
+}
+
+impl Session for Viewer {
+    type Shared = Shared;
+
+    fn on_input(&mut self, input: Input<'_>, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
+        let protocol = &shared.rooms[self.room].protocol;
+        match input {
+            Input::Open => protocol.open(out, self.number, self.cursor.position()),
+            Input::Message(message) => return self.on_message(message, shared, out),
+            Input::Heartbeat => self.heartbeat_ms = None,
+            Input::Read(bytes) => {
+                if let (Protocol::Members { room, .. }, Some((seq, ordinal))) = (protocol, self.unread.take()) {
+                    requests::receipts(out, *room, seq, ordinal);
+                }
+                shared.tally.viewer_bytes += bytes as u64;
+                self.send_due(shared, out);
+            }
+        }
+        Ok(())
+    }
+
+    /// Sends a ping if the server needs one, and the requests that are due.
+    fn on_timer(&mut self, shared: &mut Shared, out: &mut BytesMut) {
+        if self.heartbeat_ms.is_some() {
+            requests::ping(out);
+        }
+        self.schedule_ping(0.9);
+        self.fetch_missing(&shared.rooms[self.room].protocol, out);
+        self.send_due(shared, out);
+    }
+
+    fn on_disconnect(&mut self, _: &mut Shared) {
+        if std::mem::take(&mut self.is_live) {
+            self.lost_us = now_us();
+        }
+        self.is_fetching = false;
+        self.has_snapshot = false;
+        self.outbox.on_disconnect();
+    }
+
+    fn is_live(&self) -> bool {
+        self.is_live
+    }
+
+    fn timer_us(&self) -> u64 {
+        self.timer_us
+    }
+}
+
+impl Viewer {
+    pub fn new(number: u32, room: usize) -> Self {
+        Self { number, room, ..Self::default() }
+    }
+
+    /// Returns `None` before the first subscription.
+    pub fn visit(&self) -> Option<Visit> {
+        Some(Visit { number: self.number, room: self.room, start: self.start, end: self.cursor.complete_to()?, received: self.received })
+    }
+
+    /// Sends the outbox's due requests, and brings the timer forward to its next one.
+    fn send_due(&mut self, shared: &mut Shared, out: &mut BytesMut) {
+        if let (true, Some(after)) = (self.is_live, self.cursor.position())
+            && let Some(due_us) = self.outbox.send_due(after, &shared.rooms[self.room].protocol, &mut shared.tally, out)
+            && (self.timer_us == 0 || due_us < self.timer_us)
+        {
+            self.timer_us = due_us;
+        }
+    }
+
+    fn schedule_ping(&mut self, heartbeats: f64) {
+        self.timer_us = self.heartbeat_ms.map_or(0, |ms| now_us() + (f64::from(ms) * 1000.0 * heartbeats) as u64);
+    }
+
+    fn on_message(&mut self, message: &[u8], shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
+        let Shared { rooms, tally, epoch_us, end_us } = shared;
+        let Room { protocol, decoder } = &mut rooms[self.room];
+        let now_us = now_us();
+        let update = decoder.decode(message)?;
+        let action = if matches!(update, Update::Events(_)) { ViewerAction::Deliver } else { ViewerAction::Replay };
+        let received = &mut self.received;
+        let mut count = |tally: &mut Tally, batch: &Batch, seqs: &Range<u64>| {
+            for message in batch.messages.iter().filter(|message| seqs.contains(&message.seq)) {
+                received.add(message);
+                let Some(marker) = message.marker else { continue };
+                let latency_us = now_us.wrapping_sub(*epoch_us).saturating_sub(marker.intended_us);
+                tally.record_viewer(action, latency_us, latency_us.saturating_sub(marker.lag_us));
+            }
+        };
+        let retry_us = |after_ms: u32| now_us + RETRY_US.max(u64::from(after_ms) * 1000);
+        let is_first = self.cursor.position().is_none();
+        let (head, heartbeat_ms) = match update {
+            Update::Events(batch) => {
+                self.cursor.on_live(&batch.seqs)?;
+                count(tally, batch, &batch.seqs);
+                self.unread = self.cursor.position().map(|seq| (seq, batch.ordinal));
+                return Ok(());
+            }
+            Update::Subscribed { head, heartbeat_ms, .. } if is_first => (*head, *heartbeat_ms),
+            Update::Subscribed { head, heartbeat_ms, replay: Some(batch) } => {
+                self.cursor.on_live(&batch.seqs)?;
+                expect_position(&self.cursor, *head)?;
+                count(tally, batch, &batch.seqs);
+                (*head, *heartbeat_ms)
+            }
+            Update::Subscribed { head, heartbeat_ms, replay: None } => {
+                if protocol.room().is_none() {
+                    // The harness does not use Centrifugo's recovery.
+                    expect_position(&self.cursor, *head)?;
+                }
+                self.cursor.skip_to(*head)?;
+                tally.count_gap();
+                (*head, *heartbeat_ms)
+            }
+            Update::Snapshot { batch, is_resumed, likes } => {
+                let head = batch.seqs.end - 1;
+                if self.cursor.position() > Some(head) {
+                    return Err(Stop::Disconnect(format!("the node is only at seq {head}")));
+                } else if *is_resumed {
+                    self.cursor.on_live(&batch.seqs)?;
+                    expect_position(&self.cursor, head)?;
+                    count(tally, batch, &batch.seqs);
+                } else if !is_first {
+                    self.cursor.skip_to(head)?;
+                    count(tally, batch, &self.cursor.on_older_page(&batch.seqs));
+                    if self.cursor.last_missing().is_some() {
+                        tally.count_gap();
+                    }
+                }
+                self.has_snapshot = true;
+                self.likes = *likes;
+                self.likes_seq = head;
+                (head, None)
+            }
+            Update::Totals { seqs, likes } => {
+                self.cursor.on_reactions(seqs)?;
+                if let Some(likes) = likes.filter(|_| seqs.end > self.likes_seq) {
+                    self.likes = likes;
+                    self.likes_seq = seqs.end - 1;
+                }
+                return Ok(());
+            }
+            Update::SignedIn if protocol.participants().is_none() => return Err(anyhow::anyhow!("`ready` does not list the room").into()),
+            Update::SignedIn => {
+                protocol.subscribe(out, self.number, self.cursor.position());
+                return Ok(());
+            }
+            Update::Acknowledged(id) => {
+                self.outbox.on_acknowledged(*id, now_us, tally);
+                return Ok(());
+            }
+            Update::OverBudget { retry_after_ms } => {
+                tally.of_viewers_mut(ViewerAction::Post).refused += 1;
+                self.outbox.on_over_budget(now_us + u64::from(*retry_after_ms) * 1000, *end_us);
+                return Ok(());
+            }
+            Update::Deferred { id: id @ (requests::LIKE_ID | requests::POST_ID), retry_after_ms, .. } => {
+                self.outbox.retry(*id, retry_us(*retry_after_ms) + rand::random_range(0..RETRY_US));
+                return Ok(());
+            }
+            Update::Ready { head, heartbeat_ms } => {
+                protocol.room().into_iter().for_each(|room| requests::show(out, room));
+                (*head, *heartbeat_ms)
+            }
+            Update::Gap { from, to, .. } => {
+                expect_position(&self.cursor, from.saturating_sub(1))?;
+                self.cursor.skip_to(*to)?;
+                tally.count_gap();
+                self.fetch_missing(protocol, out);
+                return Ok(());
+            }
+            Update::Page { batch, is_backwards } => {
+                let filled = if *is_backwards { self.cursor.on_older_page(&batch.seqs) } else { self.cursor.on_page(&batch.seqs)? };
+                count(tally, batch, &filled);
+                self.is_fetching = false;
+                if filled.is_empty() {
+                    // A node's history can lag behind the live stream.
+                    self.timer_us = retry_us(0);
+                } else {
+                    self.fetch_missing(protocol, out);
+                }
+                return Ok(());
+            }
+            Update::Deferred { id: requests::HISTORY_ID, retry_after_ms, .. } => {
+                (self.is_fetching, self.timer_us) = (false, retry_us(*retry_after_ms));
+                return Ok(());
+            }
+            Update::Deferred { id: requests::READ_ID, .. } | Update::Ignored => return Ok(()),
+            Update::Deferred { code, .. } => return Err(Stop::Disconnect(code.text().to_owned())),
+            Update::Behind { .. } => return Err(Stop::Disconnect("the server sent `behind`".to_owned())),
+            Update::Reconnect => return Err(Stop::Disconnect("the server sent `reconnect`".to_owned())),
+        };
+        if is_first {
+            self.cursor.start(head);
+            self.start = head;
+        } else {
+            tally.record_viewer(ViewerAction::Resume, now_us - self.lost_us, now_us - self.lost_us);
+        }
+        self.is_live = true;
+        self.heartbeat_ms = heartbeat_ms;
+        // Viewers that connect together must not ping together.
+        self.schedule_ping(rand::random_range(0.0..0.9));
+        self.fetch_missing(protocol, out);
+        Ok(())
+    }
+
+    fn fetch_missing(&mut self, protocol: &Protocol, out: &mut BytesMut) {
+        if let (false, Some(room), Some(seq)) = (self.is_fetching, protocol.room(), self.cursor.first_missing()) {
+            self.is_fetching = true;
+            match self.cursor.last_missing().filter(|_| self.has_snapshot) {
+                Some(last) => requests::messages(out, room, last + 1),
+                None => requests::history(out, room, seq - 1),
+            }
+        }
+    }
+}
+
+fn expect_position(cursor: &Cursor, seq: u64) -> Result<()> {
+    let position = cursor.position().unwrap_or(0);
+    ensure!(position == seq, "the stream continues after seq {seq}, but the last delivered seq is {position}");
+    Ok(())
+}
