@@ -249,7 +249,7 @@ groups:
           runbook_url: "{{ $externalURL }}/consoles/runbooks.html#HubbubWebhookBehind"
       - alert: HubbubPushFailing
         expr: |-
-          sum by (installation, provider) (increase(hubbub_push_requests_total{result=~"retry|rejected"}[10m])) / clamp_min(sum by (installation, provider) (increase(hubbub_push_requests_total[10m])), 20) > 0.5
+          (sum by (installation, provider) (increase(hubbub_push_requests_total{provider="apns", result="rejected"}[6h])) / clamp_min(sum by (installation, provider) (increase(hubbub_push_requests_total{provider="apns", result=~"sent|rejected"}[6h])), 3) > 0.99 or sum by (installation, provider) (increase(hubbub_push_requests_total{result=~"retry|rejected"}[10m])) / clamp_min(sum by (installation, provider) (increase(hubbub_push_requests_total[10m])), 20)) > 0.5
         for: 5m
         labels: { service: hubbub, severity: ticket }
         annotations:

@@ -47,6 +47,9 @@ pub struct Panel {
     /// The text that replaces "No data".
     #[serde(skip_serializing_if = "Option::is_none")]
     pub empty: Option<String>,
+    /// A regular expression for the legends of the lines that would dwarf the others.
+    #[serde(skip_serializing)]
+    pub right_axis: Option<String>,
     /// The width in grid columns, of 24.
     pub width: Option<u16>,
     /// The threshold from which a stat panel is red. `bad_below` is the opposite.

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::dashboard::{Dashboard, Kind, Panel};
 use super::promql::scoped;
-use super::{names, table};
+use super::{graph, names, table};
 
 const SCHEMA_VERSION: u16 = 39;
 const COLUMNS: u16 = 24;
@@ -52,13 +52,16 @@ pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value
             "asDropdown": false, "includeVars": true, "keepTime": true, "targetBlank": false,
         }],
         "templating": { "list": variables(dashboard) },
-        "annotations": { "list": [annotation("Alerts", &scoped(ALERTS), "{{alertname}} {{instance}}", "red")] },
+        "annotations": { "list": [annotation("Alerts", &scoped(ALERTS), "{{alertname}} {{name}}", "red")] },
         "panels": panels,
     }))
 }
 
 /// The query that marks firing alerts in every graph.
-const ALERTS: &str = r#"ALERTS{service="hubbub", alertstate="firing"}"#;
+const ALERTS: &str = concat!(
+    r#"ALERTS{service="hubbub", alertstate="firing"} * on (instance) group_left (name) hubbub:node:name"#,
+    r#" or ignoring (name) ALERTS{service="hubbub", alertstate="firing"}"#
+);
 /// Lists the installations, also those whose targets have disappeared. Unlike `label_values`, it has a result for targets without the label.
 pub const INSTALLATIONS: &str = r#"group by (installation) (up{job=~"hubbub.*"} or hubbub:nodes_up:count)"#;
 
@@ -144,6 +147,10 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Result<Value>
                 "textMode": "auto", "wideLayout": true, "showPercentChange": false, "percentChangeColorMode": "standard",
                 "orientation": "auto",
             });
+            if panel.unit == "percentunit" {
+                // Grafana would round 99.86% up to an objective of 99.9%.
+                rendered["fieldConfig"]["defaults"]["decimals"] = json!(2);
+            }
         }
         Kind::Graph => {
             rendered["type"] = json!("timeseries");
@@ -151,8 +158,8 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Result<Value>
                 "legend": { "calcs": [], "displayMode": "list", "placement": "bottom", "showLegend": true },
                 "tooltip": { "mode": "multi", "sort": "desc" },
             });
-            rendered["fieldConfig"]["defaults"]["custom"] =
-                json!({ "fillOpacity": 8, "lineWidth": 1, "showPoints": "never", "axisSoftMax": axis_top_min(&panel.unit) });
+            rendered["fieldConfig"]["defaults"]["custom"] = graph::style(panel);
+            rendered["fieldConfig"]["overrides"] = graph::overrides(panel);
         }
         Kind::Table => {
             rendered["type"] = json!("table");
@@ -173,16 +180,6 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Result<Value>
         }]);
     }
     Ok(rendered)
-}
-
-/// Without a lower bound for its top, the axis of a graph that stays at zero goes up to 100, which reads "10000%" or "1.67 mins".
-fn axis_top_min(unit: &str) -> f64 {
-    match unit {
-        "s" => 0.001,
-        "percentunit" => 0.01,
-        "bytes" | "Bps" => 100.0,
-        _ => 1.0,
-    }
 }
 
 /// Grafana gives "No data" the colour of the first step, which therefore is never green.

@@ -5,6 +5,7 @@ mod console;
 mod dashboard;
 mod faults;
 mod grafana;
+mod graph;
 mod names;
 mod panel_tests;
 pub mod promql;

@@ -1,10 +1,11 @@
 //! Pure. Makes legends and alert summaries call a node by its ID, as commands and logs do. The sources say `instance`, and the recording
 //! rule `hubbub:node:name` maps that to a name.
 
-/// The `name` of every target. The second term keeps panels filled for a load generator, and where the rules are not loaded.
+/// The `name` of every target. The second term keeps panels filled where the rules are not loaded. It leaves out a target that has a name
+/// by the end of the range, which would otherwise appear twice.
 pub const TARGETS: &str = concat!(
     "hubbub:node:name or on (instance) ",
-    r#"label_replace(group by (instance) (up{job=~"hubbub.*"}), "name", "$1", "instance", "(.*)")"#
+    r#"label_replace(group by (instance) (up{job=~"hubbub.*"} unless on (instance) hubbub:node:name @ end()), "name", "$1", "instance", "(.*)")"#
 );
 
 const LEGEND_INSTANCE: &str = "{{instance}}";

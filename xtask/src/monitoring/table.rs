@@ -16,7 +16,7 @@ pub struct Column {
     pub unit: Option<String>,
     /// In pixels. Columns without a width share the rest.
     pub width: Option<u16>,
-    /// Regular expressions for the whole cell, each with a background colour. The first match applies.
+    /// Regular expressions for the whole cell, each with a background: green, orange or red. The first match applies.
     #[serde(default)]
     pub colours: Vec<(String, String)>,
 }
@@ -69,7 +69,7 @@ impl Column {
         properties.extend(self.width.map(|width| property("custom.width", json!(width))));
         if !self.colours.is_empty() {
             let mapping = |(pattern, colour): &(String, String)| {
-                let options = json!({ "pattern": pattern, "result": { "color": colour } });
+                let options = json!({ "pattern": pattern, "result": { "color": format!("dark-{colour}") } });
                 json!({ "type": "regex", "options": options })
             };
             properties.push(property("mappings", self.colours.iter().map(mapping).collect()));
