@@ -29,7 +29,6 @@ use tokio::task::JoinHandle;
 use uuid::Uuid;
 
 pub use self::core::{Core, Outcome, PageRequest, Start};
-pub(crate) use frame::answer_heartbeat;
 pub(crate) use http::JSON;
 pub use http::{Api, Target};
 pub use log::RoomLog;
