@@ -204,7 +204,7 @@ impl Ledger {
 
     /// Checks one event of the final history. Events must be passed in seq order.
     pub fn audit_event(&mut self, room: u32, event: &Event) {
-        let state = &self.rooms[room as usize];
+        let state = &mut self.rooms[room as usize];
         if let Some(existing) = state.entry(event.seq)
             && existing.cmid != event.cmid
         {
@@ -213,6 +213,11 @@ impl Ledger {
         }
         if event.seq > state.base {
             self.record(room, event, None);
+        } else if let Some(Marker { sender, number, .. }) = text_of(event).and_then(Marker::parse)
+            && state.acked.get(&(sender, number)) == Some(&event.seq)
+        {
+            // While none of this worker's users is in a room, its window has a gap, and entries can be evicted unchecked.
+            state.acked.remove(&(sender, number));
         }
     }
 

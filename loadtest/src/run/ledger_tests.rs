@@ -119,6 +119,18 @@ fn evicted_events_count_as_uncompared() {
 }
 
 #[test]
+fn the_audit_decides_on_acknowledged_messages_that_were_evicted_during_an_absence() {
+    let mut ledger = Ledger::new(&[(RoomId::default(), 0)], 64);
+    ledger.record_ack(0, 1, 1, Some(10));
+    ledger.record_ack(0, 1, 2, Some(11));
+    ledger.record(0, &event(5_000, 2, 1), None);
+    ledger.audit_event(0, &event(10, 1, 1));
+    ledger.audit_event(0, &event(11, 3, 1));
+    ledger.finish_audit(0, 5_000);
+    assert_eq!(only_violation(&ledger), (Offending::Lost, "message 2 of user 1 was acknowledged at seq 11 and is not in the history"));
+}
+
+#[test]
 fn altered_text_is_a_violation() {
     let mut ledger = ledger();
     let mut event = event(2, 4, 1);

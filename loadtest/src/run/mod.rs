@@ -314,6 +314,7 @@ async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResu
     while outcomes.len() < fleet.workers() as usize {
         match fleet.receive().await? {
             (_, WorkerMessage::Second(second)) => drop(results.collector.add_second(&second, Vec::new)),
+            (_, WorkerMessage::Connecting { .. }) => {}
             (_, WorkerMessage::Checked(outcome) | WorkerMessage::Done(outcome)) => outcomes.push(*outcome),
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }

@@ -312,6 +312,8 @@ impl Worker {
             self.set_online(batch.end, 0);
             // A long absence leaves many pages to read, so the wait is repeated for as long as they arrive.
             loop {
+                // The coordinator gives up on silent workers. If it has gone, the next report fails.
+                self.send(WorkerMessage::Connecting { done: self.online as u32 }).await.ok();
                 let paged = self.shared.accounting.borrow().counts.paged;
                 behind = self.wait_until_settled(batch.clone(), heads).await;
                 if behind == 0 || paged == self.shared.accounting.borrow().counts.paged {
