@@ -217,6 +217,20 @@ fn terminated_benchmark_exits_with_1() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "the benchmarks require Linux")]
+fn terminated_blocking_benchmark_kills_its_server() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = folder.path().join("never-ready");
+    // The server terminates the harness, and holds a copy of the harness's stdout, which is read to its end.
+    std::fs::write(&server, "#!/bin/sh\nexec >/proc/$PPID/fd/1\nkill $PPID\nsleep 60 >/dev/null\necho survived\n").unwrap();
+    std::fs::set_permissions(&server, Permissions::from_mode(0o755)).unwrap();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_hubbub-bench"));
+    let output = command.args(["components", "--only", "posts", "--server", path_str(&server)]).env("TMPDIR", folder.path()).output();
+    let output = output.unwrap();
+    assert!(output.status.code() == Some(1) && !output.stdout.ends_with(b"survived\n"), "{output:?}");
+}
+
+#[test]
 fn server_that_is_not_hubbub_is_detected() {
     let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();

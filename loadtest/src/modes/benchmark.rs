@@ -1,6 +1,7 @@
 //! What the commands that benchmark Hubbub itself share: the report, the exit code and interruption.
 
 use std::fmt::Display;
+use std::io::{self, Write};
 use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail, ensure};
@@ -43,16 +44,43 @@ impl<O: clap::Args> BenchmarkCommand<O> {
 }
 
 /// Runs `work`, and fails on SIGINT or SIGTERM. Dropping the work stops its servers and removes their data. A benchmark that blocks its
-/// thread must not use this, so that the signal ends the process.
+/// thread uses `blocking` instead.
 pub(crate) fn interruptible<T>(work: impl Future<Output = Result<T>>) -> Result<T> {
     process::runtime()?.block_on(async {
-        let mut interrupt = signal(SignalKind::interrupt())?;
-        let mut terminate = signal(SignalKind::terminate())?;
+        let signalled = handle_signals()?;
         tokio::select! {
             biased;
-            _ = interrupt.recv() => bail!("interrupted"),
-            _ = terminate.recv() => bail!("terminated"),
+            reason = signalled => bail!(reason),
             result = work => result,
+        }
+    })
+}
+
+/// Runs `work`, which blocks its thread. On SIGINT or SIGTERM, kills its servers and exits: the signal would not reach them.
+#[expect(clippy::disallowed_methods, reason = "the main thread is blocked, and cannot return an exit code")]
+pub fn blocking(work: impl FnOnce() -> Result<u8>) -> Result<u8> {
+    let runtime = process::runtime()?;
+    let guard = runtime.enter();
+    let signalled = handle_signals()?;
+    drop(guard);
+    std::thread::spawn(move || {
+        let reason = runtime.block_on(signalled);
+        crate::peers::server::kill_all().ok();
+        // Unlike `eprintln!`, this does not panic if the reader of a pipe was interrupted too.
+        writeln!(io::stderr(), "hubbub-bench: {reason}").ok();
+        std::process::exit(judge::RED.into());
+    });
+    work()
+}
+
+/// Installs the handlers at once. The future returns the reason for stopping.
+fn handle_signals() -> Result<impl Future<Output = &'static str>> {
+    let mut interrupt = signal(SignalKind::interrupt())?;
+    let mut terminate = signal(SignalKind::terminate())?;
+    Ok(async move {
+        tokio::select! {
+            _ = interrupt.recv() => "interrupted",
+            _ = terminate.recv() => "terminated",
         }
     })
 }

@@ -34,7 +34,7 @@ use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
 use crate::elasticity;
 use crate::process::runtime;
 use crate::report::{headline, judge};
-use benchmark::{BenchmarkCommand, interruptible};
+use benchmark::{BenchmarkCommand, blocking, interruptible};
 
 /// Load test Hubbub and verify every delivery. The default command is `quick`.
 ///
@@ -169,16 +169,16 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Compare(options) => compare::compare_reports(&options),
         Mode::Record(options) => record::record(&options),
         Mode::Check(options) => check::check(&options),
-        Mode::Components(command) => command.run("components", components::measure),
+        Mode::Components(command) => blocking(|| command.run("components", components::measure)),
         Mode::Realistic(command) => realistic::realistic(&command),
         Mode::Audience(command) => audience::audience(&command),
         Mode::AudienceWorker => audience::worker(),
-        Mode::Peers(command) => command.run("peers", peers::measure),
-        Mode::Overload(command) => command.run("overload", overload::measure),
+        Mode::Peers(command) => blocking(|| command.run("peers", peers::measure)),
+        Mode::Overload(command) => blocking(|| command.run("overload", overload::measure)),
         Mode::Elasticity(command) => command.run("elasticity", |options| interruptible(elasticity::run(options))),
         Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
-        Mode::Counts(command) => command.run("counts", counts::measure),
-        Mode::Regression(options) => regression::regression(&options),
+        Mode::Counts(command) => blocking(|| command.run("counts", counts::measure)),
+        Mode::Regression(options) => blocking(|| regression::regression(&options)),
         Mode::Schema { of } => {
             output::print(&format!("{}\n", output::schema(of)));
             Ok(judge::GREEN)

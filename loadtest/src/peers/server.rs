@@ -100,17 +100,31 @@ impl Server {
     }
 
     fn process_tree(&self) -> Result<Vec<Usage>, Error> {
-        let all = processes()?;
-        let (mut tree, mut at) = (vec![self.pid()], 0);
+        let mut roots = vec![self.pid()];
         if let Self::Peer { backend: Some(backend), .. } = self {
-            tree.push(backend.pid());
+            roots.push(backend.pid());
         }
-        while let Some(parent) = tree.get(at).copied() {
-            tree.extend(all.iter().filter(|process| process.parent == parent).map(|process| process.pid));
-            at += 1;
-        }
-        Ok(all.into_iter().filter(|process| tree.contains(&process.pid)).collect())
+        with_descendants(roots)
     }
+}
+
+fn with_descendants(mut tree: Vec<u32>) -> Result<Vec<Usage>, Error> {
+    let all = processes()?;
+    let mut at = 0;
+    while let Some(parent) = tree.get(at).copied() {
+        tree.extend(all.iter().filter(|process| process.parent == parent).map(|process| process.pid));
+        at += 1;
+    }
+    Ok(all.into_iter().filter(|process| tree.contains(&process.pid)).collect())
+}
+
+/// Kills every process that the harness has started, for when it exits without dropping its servers.
+pub fn kill_all() -> Result<(), Error> {
+    let own = std::process::id();
+    for descendant in with_descendants(vec![own])?.iter().filter(|process| process.pid != own) {
+        process::signal(descendant.pid, Signal::KILL).ok();
+    }
+    Ok(())
 }
 
 #[derive(Debug, PartialEq, Eq)]
