@@ -4,7 +4,8 @@ use std::collections::HashMap;
 
 use anyhow::{Context, Result, bail, ensure};
 use bytes::BytesMut;
-use schema::{ErrorCode, RoomId};
+use schema::{Cmid, ErrorCode, RoomId};
+use uuid::Uuid;
 
 use super::adapter::{Adapter, Kind};
 use super::cursor::Cursor;
@@ -48,6 +49,8 @@ struct Subscription {
     received: Checksum,
     /// The highest seq that was ever missing, or 0.
     missed: u64,
+    /// After `behind`, only a page resumes the live events, even if the member lacks none.
+    is_paused: bool,
     /// No page is requested before this time. It is `u64::MAX` while one is in flight.
     page_at_us: u64,
 }
@@ -141,7 +144,7 @@ impl Ledger {
     /// Queues a post, which the member's next write sends.
     pub fn offer(&mut self, member: usize, room: usize, due_us: u64) {
         self.counts.offered += 1;
-        self.members[member].outbox.offer(room, self.adapter.rooms[room], due_us);
+        self.members[member].outbox.offer(room, self.adapter.rooms[room], Cmid(Uuid::now_v7()), due_us);
     }
 
     /// Appends the member's due posts and page requests.
@@ -171,7 +174,8 @@ impl Ledger {
             outbox.forget_sent();
         }
         for subscription in subscriptions.iter_mut().take_while(|_| recovers) {
-            if subscription.position() < subscription.missed && subscription.page_at_us <= now_us() {
+            let needs_page = subscription.is_paused || subscription.position() < subscription.missed;
+            if needs_page && subscription.page_at_us <= now_us() {
                 subscription.page_at_us = u64::MAX;
                 hubbub::write_history(out, UNTRACKED_ID, self.adapter.rooms[subscription.room], Some(subscription.position()), PAGE_SIZE);
             }
@@ -204,6 +208,7 @@ impl Ledger {
                 if std::mem::take(&mut subscription.page_at_us) != u64::MAX {
                     return Ok(());
                 }
+                subscription.is_paused = false;
                 subscription.missed = subscription.missed.max(batch.head);
                 self.on_batch(member, batch, false)
             }
@@ -212,6 +217,7 @@ impl Ledger {
                 self.counts.behind += 1;
                 let room = self.room_index(room)?;
                 let subscription = self.members[member].subscription(room)?;
+                subscription.is_paused = true;
                 subscription.missed = subscription.missed.max(head);
                 Ok(())
             }
@@ -326,6 +332,18 @@ mod tests {
             let mut ledger = ledger(Policy::Strict);
             ledger.on_event(0, 0, Some(11), Some(1), true).unwrap();
             assert!(ledger.on_event(0, room, Some(seq), Some(number), true).is_err(), "seq {seq}, post {number}");
+        }
+    }
+
+    #[test]
+    fn behind_requests_one_page_even_if_nothing_is_missing() {
+        let mut ledger = ledger(Policy::Recover);
+        let page = Update::Page { batch: Batch { head: 10, ..Batch::default() }, is_backwards: false };
+        for (update, is_requested) in [(Update::Behind { room: RoomId::default(), head: 10 }, true), (page, false)] {
+            ledger.on_update(0, &update).unwrap();
+            let mut request = BytesMut::new();
+            ledger.write_due(0, &mut request);
+            assert_eq!(!request.is_empty(), is_requested, "{update:?}");
         }
     }
 

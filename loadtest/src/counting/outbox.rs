@@ -4,7 +4,6 @@ use std::collections::VecDeque;
 
 use schema::client::RequestHeader;
 use schema::{Cmid, RoomId};
-use uuid::Uuid;
 
 /// Without retries, the most posts that a saturating member has unanswered.
 pub const WINDOW: usize = 200;
@@ -40,8 +39,8 @@ pub struct Outbox {
 }
 
 impl Outbox {
-    pub fn offer(&mut self, room: usize, id: RoomId, due_us: u64) {
-        let header = RequestHeader { id: 0, room: id, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None };
+    pub fn offer(&mut self, room: usize, id: RoomId, cmid: Cmid, due_us: u64) {
+        let header = RequestHeader { id: 0, room: id, cmid, after: 0, prev: None };
         self.posts.push_back(Post { room, header, number: 0, due_us, is_uncertain: false });
     }
 
@@ -116,7 +115,7 @@ mod tests {
 
     fn with_posts(count: usize) -> Outbox {
         let mut outbox = Outbox::default();
-        (0..count).for_each(|_| outbox.offer(0, RoomId::default(), 1));
+        (0..count).for_each(|n| outbox.offer(0, RoomId::default(), Cmid(uuid::Uuid::from_u128(n as u128)), 1));
         outbox
     }
 
@@ -154,7 +153,7 @@ mod tests {
         let mut outbox = Outbox::default();
         let mut fill_and_answer = |is_accepted| {
             while outbox.has_room() {
-                outbox.offer(0, RoomId::default(), 1);
+                outbox.offer(0, RoomId::default(), Cmid::default(), 1);
             }
             sent(&mut outbox, 10, false).0.iter().filter_map(|post| outbox.remove(post.id, is_accepted)).count()
         };

@@ -15,7 +15,7 @@ pub use self::report::{Phase, Report, Run};
 use self::servers::Target;
 use super::{Layout, parse_pair, require_files, schedule};
 use crate::counting::adapter::Adapter;
-use crate::counting::{Clients, Counts, Policy, Wait, now_us};
+use crate::counting::{Arrival, Clients, Counts, Policy, Wait, now_us};
 use crate::process::{ConfigOverride, parse_override};
 
 const MULTIPLES: [f64; 5] = [0.5, 1.0, 2.0, 4.0, 0.5];
@@ -104,7 +104,9 @@ fn offer(clients: &mut Clients, rate: f64, seconds: f64) -> Result<Vec<Counts>> 
     let start_us = now_us();
     let slice = |number: u64| {
         let end_us = duration_us.min(number * SLICE_US);
-        let due = std::iter::from_fn(|| arrivals.next_if(|arrival| arrival.at.as_micros() < u128::from(end_us)));
+        // The slice ends on time even if the generator is behind, because the rates are its counts divided by that time.
+        let is_due = |arrival: &Arrival| arrival.at.as_micros() < u128::from(end_us) && now_us() < start_us + end_us;
+        let due = std::iter::from_fn(|| arrivals.next_if(is_due));
         clients.open_loop(start_us, due, Wait::Millisecond)?;
         clients.run_until(start_us + end_us, Wait::Millisecond)?;
         Ok(clients.take_counts())
