@@ -70,6 +70,8 @@ impl Load {
         let (loaded, head) = tokio::try_join!(connected.load_phases(phase..phase + 1), beside)?;
         let (report, tally, connected) = loaded.checkpoint_at(vec![head]).await?;
         let mut integrity = report.integrity;
+        // The publisher may get the audience's last events after the heads were taken. A receiver that is behind is reported separately.
+        integrity.due = integrity.due.max(integrity.delivered);
         if self.prepared.audience.order_only {
             // A deleted message differs from its earlier deliveries.
             integrity.wrong = 0;

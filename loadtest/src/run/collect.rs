@@ -58,11 +58,7 @@ impl Collector {
         let phase = self.phase_of(second.number);
         let is_measured = self.scenario.phase[phase].measured;
         if self.is_past(second.number) {
-            let late = pending.tally.clone().into_late();
-            self.phases[phase].merge(&late);
-            if is_measured {
-                self.slices.add_late(&late);
-            }
+            self.add_late(phase, pending.tally.clone());
         } else {
             self.phases[phase].merge(&pending.tally);
             self.busy_us[phase] = (self.busy_us[phase].0 + pending.cpu_us_max, self.busy_us[phase].1 + 1);
@@ -82,6 +78,21 @@ impl Collector {
         };
         self.timeline.push(moment.clone());
         Some((moment, pending.tally))
+    }
+
+    fn add_late(&mut self, phase: usize, tally: Tally) {
+        let late = tally.into_late();
+        self.phases[phase].merge(&late);
+        if self.scenario.phase[phase].measured {
+            self.slices.add_late(&late);
+        }
+    }
+
+    /// Adds the seconds that only some workers reported, because the others finished earlier. They hold the slowest deliveries.
+    pub fn finish(&mut self) {
+        for (number, pending) in std::mem::take(&mut self.seconds) {
+            self.add_late(self.phase_of(number), pending.tally);
+        }
     }
 
     /// Ends the phases at `at_s` instead of at their scheduled end.
@@ -226,6 +237,18 @@ mod tests {
         assert_eq!((moment.at_s, moment.connections, moment.actions["post"].count), (3.0, 10, 2));
         assert_eq!((moment.unanswered, tally.of(ActionKind::Post).done), (2, 2));
         assert_eq!(collector.cpu_percent(), 0.03);
+    }
+
+    #[test]
+    fn the_last_seconds_of_the_slowest_worker_count() {
+        let mut collector = Collector::new(&scenario(), 2);
+        for (number, us) in [(5, 100), (5, 100), (6, 50_000)] {
+            collector.add_second(&second(number, us), Vec::new);
+        }
+        collector.finish();
+        let total = collector.total();
+        assert_eq!(total.of(ActionKind::Post).done, 3);
+        assert!(total.of(ActionKind::Post).from_intended.max() >= 50_000);
     }
 
     #[test]

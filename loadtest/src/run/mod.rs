@@ -319,6 +319,7 @@ async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResu
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }
+    results.collector.finish();
     Ok(outcomes)
 }
 

@@ -298,6 +298,7 @@ impl Worker {
         let (number, connections, cpu_us) = (self.seconds, self.connections(), cpu - self.cpu_us);
         (self.seconds, self.cpu_us) = (self.seconds + 1, cpu);
         let (unanswered, offences) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
+        let offences = offences + u64::from(self.viewers.status.lock().violation.is_some());
         self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
     }
 

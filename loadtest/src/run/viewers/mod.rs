@@ -71,7 +71,7 @@ impl Viewers {
             let (sender, checked) = oneshot::channel();
             self.send(move |thread| drop(sender.send(thread.check())));
             let earlier = std::mem::replace(&mut outcome, checked.await.context("the viewers' thread has failed")?);
-            if outcome.delivered > earlier.delivered {
+            if outcome.delivered > earlier.delivered || outcome.receivers > earlier.receivers {
                 progress_at = Instant::now();
             }
             if outcome.offences.total() == 0 || progress_at.elapsed() > Duration::from_micros(job.converge_us) {

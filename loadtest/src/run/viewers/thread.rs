@@ -75,19 +75,20 @@ impl ViewerThread {
             let address = job.places.sources.map(|first| source(first, job.scenario.people.users + number));
             pool.add(Viewer::new(number, room), number as usize, address);
         }
-        let mut thread = Self {
-            online: pool.sessions.len(),
+        let headcount = job.additions.viewers_online(&job.scenario, all);
+        let online = pool.sessions.partition_point(|viewer| viewer.number < headcount.at(0));
+        (online..pool.sessions.len()).for_each(|index| pool.disconnect(index, None));
+        Ok(Self {
+            online,
             pool,
             status: Arc::default(),
             histories: rooms.iter().map(|_| History::default()).collect(),
             order_only: job.audience.order_only,
-            headcount: job.additions.viewers_online(&job.scenario, all),
+            headcount,
             ended: Vec::new(),
             phases: (0, 0..0),
             scenario_us: job.scenario.duration_us(),
-        };
-        thread.follow_headcount();
-        Ok(thread)
+        })
     }
 
     /// Runs until the sender of `calls` is dropped.
@@ -132,14 +133,24 @@ impl ViewerThread {
         (0..(self.online as f64 * share).ceil() as usize).for_each(|index| self.pool.disconnect(index, Some(away_us)));
     }
 
-    /// A viewer leaves only once it has fetched what it missed, and returns as a new one.
+    /// A viewer leaves only once it has caught up, so one that was never admitted or gets nothing stays for `check`.
+    /// It returns as a new one.
     fn follow_headcount(&mut self) {
         let (start_us, span) = &self.phases;
         let count = self.headcount.at(span.end.min(span.start + now_us().saturating_sub(*start_us)));
         let planned = self.pool.sessions.partition_point(|viewer| viewer.number < count);
         (self.online..planned).for_each(|index| self.pool.disconnect(index, Some(0)));
         self.online = self.online.max(planned);
-        while self.online > planned && self.pool.sessions[self.online - 1].cursor.first_missing().is_none() {
+        if self.online > planned {
+            let mut heads = vec![0; self.histories.len()];
+            for viewer in &self.pool.sessions[..self.online] {
+                heads[viewer.room] = viewer.cursor.position().unwrap_or(0).max(heads[viewer.room]);
+            }
+            for viewer in &mut self.pool.sessions[planned..self.online] {
+                viewer.leave_after(heads[viewer.room]);
+            }
+        }
+        while self.online > planned && self.pool.sessions[self.online - 1].may_leave() {
             self.online -= 1;
             self.pool.disconnect(self.online, None);
             let viewer = &mut self.pool.sessions[self.online];
@@ -166,7 +177,9 @@ impl ViewerThread {
         self.publish_status();
         let mut outcome = Outcome::default();
         if let Some(violation) = &self.pool.violation {
-            outcome.offences.add(Offending::Wrong, RoomId::default(), None, format!("a viewer's {violation}"));
+            // With `order_only`, the caller ignores wrong content.
+            let kind = if self.order_only { Offending::Reordered } else { Offending::Wrong };
+            outcome.offences.add(kind, RoomId::default(), None, format!("a viewer's {violation}"));
         }
         self.ended.iter().for_each(|visit| self.check_visit(visit, visit.end, &mut outcome));
         for viewer in &self.pool.sessions[..self.online] {

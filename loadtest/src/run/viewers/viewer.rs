@@ -62,6 +62,8 @@ pub struct Viewer {
     pub cursor: Cursor,
     start: u64,
     received: Digest,
+    /// The seq that the viewer must reach before it leaves.
+    last_due: Option<u64>,
     pub outbox: Outbox,
     /// The total of the liked message, the seq as of which it was counted, and the total that it must reach.
     pub likes: u64,
@@ -135,6 +137,15 @@ impl Viewer {
     /// Returns `None` before the first subscription.
     pub fn visit(&self) -> Option<Visit> {
         Some(Visit { number: self.number, room: self.room, start: self.start, end: self.cursor.complete_to()?, received: self.received })
+    }
+
+    /// Only the first call counts, because a viewer may always trail a busy room's `head`.
+    pub fn leave_after(&mut self, head: u64) {
+        self.last_due.get_or_insert(head);
+    }
+
+    pub fn may_leave(&self) -> bool {
+        self.cursor.first_missing().is_none() && self.last_due.is_some_and(|seq| self.cursor.position() >= Some(seq))
     }
 
     /// Sends the outbox's due requests, and brings the timer forward to its next one.
@@ -298,4 +309,26 @@ fn expect_position(cursor: &Cursor, seq: u64) -> Result<()> {
     let position = cursor.position().unwrap_or(0);
     ensure!(position == seq, "the stream continues after seq {seq}, but the last delivered seq is {position}");
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_viewer_leaves_only_with_everything_that_was_due() {
+        let mut refused = Viewer::new(0, 0);
+        refused.leave_after(0);
+        assert!(!refused.may_leave());
+
+        let mut viewer = Viewer::new(1, 0);
+        viewer.cursor.start(4);
+        viewer.leave_after(6);
+        assert!(!viewer.may_leave());
+        viewer.cursor.skip_to(6).unwrap();
+        assert!(!viewer.may_leave());
+        viewer.cursor.on_page(&(5..7)).unwrap();
+        viewer.leave_after(9);
+        assert!(viewer.may_leave());
+    }
 }
