@@ -315,6 +315,37 @@ export interface BatchError {
   reason?: ForbiddenReason;
 }
 
+/** A message of a batch: a new one, or with `origin` one from another system's history. */
+export interface BatchMessage {
+  /** A room's id, or `ext:` and its percent-encoded external id. */
+  room: string;
+  /** The id of a user, a bot or the system user, or `ext:` and a user's percent-encoded external id. */
+  user: string;
+  /** It may be empty if the message has attachments. */
+  text: string;
+  /** Files that were uploaded to this room for this user, at most 10. */
+  attachments?: Attachment[];
+  custom?: Custom;
+  /** An idempotency key, which takes precedence over the `Idempotency-Key` header. With `origin`, it must be unique in the room. */
+  key?: string;
+  /** Imports the message: it skips membership and moderation, notifies nobody, fires no webhook and is not unread. */
+  origin?: BatchOrigin;
+  reply?: number;
+  thread?: Thread;
+}
+
+/** A message's place in the history of another system. */
+export interface BatchOrigin {
+  /** When the message was sent, as Unix time in milliseconds. It must not be in the future. */
+  at: number;
+  /** Whether a reply in that thread also appears in the room's main timeline. */
+  broadcast?: boolean;
+  /** The `key` of the quoted message, which was imported into this room earlier. It replaces `reply`. */
+  reply?: string;
+  /** The `key` of the thread's first message, which was imported into this room earlier. It replaces `thread`. */
+  thread?: string;
+}
+
 /** The outcome of one item. It has neither field if nothing had to change. */
 export interface BatchResult {
   error?: BatchError;
@@ -854,6 +885,8 @@ export interface CreateKeyBackup {
 
 /** A browser's `PushSubscription.toJSON()`, or a mobile app's `provider` and `token`. */
 export interface CreatePushSubscription {
+  /** FCM only. Android gets data messages, which the app displays itself, and which FCM does not collapse while the phone is offline. */
+  data_only?: boolean;
   endpoint?: string;
   /** Unix time in milliseconds. */
   expirationTime?: number;
@@ -893,6 +926,8 @@ export interface CreateViewerToken {
 /** `POST /v1/webhooks` */
 export interface CreateWebhook {
   url: string;
+  /** Sends room events in requests of the type `batch`, each with up to 100 events of one room. */
+  batch?: boolean;
   /** Empty for all room events. `button.clicked` and the `user` types are sent only if they are named. */
   events?: WebhookEventType[];
   /** Empty for all rooms. */
@@ -1300,10 +1335,10 @@ export interface EngagementSummary {
 
 /** `POST /v1/server/rooms`: all fields except `external_id` apply only when the room is created. */
 export interface EnsureRoom {
-  /** The room's id in your system, such as `ticket-42`. */
-  external_id: string;
   custom?: Custom;
-  /** `group` (the default), `channel` or `workspace`. */
+  /** The room's id in your system, such as `ticket-42`. Required, except for a direct room, which has none. */
+  external_id?: string;
+  /** Defaults to `group`. A `direct` room is identified by its two `members`, and has no `owner` or `settings`. */
   kind?: RoomKind;
   labels?: string[];
   members?: UserId[];
@@ -1959,7 +1994,7 @@ export interface Message {
 
 /** `POST /v1/server/messages/batch`: at most 4 MiB. */
 export interface MessageBatch {
-  messages: ServerMessage[];
+  messages: BatchMessage[];
 }
 
 /** The response to `messages`. `events` holds all messages in `from..=to`, and `marks` their latest annotations. */
@@ -2384,6 +2419,7 @@ export interface PushSubscriptionInfo {
   /** The name of the signed-in device. */
   label: string;
   created_at: number;
+  data_only?: boolean;
 }
 
 /** A user's push subscriptions. */
@@ -3799,6 +3835,8 @@ export interface UpdateUser {
 
 /** `PATCH /v1/webhooks/{webhook}`: omitted fields keep their values. */
 export interface UpdateWebhook {
+  /** Sends room events in requests of the type `batch`, each with up to 100 events of one room. */
+  batch?: boolean;
   events?: WebhookEventType[];
   /** A paused webhook catches up when it is resumed. */
   paused?: boolean;
@@ -3986,6 +4024,8 @@ export interface Webhook {
   rooms: RoomId[];
   paused: boolean;
   created_at: number;
+  /** Whether room events are sent in batches. */
+  batch?: boolean;
 }
 
 /** The latest 100 successful and 100 failed attempts, newest first. */
@@ -3993,7 +4033,7 @@ export interface WebhookDeliveries {
   deliveries: WebhookDelivery[];
 }
 
-/** One delivery attempt. An account event has the nil `room` and the `seq` 0. */
+/** One delivery attempt. An account event has the nil `room` and the `seq` 0. A batch has the `seq` and `event` of its first event. */
 export interface WebhookDelivery {
   room: RoomId;
   seq: number;
