@@ -12,6 +12,8 @@ pub fn style(panel: &Panel) -> Value {
     let axis_top_min = match panel.unit.as_str() {
         "s" => 0.001,
         "percentunit" => 0.01,
+        // One event in a minute must be visible.
+        "ops" | "reqps" | "cps" => 0.1,
         "bytes" | "Bps" => 100.0,
         _ => 1.0,
     };
