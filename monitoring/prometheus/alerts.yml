@@ -105,7 +105,8 @@ groups:
       - alert: HubbubMemberMissing
         expr: |-
           group by (installation, instance, name) (hubbub:node:state) and on (installation, instance, name) (
-            hubbub:node:state{state=~"missing|marked down"}
+            hubbub:node:state{state="missing"}
+            or hubbub:node:state{state!~"unreachable|unfit.*"} and on (installation, name) hubbub:member:status == 4
             or hubbub:node:state{state!~"unfit.*"} and on (installation, instance) hubbub_ready{job="hubbub"} == 0
           ) and on (installation) hubbub:nodes_ready:count > 0
         for: 5m

@@ -23,3 +23,13 @@ tests:
               summary: Prometheus cannot scrape store
               runbook: docs/runbooks/HubbubNodeAway.md
               runbook_url: "http://prometheus.example/consoles/runbooks.html#HubbubNodeAway"
+  - name: a target keeps its state while a name from before a restart of Prometheus lingers
+    interval: 1m
+    input_series:
+      - { series: 'up{job="hubbub", instance="chat-0"}', values: 0x3 }
+      - { series: 'hubbub_cluster_node_id{job="hubbub", instance="chat-0"}', values: 4 stale }
+      - { series: 'hubbub:node:name{instance="chat-0", name="chat-0"}', values: "1" }
+    promql_expr_test:
+      - expr: count by (instance, state) (hubbub:node:state)
+        eval_time: 2m
+        exp_samples: [{ labels: '{instance="chat-0", state="unreachable"}', value: 1 }]

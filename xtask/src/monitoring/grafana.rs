@@ -59,7 +59,7 @@ pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value
 
 /// The query that marks firing alerts in every graph.
 const ALERTS: &str = concat!(
-    r#"ALERTS{service="hubbub", alertstate="firing"} * on (instance) group_left (name) hubbub:node:name"#,
+    r#"ALERTS{service="hubbub", alertstate="firing"} * on (instance) group_left (name) topk by (instance) (1, hubbub:node:name)"#,
     r#" or ignoring (name) ALERTS{service="hubbub", alertstate="firing"}"#
 );
 /// Lists the installations, also those whose targets have disappeared. Unlike `label_values`, it has a result for targets without the label.

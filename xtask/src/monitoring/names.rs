@@ -2,9 +2,10 @@
 //! rule `hubbub:node:name` maps that to a name.
 
 /// The `name` of every target. The second term keeps panels filled where the rules are not loaded. It leaves out a target that has a name
-/// by the end of the range, which would otherwise appear twice.
+/// by the end of the range, which would otherwise appear twice. `topk` keeps a join from failing when a target has two names, as it does for
+/// five minutes if its name changes while Prometheus restarts.
 pub const TARGETS: &str = concat!(
-    "hubbub:node:name or on (instance) ",
+    "topk by (instance) (1, hubbub:node:name) or on (instance) ",
     r#"label_replace(group by (instance) (up{job=~"hubbub.*"} unless on (instance) hubbub:node:name @ end()), "name", "$1", "instance", "(.*)")"#
 );
 

@@ -45,13 +45,17 @@ groups:
             label_replace(up{job=~"hubbub|hubbub-store"} == 0, "state", "unreachable", "", "")
             or on (installation, instance) label_replace(hubbub:node:name unless on (installation, instance) hubbub_build_info, "state", "no metrics", "", "")
             or on (installation, instance) label_replace(hubbub_cluster_unfit > 0, "state", "unfit: $1", "reason", "(.*)")
-            or on (installation, instance) label_replace(hubbub_health_failing > 0, "state", "failing: $1", "check", "(.*)")
+            or on (installation, instance) label_replace(
+              hubbub_health_failing{check=~"store|writes|fitness|group|membership|journal|projection|disk|memory|load"} > 0,
+              "state", "failing: $1", "check", "(.*)"
+            )
             or on (installation, instance) label_replace(hubbub_ready == 0, "state", "starting or stopping", "", "")
             or on (installation, instance) label_replace(hubbub:node:name and on (installation, name) hubbub:member:status == 4, "state", "marked down", "", "")
             or on (installation, instance) label_replace(changes(process_start_time_seconds{job=~"hubbub|hubbub-store"}[30m]) > 2, "state", "restarts often", "", "")
             or on (installation, instance) label_replace(hubbub:node:name and on (installation, name) hubbub:member:status == 3, "state", "draining", "", "")
+            or on (installation, instance) label_replace(hubbub_health_failing > 0, "state", "warning: $1", "check", "(.*)")
             or on (installation, instance) label_replace(hubbub:node:name, "state", "ready", "", "")
-          ) * on (installation, instance) group_left (name) hubbub:node:name
+          ) * on (installation, instance) group_left (name) topk by (installation, instance) (1, hubbub:node:name)
           or group by (installation, name, state) (label_replace(
             (
               hubbub:member:status == 4
