@@ -27,6 +27,8 @@ const READS_IN_FLIGHT: usize = 64;
 const AUDITED_ROOMS_MAX: usize = 100;
 /// How far a backend's clock may be ahead.
 const CLOCK_SKEW_MS: u64 = 60_000;
+/// March 1973. A smaller time is most likely in seconds, and a repeated import could not correct it.
+const EARLIEST_ORIGIN_MS: u64 = 100_000_000_000;
 
 /// An author as the request names them, and whether the message is imported.
 type Author = (String, bool);
@@ -130,6 +132,9 @@ fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) 
     };
     if at > now_ms() + CLOCK_SKEW_MS {
         return Err(Error::new(ErrorCode::BadRequest, "field `origin.at`: must be a past Unix time in milliseconds"));
+    }
+    if at < EARLIEST_ORIGIN_MS {
+        return Err(Error::new(ErrorCode::BadRequest, "field `origin.at`: must be in milliseconds, not seconds"));
     }
     if message.text.trim().is_empty() && message.attachments.is_empty() {
         return Err(Error::new(ErrorCode::BadRequest, "field `text`: must not be empty"));
