@@ -187,7 +187,9 @@ test("a tenant's key names only its own users and rooms, and each import is audi
   await expect(key.postBatch([old(encoded, author, 'x')])).rejects.toMatchObject({ code: 'bad_request' });
   await expect(key.upload(room, outsider.id, 'a.txt', 'a')).rejects.toMatchObject({ code: 'not_found' });
   await expect(key.upload(foreign, author, 'a.txt', 'a')).rejects.toMatchObject({ code: 'not_found' });
-  const { entries } = await server.moderation.auditLog(workspace, { action: 'importHistory' });
+  const apiKey = backend.node.command(['apikey', 'create', 'auditor', '--scopes', 'moderation']);
+  const auditor = new ServerClient({ base: backend.node.url, apiKey });
+  const { entries } = await auditor.moderation.auditLog(workspace, { action: 'importHistory' });
   expect(entries).toMatchObject([{ targets: { rooms: room, message_count: '2' } }]);
 });
 
