@@ -2,11 +2,12 @@
 
 import { createElement, type ReactElement } from 'react';
 import { renderToString } from 'react-dom/server';
-import { expect, test, vi } from 'vitest';
-import { Client, type Event, type PostingStatus, type RoomRight, type RoomState } from '../src';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { Client, type Event, type InboxRoom, type PostingStatus, type RoomRight, type RoomState } from '../src';
 import { HubbubProvider } from '../src/react';
-import { Conversation, Header, Inbox, LiveChat, type CommonProps, type HeaderProps, type InboxProps } from '../src/ui';
+import { Conversation, Header, Inbox, InboxItem, LiveChat, type CommonProps, type HeaderProps, type InboxProps } from '../src/ui';
 import { memberRights, viewerRights, without, type Membership, type Rights } from '../src/ui/rights';
+import { Root } from '../src/ui/root';
 import { applyToHeld } from '../src/ui/use-pause';
 import { RoomViewer, type ViewerMessage } from '../src/viewer';
 import { ROOM, user } from './world';
@@ -46,6 +47,19 @@ test('the inbox offers its views and the hidden conversations only when asked to
   expect(choices({})).toEqual([]);
   expect(choices({ hideable: true })).toEqual(['All true', 'Hidden false']);
   expect(choices({ views })).toEqual(['Open true', 'Everything false']);
+});
+
+test("an inbox item's date includes the year unless it is the current one", () => {
+  vi.setSystemTime(new Date(2027, 11, 1));
+  onTestFinished(() => void vi.useRealTimers());
+  const client = new Client({ base: 'http://node', open: vi.fn<() => WebSocket>() });
+  const dateIn = (year: number): string | undefined => {
+    const row: Partial<InboxRoom> = { room: ROOM, at: new Date(year, 10, 9).getTime(), participants: [] };
+    const item = createElement(InboxItem, { room: row as InboxRoom, title: 'Ticket', selected: false, onSelect: () => {} });
+    const props = { kind: 'inbox', locale: 'en-US', children: item };
+    return /<time[^>]*>(.*)<\/time>/.exec(renderToString(createElement(HubbubProvider, { client }, createElement(Root, props))))?.[1];
+  };
+  expect([dateIn(2027), dateIn(2024)]).toEqual(['Nov 9', 'Nov 9, 2024']);
 });
 
 const granted = (rights: Rights): string =>

@@ -23,6 +23,11 @@ export interface InboxItemProps {
 
 const isToday = (at: number): boolean => new Date(at).toDateString() === new Date().toDateString();
 
+function formatDay(at: Date, locale: string | undefined): string {
+  const year = at.getFullYear() === new Date().getFullYear() ? undefined : 'numeric';
+  return at.toLocaleDateString(locale, { day: 'numeric', month: 'short', year });
+}
+
 /** Shows a room's name, last message and unread count as a button. */
 export function InboxItem({ room, title, peer, selected, onSelect }: InboxItemProps): ReactElement {
   const { labels, parts, locale, time } = useSettings();
@@ -40,9 +45,7 @@ export function InboxItem({ room, title, peer, selected, onSelect }: InboxItemPr
       <strong>
         <bdi>{title}</bdi>
       </strong>
-      <time dateTime={at.toISOString()}>
-        {isToday(at.getTime()) ? time.format(at) : at.toLocaleDateString(locale, { day: 'numeric', month: 'short' })}
-      </time>
+      <time dateTime={at.toISOString()}>{isToday(at.getTime()) ? time.format(at) : formatDay(at, locale)}</time>
       <span className="hubbub-preview">
         <bdi>{preview ?? labels.noMessages}</bdi>
       </span>
