@@ -12,6 +12,8 @@ mod compat;
 mod counting;
 mod deployment;
 mod elasticity;
+#[cfg(test)]
+mod fixtures;
 pub mod history;
 pub mod load;
 pub mod measure;

@@ -1,13 +1,15 @@
 //! Standing viewers at a small scale: in a scenario, and in the audience benchmark with each kind of audience.
 
 use std::path::Path;
-use std::process::Command;
+use std::process::{Command, Output};
 use std::time::Duration;
 
 use loadtest::audience::{self, FullReport, Options};
 use loadtest::process::{self, Process};
-use loadtest::report::RunReport;
+use loadtest::report::{RunReport, Verdict};
 use serde_json::Value;
+
+use super::proxy::{InjectedBug, Proxy};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_audience_benchmark_accounts_for_every_delivery() {
@@ -49,27 +51,97 @@ async fn likes_and_messages_are_served_while_the_owner_is_dead() {
     assert!(report.audience.hubbub.resumed >= 30, "the killed node's viewers must move: {report}");
 }
 
+fn bench() -> Command {
+    Command::new(Path::new(env!("CARGO_BIN_EXE_hubbub")).with_file_name("hubbub-bench"))
+}
+
+/// Runs a command of the harness in `folder`. Returns whether it succeeded, its output and its report.
+async fn run_in(folder: &Path, mut command: Command) -> (bool, String, Value) {
+    command.args(["--json", "run.json"]).current_dir(folder);
+    let Output { status, stdout, stderr } = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
+    let text = String::from_utf8([stdout, stderr].concat()).unwrap();
+    let report = std::fs::read(folder.join("run.json")).expect(&text);
+    (status.success(), text, serde_json::from_slice(&report).unwrap())
+}
+
+/// Starts a node, and writes `event.toml`. Also returns the file with an API key.
+async fn start_node(folder: &Path, keys: &[process::Key<'_>], scenario: &str) -> (Process, tempfile::NamedTempFile) {
+    let node = Process::start(Path::new(env!("CARGO_BIN_EXE_hubbub")), &folder.join("node"), keys, None).await.unwrap();
+    let key = node.command(&["apikey", "create", "load", "--scopes", "users,tokens,rooms,messages,privacy"]).output().unwrap();
+    let key_file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&key_file, key.stdout).unwrap();
+    std::fs::write(folder.join("event.toml"), scenario).unwrap();
+    (node, key_file)
+}
+
 /// Runs the harness against a node that it did not start, over TLS and with an API key. Returns its output and its report.
 async fn on_running_node(arguments: &[&str], scenario: &str) -> (String, Value) {
-    let server = Path::new(env!("CARGO_BIN_EXE_hubbub"));
     let folder = tempfile::tempdir().unwrap();
     crate::support::certificate::write_certificate(folder.path());
     let mut keys = process::unbounded_keys();
     for (key, file) in [("tls_cert", "chain.pem"), ("tls_key", "key.pem")] {
         keys.push(("listen", key, format!("{:?}", folder.path().join(file).display().to_string())));
     }
-    let node = Process::start(server, &folder.path().join("node"), &keys, None).await.unwrap();
-    let key = node.command(&["apikey", "create", "load", "--scopes", "users,tokens,rooms,messages,privacy"]).output().unwrap();
-    let key_file = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(&key_file, key.stdout).unwrap();
-    std::fs::write(folder.path().join("event.toml"), scenario).unwrap();
+    let (node, key_file) = start_node(folder.path(), &keys, scenario).await;
+    let mut bench = bench();
+    bench.args(arguments).args(["--node", &format!("https://{}", node.target().node), "--insecure-any-certificate"]);
+    bench.arg("--api-key-file").arg(key_file.path());
+    let (has_passed, text, report) = run_in(folder.path(), bench).await;
+    assert!(has_passed, "{text}");
+    (text, report)
+}
 
-    let mut bench = Command::new(server.with_file_name("hubbub-bench"));
-    bench.args(arguments).args(["--node", &format!("https://{}", node.target().node), "--insecure-any-certificate", "--json", "run.json"]);
-    let output = bench.arg("--api-key-file").arg(key_file.path()).current_dir(folder.path()).output().unwrap();
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
-    assert!(output.status.success(), "{text}");
-    (text, serde_json::from_slice(&std::fs::read(folder.path().join("run.json")).unwrap()).unwrap())
+/// Runs a small event through a proxy with this bug. Returns whether it passed, its report and the violation that it must name.
+async fn event_with(bug: InjectedBug) -> (bool, RunReport, Option<String>) {
+    let scenario = r#"
+        name = "event"
+        population.users = 2
+        rooms = [{ count = 1, members = 2, viewers = 4 }]
+        persona.host = { per_minute = 300, think = "constant", actions.post = 1 }
+        phase = [{ name = "show", duration = "3s" }]
+    "#;
+    let folder = tempfile::tempdir().unwrap();
+    let mut keys = process::quiet_keys();
+    keys.push(("limits", "heartbeat_ms", "2000".to_owned()));
+    let (node, key_file) = start_node(folder.path(), &keys, scenario).await;
+    let proxy = Proxy::start(node.target().node, bug).await;
+    let mut bench = bench();
+    bench.args(["run", "event.toml", "--node", &proxy.address.to_string(), "--api-key-file"]).arg(key_file.path());
+    let (has_passed, _, report) = run_in(folder.path(), bench).await;
+    (has_passed, serde_json::from_value(report).unwrap(), proxy.expected_violation())
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_viewer_that_loses_or_repeats_an_event_fails_the_run() {
+    let runs = [InjectedBug::DropViewerFrame, InjectedBug::RepeatViewerFrame].map(|bug| async move {
+        let (has_passed, report, expected) = event_with(bug).await;
+        let expected = expected.unwrap_or_else(|| panic!("{bug:?} was never injected"));
+        assert_eq!((has_passed, report.verdict), (false, Verdict::Red), "{bug:?}");
+        let violations = &report.integrity.offences;
+        assert!(violations.iter().any(|it| it.what.contains("viewer") && it.what.contains(&expected)), "{bug:?}: {violations:#?}");
+    });
+    futures_util::future::join_all(runs).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn users_and_viewers_leave_a_silent_connection_and_lose_nothing() {
+    let (has_passed, report, _) = event_with(InjectedBug::GoSilent).await;
+    assert!(has_passed, "{:#?}", report.integrity);
+    let done = |name: &str| report.action(name).map_or(0, |action| action.done);
+    assert!(done("resume") > 0 && done("viewer_resume") > 0, "{:#?}", report.actions);
+    assert_eq!(report.generator.connections, 6);
+}
+
+/// The viewers do not fit into one process, so each worker is a process that calls `audience::serve`.
+#[tokio::test]
+async fn an_audience_above_the_open_file_limit_runs_in_worker_processes() {
+    let folder = tempfile::tempdir().unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", r#"ulimit -n 1000 && exec "$0" "$@""#]).arg(bench().get_program());
+    shell.args(["audience", "--server", env!("CARGO_BIN_EXE_hubbub"), "--nodes", "3", "--viewers", "1050", "--no-pin"]);
+    shell.args(["--rate", "2", "--seconds", "1", "--warm-up", "0", "--settle", "0"]);
+    let (has_passed, text, report) = run_in(folder.path(), shell).await;
+    assert!(has_passed && report["hubbub"]["deliveries"] == 2100, "{text}");
 }
 
 #[tokio::test]

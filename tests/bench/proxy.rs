@@ -32,6 +32,11 @@ pub enum InjectedBug {
     LeakEvent,
     /// A room's history is served to any user.
     LeakHistory,
+    /// A viewer never gets one frame of events.
+    DropViewerFrame,
+    RepeatViewerFrame,
+    /// One user's connection and one viewer's stay open and deliver nothing more, like those of a frozen node.
+    GoSilent,
 }
 
 pub struct Proxy {
@@ -54,6 +59,8 @@ struct State {
     readers: std::collections::HashMap<String, String>,
     /// Only one post is held back at a time.
     is_holding_post: bool,
+    /// For each connection that has gone silent, whether it is a viewer's.
+    silenced: Vec<bool>,
     /// The highest seq forwarded in each room.
     heads: std::collections::HashMap<RoomId, u64>,
 }
@@ -67,6 +74,8 @@ struct ConnectionState {
     hidden: Vec<u32>,
     /// The rooms that `ready` listed.
     rooms: Vec<RoomId>,
+    is_viewer: bool,
+    is_silent: bool,
 }
 
 impl Proxy {
@@ -153,6 +162,7 @@ async fn from_node(
                 Message::Text(body) => {
                     shared.on_node_message(&body, &mut connection.lock().unwrap()).iter().map(|body| frame(1, body)).collect()
                 }
+                Message::Close(_) if connection.lock().unwrap().is_silent => Vec::new(),
                 Message::Close(code) => vec![frame(8, &code.to_be_bytes())],
                 _ => Vec::new(),
             };
@@ -186,7 +196,8 @@ async fn from_client(
             };
             let mut out = BytesMut::new();
             to_node.iter().for_each(|body| loadtest::client::frame::write(&mut out, opcode, body, [1, 2, 3, 4]));
-            if node.write_all(&out).await.is_err() {
+            // The node closes a silent connection, which its client must not notice.
+            if node.write_all(&out).await.is_err() && !connection.lock().unwrap().is_silent {
                 return;
             }
         }
@@ -263,6 +274,25 @@ impl Shared {
     /// Returns the messages to forward to the client.
     fn on_node_message(&self, body: &bytes::Bytes, connection: &mut ConnectionState) -> Vec<bytes::Bytes> {
         let mut state = self.state.lock().unwrap();
+        connection.is_viewer |= body.starts_with(br#"{"snapshot":"#);
+        // One event, or several.
+        let has_events = body.starts_with(br#"{"event"#);
+        match self.bug {
+            InjectedBug::GoSilent if connection.is_silent => return Vec::new(),
+            InjectedBug::GoSilent if has_events && !state.silenced.contains(&connection.is_viewer) => {
+                state.silenced.push(connection.is_viewer);
+                connection.is_silent = true;
+            }
+            InjectedBug::DropViewerFrame if has_events && connection.is_viewer && state.expected_violation.is_none() => {
+                state.expected_violation = Some("was due".to_owned());
+                return Vec::new();
+            }
+            InjectedBug::RepeatViewerFrame if has_events && connection.is_viewer && state.expected_violation.is_none() => {
+                state.expected_violation = Some("arrived again".to_owned());
+                return vec![body.clone(), body.clone()];
+            }
+            _ => {}
+        }
         let event = match Format::Json.decode::<ServerEvent>(body) {
             Ok(ServerEvent::Event(event)) => event,
             Ok(ServerEvent::Ok(done)) if connection.hidden.contains(&done.id) => return Vec::new(),

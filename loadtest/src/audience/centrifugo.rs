@@ -1,7 +1,6 @@
 //! A channel on Centrifugo with its publisher, which posts over a WebSocket like Hubbub's.
 
 use std::path::Path;
-use std::process::Command;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -17,7 +16,6 @@ use crate::counting::centrifugo::publish;
 use crate::counting::text::TEXT_BYTES;
 use crate::counting::{Connection, Transport};
 use crate::peers::{Server, centrifugo, usage};
-use crate::process::free_address;
 use crate::run::text::Marker;
 use crate::run::{self, CENTRIFUGO_CONNECT, Prepared, Protocol, RunClock, ViewedRoom};
 
@@ -35,13 +33,10 @@ pub struct Centrifugo {
 impl Centrifugo {
     /// Also returns the load of its audience.
     pub fn start(program: &Path, options: &Options) -> Result<(Self, Load)> {
-        let (folder, address) = (tempfile::tempdir()?, free_address()?);
-        let file = folder.path().join("centrifugo.toml");
-        std::fs::write(&file, CONFIGURATION.replace("PORT", &address.port().to_string()))?;
+        let folder = tempfile::tempdir()?;
         // The server runs in its own directory, where a relative path would not resolve.
-        let mut command = Command::new(program.canonicalize().unwrap_or_else(|_| program.to_owned()));
-        command.arg("--config").arg(file);
-        let server = Server::start(command, folder.path(), options.server_core.as_slice(), address, centrifugo::version(program))?;
+        let program = program.canonicalize().unwrap_or_else(|_| program.to_owned());
+        let (server, address) = centrifugo::start_server(&program, CONFIGURATION, folder.path(), options.server_core.as_slice())?;
         let mut publisher = Connection::open(Target::new(address), Transport::Centrifugo)?;
         publisher.send(CENTRIFUGO_CONNECT)?;
         let mut started = Self { server, publisher, rate: options.rate, published: 0, _folder: folder };

@@ -87,7 +87,7 @@ impl<'a> Room<'a> {
             let scenario = scenario(2, PRIVATE_POSTS_PER_SECOND, 0, &[options.duration])?.scenario;
             chat = Some(Load::new(scenario, &targets.options, private, options));
         }
-        prepared.rooms = api.with_heads(&[room]).await?;
+        prepared.rooms = vec![api.with_head(room).await?];
         let info = Info::new(options, targets, owner, room, &name).await?;
         let load = Load::new(session.scenario.scenario.clone(), &targets.options, prepared, options);
         Ok((Self { nodes, cluster, options, owner, committed, killed: None, info }, load, chat))

@@ -11,6 +11,7 @@ use tokio::sync::oneshot;
 
 use super::Options;
 use crate::modes::node::TargetNodes;
+use crate::modes::output;
 
 const SCOPES: &str = "users,tokens,rooms,messages,webhooks,bots,moderation,privacy";
 
@@ -46,9 +47,7 @@ impl Info {
     pub async fn announce(&mut self, state: State) -> Result<()> {
         if let Some(file) = &self.file {
             self.content["state"] = json!(state);
-            let temporary = file.with_added_extension("new");
-            let written = std::fs::write(&temporary, self.content.to_string()).and_then(|()| std::fs::rename(&temporary, file));
-            written.with_context(|| format!("cannot write {}", file.display()))?;
+            output::write_json(file, &self.content)?;
         }
         match state {
             State::Ready if self.wait => read_lines(1, "press Enter to start publishing").await,

@@ -1,11 +1,12 @@
 //! Builds small histories for the tests of the rules.
 
 use schema::client::{Resume, RoomCommand};
-use schema::event::{Member, Message, RoomSettings};
-use schema::{Cmid, DeviceId, ErrorCode, Event, EventBody, Role, RoomId, RoomKind, UserId};
+use schema::event::{Member, RoomSettings};
+use schema::{DeviceId, ErrorCode, Event, EventBody, Role, RoomKind};
 
 use super::{Rule, Tolerances, Verdict, check};
 use crate::client::request;
+pub use crate::fixtures::{cmid, message_body, room, user};
 use crate::history::{Entry, Line, ObservedEvent, RequestKey, Run};
 
 /// A history of one room. Device n belongs to user n, and the clock advances with every line.
@@ -15,20 +16,8 @@ pub struct Script {
     pub log: Vec<Event>,
 }
 
-pub fn room() -> RoomId {
-    RoomId::from_bytes([7; 16])
-}
-pub fn user(n: u8) -> UserId {
-    UserId::from_bytes([n; 16])
-}
-pub fn cmid(n: u8) -> Cmid {
-    Cmid::from_bytes([n; 16])
-}
 pub fn post(text: &str) -> RoomCommand {
     RoomCommand::Post { text: text.to_owned(), reply: None, origin: None }
-}
-pub fn message_body(text: &str) -> EventBody {
-    EventBody::Message(Message { text: text.to_owned(), reply: None, origin: None, ..Default::default() })
 }
 
 impl Script {

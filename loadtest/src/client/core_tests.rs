@@ -1,58 +1,17 @@
 //! Feeds frames to the client core and checks what it sends and tracks.
 
-use schema::event::{Message, RoomSettings};
-use schema::id::{InstallationId, LoginId};
-use schema::server::ClientLimits;
-use schema::{EventBody, Role, RoomKind};
+use schema::EventBody;
 
 use super::*;
+use crate::fixtures::{self, cmid, message_body, room, user};
 
-fn user(n: u8) -> UserId {
-    UserId::from_bytes([n; 16])
-}
-fn room() -> RoomId {
-    RoomId::from_bytes([7; 16])
-}
-fn cmid(n: u8) -> Cmid {
-    Cmid::from_bytes([n; 16])
-}
 fn event(seq: u64, author: u8, id: u8) -> Event {
-    let body = EventBody::Message(Message { text: "hi".into(), reply: None, origin: None, ..Default::default() });
-    Event { room: room(), seq, ordinal: seq, at: seq, user: user(author), cmid: cmid(id), body }
-}
-fn state(head: u64) -> RoomState {
-    RoomState {
-        room: room(),
-        kind: RoomKind::Group,
-        settings: RoomSettings::default(),
-        role: Role::Member,
-        head,
-        ordinal: head,
-        at: 0,
-        read_seq: 0,
-        read_ordinal: 0,
-        unread: None,
-        unread_from: None,
-        mentions: Vec::new(),
-        draft: String::new(),
-        peer: None,
-        members: 2,
-        online: 0,
-        encrypted_since: None,
-    }
+    Event { user: user(author), cmid: cmid(id), ..fixtures::event(seq, message_body("hi")) }
 }
 fn ready(head: u64) -> ServerEvent {
-    let limits = ClientLimits {
-        message_bytes_max: 0,
-        text_bytes_max: 0,
-        requests_in_flight_max: 16,
-        resume_events_max: 500,
-        watch_max: 0,
-        page_max: 2,
-    };
-    let (login, installation) = (LoginId::default(), InstallationId::default());
-    let (user, device, rooms) = (user(1), DeviceId::default(), vec![state(head)]);
-    ServerEvent::Ready(Ready { level: 1, user, login, device, installation, now: 0, heartbeat_ms: 1000, limits, rooms, nodes: Vec::new() })
+    let mut ready = Ready { user: user(1), ..fixtures::ready(head, head) };
+    ready.limits.page_max = 2;
+    ServerEvent::Ready(ready)
 }
 fn page(id: u32, seqs: std::ops::RangeInclusive<u64>, head: u64) -> ServerEvent {
     let (from, to) = (*seqs.start(), *seqs.end());

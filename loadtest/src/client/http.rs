@@ -110,7 +110,13 @@ impl Api {
     }
 
     pub async fn page_after(&self, room: RoomId, after: u64, limit: usize) -> Result<Page, Error> {
-        self.call(Method::GET, &format!("/v1/rooms/{room}/messages?after={after}&limit={limit}"), None).await
+        self.read_page(&format!("/v1/rooms/{room}/messages?after={after}&limit={limit}")).await
+    }
+
+    /// A frozen node accepts the connection and never responds, so the caller must be able to try another.
+    pub(crate) async fn read_page(&self, path: &str) -> Result<Page, Error> {
+        let response = tokio::time::timeout(std::time::Duration::from_secs(20), self.call(Method::GET, path, None)).await;
+        response.map_err(|_| Error::Http("no response within 20 s".to_owned()))?
     }
 
     /// Calls any route. `body` is JSON.

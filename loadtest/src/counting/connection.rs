@@ -90,7 +90,7 @@ impl Connection {
     }
 
     /// Starts to connect, and queues the handshake.
-    pub(super) fn start(target: Target, transport: Transport, is_blocking: bool) -> io::Result<Self> {
+    pub fn start(target: Target, transport: Transport, is_blocking: bool) -> io::Result<Self> {
         let socket = Socket::new(Domain::for_address(target.node), Type::STREAM, None)?;
         socket.set_nonblocking(!is_blocking)?;
         socket.set_read_timeout(is_blocking.then_some(READ_TIMEOUT))?;

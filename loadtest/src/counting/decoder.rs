@@ -13,7 +13,7 @@ use serde_json::Value;
 use xxhash_rust::xxh3::xxh3_64;
 
 use super::text::Finder;
-use crate::run::Message;
+use crate::run::{Liveness, Message};
 
 /// The cache is emptied at this size.
 const CACHED_MAX: usize = 1 << 14;
@@ -23,7 +23,7 @@ pub enum Update {
     /// The stream continues after `head`. With `replay`, the events since the viewer's position are included.
     Subscribed {
         head: u64,
-        heartbeat_ms: Option<u32>,
+        liveness: Option<Liveness>,
         replay: Option<Batch>,
     },
     /// Replaces `Subscribed` at level 5. The batch ends at the head.
@@ -31,6 +31,7 @@ pub enum Update {
         batch: Batch,
         is_resumed: bool,
         likes: u64,
+        liveness: Liveness,
     },
     /// These seqs are reactions. `likes` is the new total of the liked message.
     Totals {
@@ -42,7 +43,7 @@ pub enum Update {
     /// A member's connection is ready. Missed events follow as `Events` or `Gap`.
     Ready {
         head: u64,
-        heartbeat_ms: Option<u32>,
+        liveness: Liveness,
     },
     Events(Batch),
     Gap {
@@ -146,11 +147,11 @@ fn parse_hubbub(message: &[u8], room: Option<RoomId>, liked: Option<u64>) -> Res
         ServerEvent::Subscribed(frame) => {
             let room = room.context("a subscription that nobody asked for")?;
             let replay = matches!(frame.start, SubscriptionStart::Resumed).then(|| batch(&frame.events, room)).transpose()?;
-            Update::Subscribed { head: frame.head, heartbeat_ms: Some(frame.heartbeat_ms), replay }
+            Update::Subscribed { head: frame.head, liveness: Some(Liveness::new(frame.heartbeat_ms, true)), replay }
         }
         ServerEvent::Ready(ready) => {
             let Some(state) = ready.rooms.iter().find(|state| Some(state.room) == room) else { return Ok(Update::SignedIn) };
-            Update::Ready { head: state.head, heartbeat_ms: (ready.level < HEARTBEAT_LEVEL).then_some(ready.heartbeat_ms) }
+            Update::Ready { head: state.head, liveness: Liveness::new(ready.heartbeat_ms, ready.level < HEARTBEAT_LEVEL) }
         }
         ServerEvent::Gap(gap) => Update::Gap { room: gap.room, from: gap.from, to: gap.to },
         ServerEvent::Ok(done) => Update::Acknowledged(done.id),
@@ -178,7 +179,9 @@ fn parse_level_5(frame: ExtraServerEvent, room: RoomId, liked: Option<u64>) -> R
         ExtraServerEvent::Snapshot(frame) => {
             let events = frame.messages.iter().map(|entry| &entry.event).chain(&frame.events);
             let batch = sparse_batch(events, frame.from..frame.head + 1, room)?;
-            Update::Snapshot { batch, is_resumed: frame.start == SubscriptionStart::Resumed, likes: likes(&frame.totals).unwrap_or(0) }
+            let likes = likes(&frame.totals).unwrap_or(0);
+            let liveness = Liveness::new(frame.heartbeat_ms, false);
+            Update::Snapshot { batch, is_resumed: frame.start == SubscriptionStart::Resumed, likes, liveness }
         }
         ExtraServerEvent::ReactionTotals(frame) => Update::Totals { seqs: frame.from..frame.to + 1, likes: likes(&frame.totals) },
         ExtraServerEvent::ViewerPage(page) => {
@@ -221,7 +224,7 @@ fn parse_centrifugo(message: &[u8]) -> Result<Update> {
         return Ok(Update::Events(Batch { seqs: seq..seq + 1, ordinal: seq, messages, ..Batch::default() }));
     }
     if reply["subscribe"]["recoverable"] == true {
-        return Ok(Update::Subscribed { head: reply["subscribe"]["offset"].as_u64().unwrap_or(0), heartbeat_ms: None, replay: None });
+        return Ok(Update::Subscribed { head: reply["subscribe"]["offset"].as_u64().unwrap_or(0), liveness: None, replay: None });
     }
     ensure!(reply["connect"].is_object(), "an unexpected message: {reply}");
     Ok(Update::Ignored)
@@ -233,19 +236,11 @@ mod tests {
 
     use super::*;
     use crate::counting::text;
+    use crate::fixtures::{event, room};
 
     fn frame(events: &[(u64, EventBody)]) -> Vec<u8> {
-        let room = RoomId::default();
-        let event = |(seq, body): &(u64, EventBody)| Event {
-            room,
-            seq: *seq,
-            ordinal: *seq,
-            at: *seq,
-            user: Default::default(),
-            cmid: Default::default(),
-            body: body.clone(),
-        };
-        Format::Json.encode(&ServerEvent::Events(Events { room, events: events.iter().map(event).collect() })).to_vec()
+        let events = events.iter().map(|(seq, body)| event(*seq, body.clone())).collect();
+        Format::Json.encode(&ServerEvent::Events(Events { room: room(), events })).to_vec()
     }
 
     fn post(number: u64) -> EventBody {

@@ -12,6 +12,7 @@ use super::adapter::{Adapter, Joined, Kind, leading_number};
 use super::{Connection, Transport};
 use crate::client::handshake::hello;
 use crate::client::{Target, frame, request};
+use crate::run::wire::peek_json_event;
 use crate::users::TestUser;
 
 const SIGN_IN_ATTEMPTS: usize = 9;
@@ -51,18 +52,11 @@ fn sign_in(target: Target, hello: &[u8]) -> Result<Joined> {
 }
 
 pub fn classify(message: &[u8]) -> Kind {
-    match (event_position(message), message.strip_prefix(br#"{"ok":{"id":"#)) {
+    match (peek_json_event(message), message.strip_prefix(br#"{"ok":{"id":"#)) {
         (Some((_, seq)), _) => Kind::Event(Some(seq)),
         (_, Some(rest)) => Kind::Accepted(leading_number(rest) as u32),
         _ => Kind::Unknown,
     }
-}
-
-/// Parses `{"event":{"room":"…","seq":N`.
-pub fn event_position(message: &[u8]) -> Option<(RoomId, u64)> {
-    let (room, rest) = message.strip_prefix(br#"{"event":{"room":""#)?.split_at_checked(36)?;
-    let seq = leading_number(rest.strip_prefix(br#"","seq":"#)?);
-    Some((RoomId(uuid::Uuid::try_parse_ascii(room).ok()?), seq))
 }
 
 pub fn write_post(out: &mut BytesMut, header: RequestHeader, text: &str) {

@@ -1,8 +1,8 @@
 //! The counting client, which holds many connections on one thread and parses as little as possible, so that it costs less than the
 //! server that it measures. It still checks the order of every delivery.
 //!
-//! [`Clients`] drives the members of a benchmark's rooms on any server, and fails if a connection is lost. [`Pool`] keeps an audience
-//! connected through the loss of nodes. They share the sockets, the framing, the decoder and the order check.
+//! [`Clients`] drives the members of a benchmark's rooms on any server, and fails if a connection is lost. A scenario's viewers
+//! reconnect instead. They share the sockets, the framing, the decoder and the order check.
 
 pub mod adapter;
 pub mod centrifugo;
@@ -14,7 +14,6 @@ pub mod decoder;
 pub mod hubbub;
 mod ledger;
 mod outbox;
-mod pool;
 mod room;
 mod sockets;
 pub mod text;
@@ -25,5 +24,6 @@ pub use connection::{Connection, Input, Stop, Transport};
 pub use counts::Counts;
 pub use ledger::{Policy, UNTRACKED_ID};
 pub use outbox::WINDOW;
-pub use pool::{Pool, PoolSettings, Session};
+pub use room::Checksum;
+pub use sockets::Sockets;
 pub use timer::now_us;

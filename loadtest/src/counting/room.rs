@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-/// Identifies a set of post numbers.
+/// Identifies a set of numbers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Checksum {
     pub count: u64,
@@ -12,7 +12,11 @@ pub struct Checksum {
 impl Checksum {
     pub fn add(&mut self, number: u64) {
         self.count += 1;
-        self.sum += number;
+        self.sum = self.sum.wrapping_add(number);
+    }
+
+    pub fn without(self, subset: Self) -> Self {
+        Self { count: self.count - subset.count, sum: self.sum.wrapping_sub(subset.sum) }
     }
 }
 

@@ -13,8 +13,8 @@ use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 
 use crate::client::frame::{self, Incoming};
 use crate::client::{Error, Socket, Target, request};
-use crate::counting::adapter::Kind;
 use crate::counting::hubbub;
+use crate::run::wire::{PeekedFrame, peek_frame};
 use crate::users::TestUser;
 
 pub use crate::compat::aliases::load_raw::*;
@@ -130,22 +130,19 @@ impl Reader {
 
 /// Parses events and acknowledgements in place, recognises a page by its prefix, and decodes all other frames fully.
 pub fn summarize(body: &[u8]) -> FrameSummary {
-    if let Some((room, seq)) = hubbub::event_position(body) {
-        return FrameSummary::Delivered { room, seq };
-    }
-    if let Kind::Accepted(id) = hubbub::classify(body) {
-        return FrameSummary::Acked { id };
-    }
     if body.starts_with(br#"{"history":"#) {
         return FrameSummary::Page { bytes: body.len() };
     }
-    match ServerEvent::from_json(body) {
-        Ok(ServerEvent::Event(event)) => FrameSummary::Delivered { room: event.room, seq: event.seq },
-        Ok(ServerEvent::Ok(done)) => FrameSummary::Acked { id: done.id },
-        Ok(ServerEvent::Error(refusal)) => FrameSummary::Refused { id: refusal.id },
-        Ok(ServerEvent::Behind(_) | ServerEvent::Gap(_)) => FrameSummary::Behind,
-        Ok(ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_)) => FrameSummary::Told,
-        _ => FrameSummary::Other,
+    match peek_frame(body, Format::Json) {
+        PeekedFrame::Delivered { room, seq, .. } => FrameSummary::Delivered { room, seq },
+        PeekedFrame::Acked { id, .. } => FrameSummary::Acked { id },
+        PeekedFrame::Malformed(_) => FrameSummary::Other,
+        PeekedFrame::Other(event) => match *event {
+            ServerEvent::Error(refusal) => FrameSummary::Refused { id: refusal.id },
+            ServerEvent::Behind(_) | ServerEvent::Gap(_) => FrameSummary::Behind,
+            ServerEvent::Typing(_) | ServerEvent::Read(_) | ServerEvent::Online(_) => FrameSummary::Told,
+            _ => FrameSummary::Other,
+        },
     }
 }
 
@@ -170,17 +167,15 @@ pub fn write_history(out: &mut BytesMut, id: u32, room: RoomId, limit: u16) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use schema::event::{Event, EventBody, Message};
+    use crate::fixtures::{event, message_body, room};
+    use schema::ErrorCode;
     use schema::server::{Done, Refusal};
     use schema::wire::to_json;
-    use schema::{Cmid, ErrorCode, UserId};
 
     #[test]
     fn summary_agrees_with_the_decoder() {
-        let room = RoomId::from_bytes([3; 16]);
-        let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None, ..Default::default() });
-        let event = Event { room, seq: 1234, ordinal: 1, at: 1, user: UserId::default(), cmid: Cmid::default(), body };
-        assert_eq!(summarize(&to_json(&ServerEvent::Event(event))), FrameSummary::Delivered { room, seq: 1234 });
+        let event = event(1234, message_body("\"seq\":9"));
+        assert_eq!(summarize(&to_json(&ServerEvent::Event(event))), FrameSummary::Delivered { room: room(), seq: 1234 });
         let done = Done { id: 77, room: None, seq: None, ordinal: None, at: None };
         assert_eq!(summarize(&to_json(&ServerEvent::Ok(done))), FrameSummary::Acked { id: 77 });
         let refusal = Refusal::new(5, ErrorCode::Busy);

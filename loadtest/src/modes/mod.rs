@@ -10,8 +10,7 @@ mod compare;
 mod components;
 mod counts;
 pub(crate) mod node;
-mod output;
-mod overload;
+pub(crate) mod output;
 mod peers;
 mod quick;
 mod realistic;
@@ -174,7 +173,7 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Audience(command) => audience::audience(&command),
         Mode::AudienceWorker => audience::worker(),
         Mode::Peers(command) => blocking(|| command.run("peers", peers::measure)),
-        Mode::Overload(command) => blocking(|| command.run("overload", overload::measure)),
+        Mode::Overload(command) => blocking(|| command.run("overload", peers::overload)),
         Mode::Elasticity(command) => command.run("elasticity", |options| interruptible(elasticity::run(options))),
         Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
         Mode::Counts(command) => blocking(|| command.run("counts", counts::measure)),

@@ -1,11 +1,11 @@
-//! `hubbub-bench peers`: starts a node and compares it with other servers. `cargo xtask bench --peers` runs it.
+//! `hubbub-bench peers` and `overload`: compare a node with other servers, within and beyond their capacity.
 
 use std::path::PathBuf;
 
 use anyhow::Result;
 use clap::ValueEnum;
 
-use crate::peers::{self, Workload};
+use crate::peers::{self, Workload, overload};
 use crate::process;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -29,4 +29,12 @@ pub fn measure(options: &Options) -> Result<(peers::Results, Vec<String>)> {
         format!("{} at {} in flight: {:.2} times its CPU per delivery exceeds the allowed ratio", row.peer, row.under_way, row.ratio)
     });
     Ok((results, Vec::from_iter(exceeded)))
+}
+
+pub fn overload(options: &overload::Options) -> Result<(overload::Report, Vec<String>)> {
+    let processors = process::processors();
+    process::pin_to_last_core(processors)?;
+    let report = overload::run(options, processors)?;
+    let exceeded = (report.behind() > 0).then(|| "a client that read promptly was told that it is behind".to_owned());
+    Ok((report, Vec::from_iter(exceeded)))
 }

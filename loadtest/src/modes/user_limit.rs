@@ -113,7 +113,7 @@ async fn run_step(session: &Session, copies: &mut Copies, count: u32, started_us
     let (scenario, options) = (session.scenario.copies(count), &session.targets.options);
     let users = scenario.people.users;
     let mut prepared = copies.prepare(count, options, &session.deployment, on_event).await?;
-    prepared.connect_stall_timeout = Some(CONNECT_STALL_TIMEOUT);
+    prepared.settings.connect_stall_timeout = Some(CONNECT_STALL_TIMEOUT);
 
     let connecting_since = Instant::now();
     let (connected, nodes) = session.sample(ready(()), Connected::new(&scenario, options, prepared, started_us, on_event)).await;

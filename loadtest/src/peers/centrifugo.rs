@@ -42,20 +42,25 @@ pub(super) fn launch_with_redis(setup: &Setup<'_>) -> Result<RunningServer, Erro
     Ok(RunningServer { server: server.with_backend(redis), adapter })
 }
 
-fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error> {
-    let (address, secret) = (free_address()?, Uuid::new_v4().to_string());
-    let file = setup.folder.join("centrifugo.toml");
-    std::fs::write(&file, configuration.replace("PORT", &address.port().to_string()).replace("SECRET", &secret))?;
-    let mut command = Command::new(setup.program);
+pub fn start_server(program: &Path, configuration: &str, folder: &Path, cpus: &[usize]) -> Result<(Server, SocketAddr), Error> {
+    let address = free_address()?;
+    let file = folder.join("centrifugo.toml");
+    std::fs::write(&file, configuration.replace("PORT", &address.port().to_string()))?;
+    let mut command = Command::new(program);
     command.arg("--config").arg(file);
-    let server = Server::start(command, setup.folder, setup.cpus, address, version(setup.program))?;
+    Ok((Server::start(command, folder, cpus, address, version(program))?, address))
+}
+
+fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error> {
+    let secret = Uuid::new_v4().to_string();
+    let (server, address) = start_server(setup.program, &configuration.replace("SECRET", &secret), setup.folder, setup.cpus)?;
     let key = EncodingKey::from_secret(secret.as_bytes());
     let adapter = Adapter::peer(setup.layout.shape(), move |member, room| join(address, &key, member, room), classify, post);
     Ok(RunningServer { server, adapter: Adapter { acknowledges: true, ..adapter } })
 }
 
 /// `go install` leaves Centrifugo's own version at 0.0.0, so the version comes from the Go build information in the binary.
-pub fn version(program: &Path) -> String {
+fn version(program: &Path) -> String {
     let output = Command::new("go").args(["version", "-m"]).arg(program).output();
     let information = output.map(|output| String::from_utf8_lossy(&output.stdout).into_owned()).unwrap_or_default();
     module_version(&information).unwrap_or("(unknown version)").to_owned()

@@ -53,7 +53,7 @@ async fn measure(
     let scenario = Scenario { tls: trust.is_some(), ..dataset.workload.scenario.clone() };
     let options = run::Options { trust, ..run::Options::new("realistic", target.node) };
     let mut prepared = Prepared::existing(dataset.online.clone(), dataset.rooms.clone(), &options);
-    prepared.show = Some(clients == Clients::Current);
+    prepared.settings.show = Some(clients == Clients::Current);
     let on_event = |event| progress.on_event(&event);
 
     progress.stage("enabling features");

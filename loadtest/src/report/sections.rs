@@ -23,8 +23,8 @@ pub fn environment(report: &RunReport, out: &mut impl Page) {
         (
             "run",
             format!(
-                "{} · {} users in {} rooms · seed {} · {elapsed_s:.0} s",
-                report.id, integrity.receivers, integrity.rooms, scenario.seed
+                "{} · {} connections in {} rooms · seed {} · {elapsed_s:.0} s",
+                report.id, report.generator.connections, integrity.rooms, scenario.seed
             ),
         ),
         ("node", format!("{} at {}", server.version.as_deref().unwrap_or("version unknown"), server.address)),
@@ -113,12 +113,15 @@ pub fn latencies(report: &RunReport, out: &mut impl Page) {
     out.paragraph("soft", "Milliseconds from the intended send time, including retries; `sent p99` is from the actual send time.");
     out.paragraph("soft", "Late actions finished after the last phase and are not in the rate. Connect and resume cover the whole run.");
     let connections = |at_s: f64| report.timeline.iter().rfind(|moment| moment.at_s <= at_s).map_or(0, |moment| moment.connections);
-    let delivery = |phase: &Phase| phase.actions.iter().find(|it| it.name == "deliver").and_then(|it| it.from_intended.clone());
-    let phases = Table::of(&report.phases)
+    let latency = |phase: &Phase, name| phase.actions.iter().find(|it| it.name == name).and_then(|it| it.from_intended.clone());
+    let mut phases = Table::of(&report.phases)
         .text("phase", |it| &it.name)
         .value("connections after 1 s", |it| grouped(connections(it.from_s + 1.0)))
         .value("at the end", |it| grouped(connections(it.to_s)))
-        .value("delivery p99", |it| at(&delivery(it), |it| it.p99_us));
+        .value("delivery p99", |it| at(&latency(it, "deliver"), |it| it.p99_us));
+    if report.action("viewer_deliver").is_some() {
+        phases = phases.value("to viewers", |it| at(&latency(it, "viewer_deliver"), |it| it.p99_us));
+    }
     out.table(&phases);
 }
 

@@ -104,8 +104,6 @@ impl Accounts {
 
 #[cfg(test)]
 mod tests {
-    use std::io::{Read, Write};
-
     use schema::DeviceId;
     use serde_json::json;
     use uuid::Uuid;
@@ -116,22 +114,7 @@ mod tests {
     #[tokio::test]
     async fn a_refresh_whose_response_is_lost_is_repeated_at_once_by_the_same_device() {
         let tokens = |n: u8| json!({ "user": Uuid::nil(), "login": Uuid::nil(), "access": format!("a{n}"), "expires_in_s": 0, "refresh": format!("r{n}") });
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let address = listener.local_addr().unwrap();
-        let node = std::thread::spawn(move || {
-            [None, Some(tokens(2).to_string())].map(|response| {
-                let (mut socket, mut request) = (listener.accept().unwrap().0, Vec::new());
-                while !request.ends_with(b"}") {
-                    let mut byte = [0];
-                    socket.read_exact(&mut byte).unwrap();
-                    request.extend(byte);
-                }
-                if let Some(body) = response {
-                    write!(socket, "HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
-                }
-                String::from_utf8(request).unwrap()
-            })
-        });
+        let (address, node) = crate::fixtures::http_server(vec![None, Some((200, tokens(2)))]);
         let device = DeviceId(Uuid::now_v7());
         let user = TestUser { name: "ada".to_owned(), device, tokens: serde_json::from_value(tokens(1)).unwrap() };
         let targets = TargetConfig { nodes: vec![address], together: false, sources: None, trust: None }.build().unwrap();

@@ -52,16 +52,15 @@ impl BatchSplitter {
 
 #[cfg(test)]
 mod tests {
-    use schema::event::{Event, EventBody};
     use schema::server::Events;
-    use schema::{Cmid, UserId};
+    use schema::{Event, EventBody};
 
     use super::*;
+    use crate::fixtures::{event, room};
     use crate::run::wire::{PeekedFrame, peek_frame};
 
     fn reaction(seq: u64) -> Event {
-        let (room, user, cmid) = (RoomId::from_bytes([3; 16]), UserId::default(), Cmid::default());
-        Event { room, seq, ordinal: 1, at: 1, user, cmid, body: EventBody::React { target: 1, emoji: "👋".into(), on: true } }
+        event(seq, EventBody::React { target: 1, emoji: "👋".into(), on: true })
     }
 
     #[test]
@@ -69,7 +68,7 @@ mod tests {
         let mut splitter = BatchSplitter::default();
         for format in [Format::Json, Format::MessagePack] {
             for seqs in [[2, 3], [2, 3], [4, 5]] {
-                let batch = Events { room: RoomId::from_bytes([3; 16]), events: seqs.map(reaction).to_vec() };
+                let batch = Events { room: room(), events: seqs.map(reaction).to_vec() };
                 let singles = splitter.split(&format.encode(&ServerEvent::Events(batch)), format).expect("several events");
                 for (single, seq) in singles.iter().zip(seqs) {
                     let single_frame = format.encode(&ServerEvent::Event(reaction(seq)));

@@ -3,20 +3,15 @@
 use std::net::SocketAddr;
 
 use super::job::Outcome;
-use super::{LoadResults, Options, collect};
+use super::stages::Setup;
+use super::{LoadResults, collect};
 use crate::client::{Api, Target};
 use crate::history::{Entry, Recorder};
 use crate::report::{self, FORMAT, Machine, RunReport, ScenarioEcho, Server, Verdict};
 use crate::scenario::{Scenario, Span};
 
-pub(super) fn build_report(
-    scenario: &Scenario,
-    options: &Options,
-    results: LoadResults,
-    outcomes: Vec<Outcome>,
-    rooms: usize,
-    started_us: u64,
-) -> RunReport {
+pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResults, outcomes: Vec<Outcome>, rooms: usize) -> RunReport {
+    let Setup { options, started_us, .. } = *setup;
     let LoadResults { collector, faults, monitor, stopped_s, .. } = results;
     let integrity = collect::integrity(outcomes, rooms as u64);
     let delivered: u64 = collector
@@ -27,7 +22,7 @@ pub(super) fn build_report(
         .map(|it| it.done)
         .sum();
     let (phases, actions) = (collector.phases(), collector.actions());
-    let generator = collector.generator(u64::from(scenario.people.users));
+    let generator = collector.generator(u64::from(scenario.people.users + setup.prepared.viewers()));
     let (timeline, slices) = collector.into_timeline();
     RunReport {
         format: FORMAT,

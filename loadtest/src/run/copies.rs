@@ -84,8 +84,8 @@ impl Copies {
         let accounts = interleave(&self.accounts, accounts_each, count);
         let mut prepared = Prepared::existing(accounts, interleave(&heads, rooms_each, count), options);
         prepared.target_config = target_config;
-        prepared.prose = self.scenario.has_action(ActionKind::uses_rest);
-        prepared.api_key = deployment.api_key.clone().filter(|_| self.scenario.has_action(ActionKind::needs_api_key));
+        prepared.settings.prose = self.scenario.has_action(ActionKind::uses_rest);
+        prepared.settings.api_key = deployment.api_key.clone().filter(|_| self.scenario.has_action(ActionKind::needs_api_key));
         Ok(prepared)
     }
 

@@ -38,20 +38,20 @@ pub struct Job {
     pub reconnecting_max: u32,
     /// How long to wait for outstanding deliveries after the last phase.
     pub converge_us: u64,
+    pub settings: UserSettings,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct UserSettings {
     /// Whether posts contain varied words instead of a fixed filler.
-    #[serde(default)]
     pub prose: bool,
     /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
-    #[serde(default)]
     pub show: Option<bool>,
     /// Replaces the default limit of the delay before a reconnect or a retry.
-    #[serde(default)]
     pub backoff_max: Option<Duration>,
     /// Replaces the default time without a new connection after which connecting fails.
-    #[serde(default)]
     pub connect_stall_timeout: Option<Duration>,
     /// Present only if the scenario's actions or viewers need it.
-    #[serde(default)]
     pub api_key: Option<String>,
 }
 

@@ -1,19 +1,15 @@
 //! Tests that the ledger reports each kind of content violation with its message, and has no false positives.
 
-use schema::UserId;
-use schema::event::Message;
-
 use super::*;
+use crate::fixtures::{self, message_body, room};
 
 fn ledger() -> Ledger {
-    Ledger::new(&[(RoomId::from_bytes([7; 16]), 1)], 1_000)
+    Ledger::new(&[(room(), 1)], 1_000)
 }
 
 fn event(seq: u64, sender: u32, number: u32) -> Event {
     let text = Marker { room: 0, sender, number, intended_us: 5, lag_us: 1 }.text(64);
-    let cmid = Cmid::from_bytes([seq as u8; 16]);
-    let body = EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() });
-    Event { room: RoomId::from_bytes([7; 16]), seq, ordinal: seq, at: seq, user: UserId::default(), cmid, body }
+    fixtures::event(seq, message_body(&text))
 }
 
 fn ledger_with(events: &[(u64, u32, u32)]) -> Ledger {

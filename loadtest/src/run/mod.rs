@@ -12,6 +12,7 @@ mod faults;
 pub(crate) mod fleet;
 mod job;
 mod ledger;
+mod liveness;
 pub(crate) mod lock_times;
 mod nodes;
 mod prepare;
@@ -27,7 +28,7 @@ mod ticker;
 mod user;
 mod viewers;
 mod violations;
-mod wire;
+pub(crate) mod wire;
 mod worker;
 
 use std::net::SocketAddr;
@@ -46,6 +47,7 @@ pub(crate) use build_report::machine;
 pub(crate) use clock::{RunClock, unix_us};
 pub(crate) use copies::Copies;
 pub(crate) use job::{ConnectStalled, Participants, Protocol, ViewedRoom};
+pub(crate) use liveness::Liveness;
 pub(crate) use prepare::{Prepared, prepare};
 pub(crate) use stages::Connected;
 #[doc(hidden)]
@@ -238,18 +240,19 @@ pub(crate) const START_DELAY_US: u64 = 500_000;
 async fn run_phases(
     scenario: &Scenario,
     phases: Range<usize>,
-    options: &Options,
+    setup: &stages::Setup<'_>,
     fleet: &mut Fleet,
     mut monitor: ResourceMonitor,
-    clock: RunClock,
-    on_event: RunEventSink<'_>,
 ) -> Result<LoadResults> {
+    let stages::Setup { options, clock, on_event, .. } = *setup;
     let at_us = clock.now_us() + START_DELAY_US;
-    fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await?;
+    fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await;
     on_event(RunEvent::Begun { lasts_s: scenario.duration_us() as f64 / 1e6 });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
     let (mut collector, mut quiet_workers, mut stopped_s, mut fatal_error) = (Collector::new(scenario, fleet.workers()), 0, None, None);
     let has_no_node_faults = scenario.fault.iter().all(|fault| fault.kind.requirement() == FaultRequirement::Nothing);
+    // The operator of a cluster may stop its nodes on purpose.
+    let must_run = |node: &&MonitoredNode| has_no_node_faults && (node.is_managed() || !setup.prepared.target_config.together);
     monitor.start(clock.now_us());
     while quiet_workers < fleet.workers() {
         tokio::select! {
@@ -259,11 +262,11 @@ async fn run_phases(
                     if let Some((moment, tally)) = moment {
                         if options.until_missed && has_phase_failed(scenario, &collector, moment.at_s) {
                             collector.stop(moment.at_s);
-                            fleet.broadcast(&CoordinatorMessage::Stop).await?;
+                            fleet.broadcast(&CoordinatorMessage::Stop).await;
                         }
                         let at_s = moment.at_s;
                         on_event(RunEvent::Second(Box::new((moment, tally))));
-                        if has_no_node_faults && options.nodes.iter().any(MonitoredNode::has_exited) {
+                        if options.nodes.iter().filter(must_run).any(MonitoredNode::has_exited) {
                             collector.stop(at_s);
                             fatal_error = Some(anyhow::anyhow!("the node exited unexpectedly {at_s:.0} s into the run"));
                             break;
@@ -277,10 +280,10 @@ async fn run_phases(
                 let now_s = clock.now_us().saturating_sub(at_us) as f64 / 1e6;
                 stopped_s = Some(now_s);
                 collector.stop(now_s);
-                fleet.broadcast(&CoordinatorMessage::Stop).await?;
+                fleet.broadcast(&CoordinatorMessage::Stop).await;
             }
             step = faults.next(), if stopped_s.is_none() => match step? {
-                faults::Step::Cut { share, away_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us }).await?,
+                faults::Step::Cut { share, away_us } => fleet.broadcast(&CoordinatorMessage::Cut { share, away_us }).await,
                 faults::Step::Report(fault) => on_event(RunEvent::Fault(fault)),
             },
         }
@@ -298,7 +301,7 @@ fn has_phase_failed(scenario: &Scenario, collector: &Collector, at_s: f64) -> bo
 /// Collects the room heads after the load, then has the workers wait until they reach them and audit the rooms.
 /// `heads` has a lower bound for each room.
 async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResults, is_checkpoint: bool) -> Result<Vec<Outcome>> {
-    fleet.broadcast(&if is_checkpoint { CoordinatorMessage::SeenHeads } else { CoordinatorMessage::Heads }).await?;
+    fleet.broadcast(&if is_checkpoint { CoordinatorMessage::SeenHeads } else { CoordinatorMessage::Heads }).await;
     let mut responses = 0;
     while responses < fleet.workers() {
         match fleet.receive().await? {
@@ -309,7 +312,7 @@ async fn converge(mut heads: Vec<u64>, fleet: &mut Fleet, results: &mut LoadResu
             (_, message) => bail!("unexpected message from a worker: {message:?}"),
         }
     }
-    fleet.broadcast(&if is_checkpoint { CoordinatorMessage::Checkpoint { heads } } else { CoordinatorMessage::Converge { heads } }).await?;
+    fleet.broadcast(&if is_checkpoint { CoordinatorMessage::Checkpoint { heads } } else { CoordinatorMessage::Converge { heads } }).await;
     let mut outcomes = Vec::new();
     while outcomes.len() < fleet.workers() as usize {
         match fleet.receive().await? {

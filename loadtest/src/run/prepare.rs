@@ -7,7 +7,7 @@ use anyhow::{Context, Result};
 use futures_util::stream::{self, StreamExt, TryStreamExt};
 use schema::RoomId;
 
-use super::job::{Audience, Job, Protocol, ViewedRoom};
+use super::job::{Audience, Job, Protocol, UserSettings, ViewedRoom};
 use super::nodes::MonitoredNode;
 use super::targets::TargetConfig;
 use super::{Options, RunEvent, RunEventSink};
@@ -36,12 +36,7 @@ pub struct Prepared {
     pub additions: Additions,
     pub audience: Audience,
     pub target_config: TargetConfig,
-    pub(super) prose: bool,
-    /// Whether each user sends `show` for the room of their latest action. With `None`, those of an SDK persona do.
-    pub show: Option<bool>,
-    pub backoff_max: Option<Duration>,
-    pub connect_stall_timeout: Option<Duration>,
-    pub(super) api_key: Option<String>,
+    pub settings: UserSettings,
 }
 
 /// Each run uses different source addresses, because the sign-up limit per address lasts for hours.
@@ -102,9 +97,9 @@ pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &De
         audience.rooms.push(ViewedRoom { number, viewers, protocol });
     }
     let api_key = deployment.api_key.clone().filter(|_| scenario.needs_api_key());
-    let prose = scenario.has_action(ActionKind::uses_rest);
+    let settings = UserSettings { prose: scenario.has_action(ActionKind::uses_rest), api_key, ..UserSettings::default() };
     let additions = scenario.additions.clone();
-    Ok(Prepared { prefix, created_at, additions, audience, target_config, prose, api_key, ..Prepared::existing(accounts, rooms, options) })
+    Ok(Prepared { prefix, created_at, additions, audience, target_config, settings, ..Prepared::existing(accounts, rooms, options) })
 }
 
 impl Prepared {
@@ -120,11 +115,7 @@ impl Prepared {
             additions: Additions::default(),
             audience: Audience::default(),
             target_config,
-            prose: true,
-            show: None,
-            backoff_max: None,
-            connect_stall_timeout: None,
-            api_key: None,
+            settings: UserSettings { prose: true, ..UserSettings::default() },
         }
     }
 
@@ -138,6 +129,10 @@ impl Prepared {
                 .await?;
         }
         Ok(())
+    }
+
+    pub fn viewers(&self) -> u32 {
+        self.audience.rooms.iter().map(|room| room.viewers).sum()
     }
 
     /// Frees the accounts once every worker has its job.
@@ -161,11 +156,7 @@ impl Prepared {
             connecting_max: options.connecting_max.min(CONNECTING_MAX / workers).max(1),
             reconnecting_max: options.reconnecting_max,
             converge_us: options.converge.as_micros() as u64,
-            prose: self.prose,
-            show: self.show,
-            backoff_max: self.backoff_max,
-            connect_stall_timeout: self.connect_stall_timeout,
-            api_key: self.api_key.clone(),
+            settings: self.settings.clone(),
         }
     }
 }

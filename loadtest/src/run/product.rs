@@ -51,7 +51,7 @@ struct Posted {
 
 impl ProductActions {
     pub fn new(job: &Job, shared: Rc<Shared>) -> Rc<Self> {
-        let (api_key, next_sender) = (job.api_key.clone(), Cell::new(FIRST_SENDER + job.worker));
+        let (api_key, next_sender) = (job.settings.api_key.clone(), Cell::new(FIRST_SENDER + job.worker));
         Rc::new(Self { shared, api_key, next_sender, workers: job.workers, anchors: RefCell::default(), in_flight: Cell::new(0) })
     }
 

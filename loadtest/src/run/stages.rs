@@ -23,14 +23,14 @@ use crate::scenario::Scenario;
 /// An overloaded node may never respond.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
 
-struct Setup<'a> {
+pub(super) struct Setup<'a> {
     scenario: &'a Scenario,
-    options: &'a Options,
-    prepared: Prepared,
+    pub options: &'a Options,
+    pub prepared: Prepared,
     /// Unix time at which the run's clock started.
-    started_us: u64,
-    clock: RunClock,
-    on_event: RunEventSink<'a>,
+    pub started_us: u64,
+    pub clock: RunClock,
+    pub on_event: RunEventSink<'a>,
 }
 
 /// A run whose users are all connected.
@@ -58,14 +58,14 @@ impl<'a> Connected<'a> {
         on_event: RunEventSink<'a>,
     ) -> Result<Self> {
         let clock = RunClock::since(started_us);
-        let viewers: u32 = prepared.audience.rooms.iter().map(|room| room.viewers).sum();
+        let viewers = prepared.viewers();
         let worker_options = WorkerOptions { workers: worker_count(scenario, viewers, options.hiring), ..options.hiring };
         let job = |worker| prepared.job(scenario, options, worker, worker_options.total(), started_us);
         if options.until_asleep {
             options.stop.cancel_on_request(nodes::wait_until_all_idle(&options.nodes, on_event)).await?;
         }
         let monitor = ResourceMonitor::new(&options.nodes);
-        let fleet = Fleet::start(worker_options, job, |instruction| on_event(RunEvent::Wanted(instruction)));
+        let fleet = Fleet::start(worker_options, options.mode == "audience", job, |instruction| on_event(RunEvent::Wanted(instruction)));
         let mut fleet = options.stop.cancel_on_request(fleet).await?;
         prepared.release_accounts();
         let first = prepared.additions.users_online(scenario).at(0) + prepared.additions.viewers_online(scenario, viewers).at(0);
@@ -87,7 +87,7 @@ impl<'a> Connected<'a> {
         let Self { setup, mut fleet, monitor } = self;
         let scenario = Scenario { phase: setup.scenario.phase[phases.clone()].to_vec(), ..setup.scenario.clone() };
         let lock_times = LockTimes::start(&setup.options.nodes).await;
-        let results = run_phases(&scenario, phases, setup.options, &mut fleet, monitor, setup.clock, setup.on_event).await?;
+        let results = run_phases(&scenario, phases, &setup, &mut fleet, monitor).await?;
         lock_times.print().await;
         Ok(Loaded { setup, fleet, scenario, results })
     }
@@ -117,14 +117,15 @@ impl<'a> Loaded<'a> {
         let sampled = outcomes.iter().map(|outcome| outcome.rooms_audited.len()).sum();
         let monitor = results.monitor.clone();
         let total = results.collector.total();
-        let report = build_report(&scenario, setup.options, results, outcomes, sampled, setup.started_us);
+        let report = build_report(&scenario, &setup, results, outcomes, sampled);
         Ok((report, total, Connected { setup, fleet, monitor }))
     }
 
     /// Waits for all deliveries, audits every room and judges the run.
     pub async fn verify(self) -> Result<RunReport> {
         boxed(async move {
-            let Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, mut fleet, mut results, .. } = self;
+            let Self { setup, mut fleet, mut results, .. } = self;
+            let Setup { scenario, options, ref prepared, clock, on_event, .. } = setup;
             on_event(RunEvent::Converging);
             let outcomes = match results.fatal_error.take() {
                 Some(error) => Err(error),
@@ -134,9 +135,9 @@ impl<'a> Loaded<'a> {
             // Partial results are still reported, which matters most when a node crashed.
             let (outcomes, unfinished) =
                 outcomes.map_or_else(|error| (Vec::new(), Some(format!("{error:#}"))), |outcomes| (outcomes, None));
-            let mut report = build_report(scenario, options, results, outcomes, prepared.rooms.len(), started_us);
+            let mut report = build_report(scenario, &setup, results, outcomes, prepared.rooms.len());
             report.integrity.unfinished = unfinished;
-            report.server.version = server_version(options, &prepared).await?;
+            report.server.version = server_version(options, prepared).await?;
             if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
                 on_event(RunEvent::Auditing);
                 write_faults(folder, scenario, &report).context("cannot write the complete history")?;

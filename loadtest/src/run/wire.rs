@@ -39,7 +39,8 @@ pub fn peek_frame(body: &[u8], format: Format) -> PeekedFrame {
     }
 }
 
-fn peek_json_event(body: &[u8]) -> Option<(RoomId, u64)> {
+/// Parses `{"event":{"room":"…","seq":N`.
+pub fn peek_json_event(body: &[u8]) -> Option<(RoomId, u64)> {
     let (room, rest) = body.strip_prefix(br#"{"event":{"room":""#)?.split_at_checked(36)?;
     let (seq, _) = parse_number(rest.strip_prefix(br#"","seq":"#)?)?;
     Some((RoomId(uuid::Uuid::try_parse_ascii(room).ok()?), seq))
@@ -68,14 +69,11 @@ fn parse_number(bytes: &[u8]) -> Option<(u64, &[u8])> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use schema::event::{Event, EventBody, Message};
+    use crate::fixtures::{self, message_body, room};
     use schema::server::Done;
-    use schema::{Cmid, UserId};
 
     fn event() -> ServerEvent {
-        let body = EventBody::Message(Message { text: "\"seq\":9".into(), reply: None, origin: None, ..Default::default() });
-        let (user, cmid) = (UserId::default(), Cmid::default());
-        ServerEvent::Event(Event { room: RoomId::from_bytes([3; 16]), seq: 1234, ordinal: 1, at: 1, user, cmid, body })
+        ServerEvent::Event(fixtures::event(1234, message_body("\"seq\":9")))
     }
 
     #[test]
@@ -83,7 +81,7 @@ mod tests {
         for format in [Format::Json, Format::MessagePack] {
             let bytes = format.encode(&event());
             let hash = xxh3_64(&bytes);
-            assert_eq!(peek_frame(&bytes, format), PeekedFrame::Delivered { room: RoomId::from_bytes([3; 16]), seq: 1234, hash });
+            assert_eq!(peek_frame(&bytes, format), PeekedFrame::Delivered { room: room(), seq: 1234, hash });
             for (room, seq) in [(Some(RoomId::default()), Some(8)), (None, None)] {
                 let done = Done { id: 77, room, seq, ordinal: None, at: Some(5) };
                 assert_eq!(peek_frame(&format.encode(&ServerEvent::Ok(done)), format), PeekedFrame::Acked { id: 77, seq });

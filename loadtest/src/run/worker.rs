@@ -55,7 +55,8 @@ struct Worker {
     /// The start of the first phase, on the run clock.
     start_us: u64,
     seconds: u32,
-    cpu_us: u64,
+    /// The CPU time of the process and of its viewers at the last report.
+    cpu_us: (u64, u64),
     /// Each room's head at the last checkpoint.
     checked_heads: Vec<u64>,
 }
@@ -83,7 +84,7 @@ impl Worker {
         let targets = job.places.build()?;
         let shared = Rc::new(Shared {
             targets: targets.clone(),
-            accounting: RefCell::new(Accounting { prose: job.prose, ..Accounting::new(&job.rooms, ENTRIES_MAX) }),
+            accounting: RefCell::new(Accounting { prose: job.settings.prose, ..Accounting::new(&job.rooms, ENTRIES_MAX) }),
             clock: RunClock::since(job.epoch_us),
             accounts: Accounts::new(std::mem::take(&mut job.accounts), targets),
             recorder: RefCell::new(recorder),
@@ -102,8 +103,8 @@ impl Worker {
             let mut core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
             let is_sdk = plan.persona(number).is_sdk();
             core.sdk = is_sdk.then(|| Box::new(SdkTimers::new(rooms.len())));
-            core.shown = job.show.unwrap_or(is_sdk).then(|| plan.first_shown_room(number)).flatten();
-            core.backoff_max = job.backoff_max.unwrap_or(core.backoff_max);
+            core.shown = job.settings.show.unwrap_or(is_sdk).then(|| plan.first_shown_room(number)).flatten();
+            core.backoff_max = job.settings.backoff_max.unwrap_or(core.backoff_max);
             User::new(core, targets.for_user(population, number), account)
         });
         let users = users.collect();
@@ -123,7 +124,7 @@ impl Worker {
             outgoing,
             start_us: 0,
             seconds: 0,
-            cpu_us: own::cpu_us(),
+            cpu_us: (0, 0),
             checked_heads,
         })
     }
@@ -181,7 +182,7 @@ impl Worker {
             tokio::task::spawn_local(Rc::clone(user).run(Rc::clone(&self.shared)));
         }
         let (total, mut best, mut progress_at) = (self.online + self.viewers.initial, 0, Instant::now());
-        let stall_timeout = self.job.connect_stall_timeout.unwrap_or(CONNECT_STALL_TIMEOUT);
+        let stall_timeout = self.job.settings.connect_stall_timeout.unwrap_or(CONNECT_STALL_TIMEOUT);
         loop {
             if let Some(violation) = self.viewers.status.lock().violation.clone() {
                 bail!("a viewer's {violation}");
@@ -217,7 +218,7 @@ impl Worker {
         self.viewers.send(move |viewers| viewers.begin(at_us, from_us..to_us));
         self.start_us = at_us;
         self.seconds = 0;
-        self.cpu_us = own::cpu_us();
+        self.take_cpu_us();
         let start = Instant::from_std(self.shared.clock.at(at_us));
         let mut second_timer = interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
         let mut end = start + Duration::from_micros(to_us - from_us);
@@ -291,12 +292,18 @@ impl Worker {
         self.shared.connections.get() + self.viewers.status.lock().connections
     }
 
+    /// Returns the CPU time since the last call, of the viewers or of everything else, whichever is more. Each has a core of its own.
+    fn take_cpu_us(&mut self) -> u64 {
+        let (all_us, viewers_us) = std::mem::replace(&mut self.cpu_us, (own::cpu_us(), self.viewers.status.lock().cpu_us));
+        let viewers_us = self.cpu_us.1.saturating_sub(viewers_us);
+        (self.cpu_us.0 - all_us).saturating_sub(viewers_us).max(viewers_us)
+    }
+
     async fn report_second(&mut self) -> Result<()> {
-        let cpu = own::cpu_us();
         let mut tally = self.shared.accounting.borrow_mut().tally.take();
         tally.merge(&self.viewers.status.lock().tally.take());
-        let (number, connections, cpu_us) = (self.seconds, self.connections(), cpu - self.cpu_us);
-        (self.seconds, self.cpu_us) = (self.seconds + 1, cpu);
+        let (number, connections, cpu_us) = (self.seconds, self.connections(), self.take_cpu_us());
+        self.seconds += 1;
         let (unanswered, offences) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
         let offences = offences + u64::from(self.viewers.status.lock().violation.is_some());
         self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await

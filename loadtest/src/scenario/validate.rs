@@ -34,6 +34,8 @@ impl ScenarioError {
 
 /// The connections of more users would not fit in memory.
 pub const USERS_MAX: u32 = 1_000_000;
+/// One action per microsecond, the resolution of the schedule.
+const PER_MINUTE_MAX: f64 = 60_000_000.0;
 const TEXT_BYTES_MAX: u32 = 16 * 1024;
 
 /// Pairs of key and message.
@@ -91,8 +93,8 @@ impl Persona {
         if !is_weight(self.share) {
             errors.push((format!("{path}.share"), "the share must be at least 0".into()));
         }
-        if !is_weight(self.per_minute) || self.per_minute > 600_000.0 {
-            errors.push((format!("{path}.per_minute"), "the rate must be between 0 and 600000 per minute".into()));
+        if !is_weight(self.per_minute) || self.per_minute > PER_MINUTE_MAX {
+            errors.push((format!("{path}.per_minute"), format!("the rate must be between 0 and {PER_MINUTE_MAX} per minute")));
         }
         if self.actions.get(SDK_KEY).is_some_and(|value| ![0.0, 1.0].contains(value)) {
             errors.push((format!("{path}.actions.{SDK_KEY}"), "this is a switch, not a weight; use 1 or 0".into()));

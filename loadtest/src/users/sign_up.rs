@@ -68,11 +68,10 @@ pub(crate) async fn sign_up_one(target: Target, name: &str, password: &str) -> R
 
 #[cfg(test)]
 mod tests {
-    use std::io::{Read, Write};
-
     use serde_json::{Value, json};
 
     use super::*;
+    use crate::fixtures::http_server;
 
     fn problem(code: ErrorCode, temporary: bool) -> (u16, Value) {
         let status = code.http_status();
@@ -82,33 +81,16 @@ mod tests {
         )
     }
 
-    /// Starts a server that expects one request per path, and gives these responses in order.
-    fn respond(script: Vec<(&'static str, (u16, Value))>) -> Target {
-        let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-        let target = Target::new(listener.local_addr().unwrap());
-        std::thread::spawn(move || {
-            for (path, (status, body)) in script {
-                let (mut socket, mut request) = (listener.accept().unwrap().0, Vec::new());
-                while !request.ends_with(b"}") {
-                    let mut byte = [0];
-                    socket.read_exact(&mut byte).unwrap();
-                    request.extend(byte);
-                }
-                assert!(request.starts_with(format!("POST /v1/auth/{path} ").as_bytes()));
-                let body = body.to_string();
-                write!(socket, "HTTP/1.1 {status} X\r\ncontent-length: {}\r\n\r\n{body}", body.len()).unwrap();
-            }
-        });
-        target
-    }
-
     #[tokio::test]
     async fn a_taken_name_is_signed_in_to_only_after_a_temporary_failure() {
-        let taken = || ("signup", problem(ErrorCode::NameTaken, false));
+        let taken = || Some(problem(ErrorCode::NameTaken, false));
         let tokens = json!({ "user": Uuid::nil(), "login": Uuid::nil(), "access": "token", "expires_in_s": 60 });
-        let interrupted = respond(vec![("signup", problem(ErrorCode::Unavailable, true)), taken(), ("login", (200, tokens))]);
-        assert_eq!(sign_up_one(interrupted, "ada", PASSWORD).await.unwrap().tokens.access, "token");
-        let error = sign_up_one(respond(vec![taken()]), "ada", PASSWORD).await.err().unwrap();
+        let (address, node) = http_server(vec![Some(problem(ErrorCode::Unavailable, true)), taken(), Some((200, tokens)), taken()]);
+        assert_eq!(sign_up_one(Target::new(address), "ada", PASSWORD).await.unwrap().tokens.access, "token");
+        let error = sign_up_one(Target::new(address), "ada", PASSWORD).await.err().unwrap();
+        for (request, path) in node.join().unwrap().iter().zip(["signup", "signup", "login", "signup"]) {
+            assert!(request.starts_with(&format!("POST /v1/auth/{path} ")), "{request}");
+        }
         assert!(error.to_string().starts_with("name_taken"), "{error}");
     }
 }

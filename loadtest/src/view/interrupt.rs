@@ -18,29 +18,12 @@ pub fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) 
         let (stop, has_started) = (stop.clone(), has_started.cloned());
         tokio::spawn(async move {
             while signal.recv().await.is_some() {
-                let show_hint = has_started.as_ref().is_some_and(|it| should_show_hint(stop.is_requested(), it.load(Ordering::Relaxed)));
-                if show_hint {
+                // A second signal, or one before the run has started, aborts immediately with its own error message.
+                if !stop.is_requested() && has_started.as_ref().is_some_and(|it| it.load(Ordering::Relaxed)) {
                     eprintln!("{STOPPING_HINT}");
                 }
                 stop.request();
             }
         });
-    }
-}
-
-/// A second signal, or one before the run has started, aborts immediately with its own error message.
-fn should_show_hint(is_second: bool, has_started: bool) -> bool {
-    has_started && !is_second
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn hint_is_shown_only_for_the_first_signal_of_a_started_run() {
-        assert!(should_show_hint(false, true));
-        assert!(!should_show_hint(true, true) && !should_show_hint(false, false));
-        assert!(STOPPING_HINT.contains("Ctrl-C again") && STOPPING_HINT.len() < 100);
     }
 }

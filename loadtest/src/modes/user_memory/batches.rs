@@ -85,8 +85,8 @@ impl Batch {
         let users = self.options.nodes[0].create_users(prefix, self.scenario.people.accounts(), &|_| {}).await?;
         let mut prepared = Prepared::existing(users, rooms.clone(), &self.options);
         prepared.target_config.together = true;
-        prepared.show = Some(is_active);
-        prepared.backoff_max = Some(BACKOFF_MAX);
+        prepared.settings.show = Some(is_active);
+        prepared.settings.backoff_max = Some(BACKOFF_MAX);
         Connected::new(&self.scenario, &self.options, prepared, run::unix_us(), on_event).await
     }
 }

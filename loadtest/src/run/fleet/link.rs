@@ -63,7 +63,7 @@ impl Link {
         let mut link = Self::new(stream)?;
         let sent_us = unix_us();
         let request = HandshakeRequest { program: program(), key: key.to_owned() };
-        link.send(&request).await?;
+        send(&mut link.writer, &request).await?;
         let response = timeout(HANDSHAKE_TIMEOUT, receive::<HandshakeResponse>(&mut link.reader, HANDSHAKE_BYTES_MAX)).await;
         let response = response.ok().transpose()?.flatten();
         match response.with_context(|| format!("{coordinator} is not a hubbub-bench coordinator"))? {
@@ -85,15 +85,11 @@ impl Link {
             None
         };
         if let Some(reason) = rejection {
-            link.send(&HandshakeResponse::Unwelcome(reason.clone())).await?;
+            send(&mut link.writer, &HandshakeResponse::Unwelcome(reason.clone())).await?;
             bail!(reason);
         }
-        link.send(&HandshakeResponse::Welcome { unix_us: unix_us() }).await?;
+        send(&mut link.writer, &HandshakeResponse::Welcome { unix_us: unix_us() }).await?;
         Ok(link)
-    }
-
-    async fn send<T: Serialize>(&mut self, message: &T) -> Result<()> {
-        send(&mut self.writer, message).await
     }
 }
 

@@ -5,11 +5,13 @@ mod link;
 mod worker;
 
 use std::net::SocketAddr;
+use std::os::fd::OwnedFd;
 use std::process::{ExitStatus, Stdio};
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow};
-use tokio::net::{TcpListener, TcpStream};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::net::{TcpListener, TcpStream, UnixStream};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -77,7 +79,13 @@ impl WorkerOptions {
 
 impl Fleet {
     /// `job` builds the job for a worker number. `on_instruction` receives the instruction for starting remote workers.
-    pub async fn start(options: WorkerOptions, job: impl Fn(u32) -> Job, on_instruction: impl FnOnce(String)) -> Result<Self> {
+    /// With `is_audience`, processes run `audience-worker`, which is what a program that embeds that benchmark handles.
+    pub async fn start(
+        options: WorkerOptions,
+        is_audience: bool,
+        job: impl Fn(u32) -> Job,
+        on_instruction: impl FnOnce(String),
+    ) -> Result<Self> {
         let (inbox, messages) = mpsc::channel(QUEUE_MAX);
         let mut fleet = Self { commands: Vec::new(), inbox, messages, children: Vec::new() };
         if options.total() == 1 && options.guests.is_none() {
@@ -87,11 +95,17 @@ impl Fleet {
         let mut listener = WorkerListener::open(options.guests.map(|remote| remote.listen)).await?;
         for worker in 0..options.workers {
             let child = match options.kind {
+                WorkerKind::Process if is_audience => {
+                    let (ours, theirs) = UnixStream::pair()?;
+                    let child = worker_command()?.arg("audience-worker").stdin(OwnedFd::from(theirs.into_std()?)).spawn()?;
+                    fleet.add_connected(ours.into_split(), job(worker), Some(child)).await?;
+                    continue;
+                }
                 WorkerKind::Process => Some(listener.start_process()?),
                 WorkerKind::Thread => listener.start_thread(),
             };
             let link = listener.accept(LOCAL_START_TIMEOUT).await.context("a worker did not connect within 30 s")?;
-            fleet.add_connected(link, job(worker), child).await?;
+            fleet.add_connected((link.reader, link.writer), job(worker), child).await?;
         }
         if let Some(RemoteWorkers { count, .. }) = options.guests {
             let WorkerListener { address, key, .. } = &listener;
@@ -102,7 +116,7 @@ impl Fleet {
             for joined in 0..count {
                 let timed_out = || format!("only {joined} of {count} remote workers connected within {} s", REMOTE_JOIN_TIMEOUT.as_secs());
                 let link = listener.accept(REMOTE_JOIN_TIMEOUT).await.with_context(timed_out)?;
-                fleet.add_connected(link, job(options.workers + joined), None).await?;
+                fleet.add_connected((link.reader, link.writer), job(options.workers + joined), None).await?;
             }
         }
         Ok(fleet)
@@ -115,7 +129,12 @@ impl Fleet {
     }
 
     /// Adds the worker that runs [`serve`] at the other end of a connection.
-    async fn add_connected(&mut self, Link { reader, mut writer }: Link, job: Job, child: Option<Child>) -> Result<()> {
+    async fn add_connected(
+        &mut self,
+        (reader, mut writer): (impl AsyncRead + Unpin + Send + 'static, impl AsyncWrite + Unpin + Send + 'static),
+        job: Job,
+        child: Option<Child>,
+    ) -> Result<()> {
         send(&mut writer, &job).await.context("a worker disconnected before receiving its job")?;
         let (outgoing, replies) = mpsc::channel::<Reply>(QUEUE_MAX);
         tokio::spawn(send_all(self.add(replies, child), writer));
@@ -149,12 +168,11 @@ impl Fleet {
         self.commands.len() as u32
     }
 
-    pub async fn broadcast(&mut self, command: &CoordinatorMessage) -> Result<()> {
+    pub async fn broadcast(&mut self, command: &CoordinatorMessage) {
         for worker in &self.commands {
             // `receive` reports a disconnected worker.
             worker.send(command.clone()).await.ok();
         }
-        Ok(())
     }
 
     /// Waits for the next message from any worker. Cancel-safe.
@@ -181,6 +199,13 @@ impl Fleet {
     }
 }
 
+fn worker_command() -> Result<Command> {
+    let mut command = Command::new(std::env::current_exe().context("cannot locate the hubbub-bench executable")?);
+    // A separate process group ensures that Ctrl-C reaches only the coordinator.
+    command.stdin(Stdio::null()).kill_on_drop(true).process_group(0);
+    Ok(command)
+}
+
 /// A key from the environment lets workers start before the coordinator.
 fn preset_key() -> Option<String> {
     std::env::var(KEY_ENV).ok().filter(|key| !key.is_empty())
@@ -201,12 +226,8 @@ impl WorkerListener {
     }
 
     fn start_process(&self) -> Result<Child> {
-        let program = std::env::current_exe().context("cannot locate the hubbub-bench executable")?;
-        let mut command = Command::new(program);
-        command.args(["worker", "--coordinator", &self.address.to_string()]).env(KEY_ENV, &self.key);
-        // A separate process group ensures that Ctrl-C reaches only the coordinator.
-        command.stdin(Stdio::null()).kill_on_drop(true).process_group(0);
-        command.spawn().context("cannot start a worker")
+        let arguments = ["worker", "--coordinator", &self.address.to_string()];
+        worker_command()?.args(arguments).env(KEY_ENV, &self.key).spawn().context("cannot start a worker")
     }
 
     fn start_thread(&self) -> Option<Child> {

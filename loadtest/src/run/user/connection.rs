@@ -85,21 +85,20 @@ struct Open<'a> {
     incoming: Incoming,
     /// Held until `ready`.
     permit: Option<SemaphorePermit<'a>>,
-    /// When to give up on `hello` or on a draining node, or else when to ping.
-    deadline: Option<Instant>,
+    /// When to give up on `hello` or on a draining node, or else when to check the connection's liveness.
+    deadline: Instant,
     is_draining: bool,
-    /// An idle connection has none.
-    timer: Option<Pin<Box<Sleep>>>,
+    timer: Pin<Box<Sleep>>,
 }
 
 impl Open<'_> {
     /// Is ready at `due` or at the deadline, whichever is first.
     fn poll_timer(&mut self, due: Option<Instant>, context: &mut Context<'_>) -> Poll<()> {
-        let due = due.into_iter().chain(self.deadline).min();
-        if self.timer.as_ref().map(|timer| timer.deadline()) != due {
-            self.timer = due.map(|due| Box::pin(sleep_until(due)));
+        let due = due.map_or(self.deadline, |due| due.min(self.deadline));
+        if self.timer.deadline() != due {
+            self.timer.as_mut().reset(due);
         }
-        self.timer.as_mut().map_or(Poll::Pending, |timer| timer.as_mut().poll(context))
+        self.timer.as_mut().poll(context)
     }
 }
 
@@ -210,8 +209,9 @@ impl User {
         let mut fx = Effects::default();
         self.core.borrow_mut().hello(access, timing, &mut fx);
         self.apply_effects(fx, shared);
-        let deadline = Some(Instant::now() + OPEN_TIMEOUT);
-        Ok(Open { incoming: Incoming::with_buffer(buffer), permit: Some(permit), deadline, is_draining: false, timer: None })
+        let deadline = Instant::now() + OPEN_TIMEOUT;
+        let timer = Box::pin(sleep_until(deadline));
+        Ok(Open { incoming: Incoming::with_buffer(buffer), permit: Some(permit), deadline, is_draining: false, timer })
     }
 
     /// Polls by hand, because the futures of a `select!` would double the size of every user's task.
@@ -222,14 +222,14 @@ impl User {
             match self.handle_incoming(&mut open.incoming, shared) {
                 Ok(true) if open.permit.take().is_some() => {
                     shared.connections.update(|count| count + 1);
-                    open.deadline = self.next_heartbeat();
+                    open.deadline = self.next_liveness_check(shared);
                 }
                 Ok(_) => {}
                 Err(reason) => return Poll::Ready(reason),
             }
             if !open.is_draining && self.core().reconnect_delay().is_some() {
                 open.is_draining = true;
-                open.deadline = Some(Instant::now() + DRAIN_TIMEOUT);
+                open.deadline = Instant::now() + DRAIN_TIMEOUT;
             }
             if self.has_ended() || self.is_cut() || self.is_absent() {
                 return Poll::Ready(DisconnectReason::Lost);
@@ -240,8 +240,9 @@ impl User {
             }
             match self.connection.borrow_mut().poll_io(&mut open.incoming, context) {
                 Poll::Ready(Err(_)) => return Poll::Ready(DisconnectReason::Lost),
+                Poll::Ready(Ok(())) => self.core.borrow_mut().liveness.on_input(shared.clock.now_us()),
                 Poll::Pending if !is_due => break,
-                _ => {}
+                Poll::Pending => {}
             }
         }
         self.waker.set(Some(context.waker().clone()));
@@ -251,26 +252,28 @@ impl User {
     /// Sends what is due, or returns why the connection must end.
     fn on_timer(&self, open: &mut Open<'_>, shared: &Shared) -> Option<DisconnectReason> {
         let mut fx = Effects::default();
-        if open.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
+        let now_us = shared.clock.now_us();
+        if Instant::now() >= open.deadline {
             if let Some(delay) = self.core().reconnect_delay() {
                 return Some(DisconnectReason::ReconnectAfter(delay));
             }
             if open.permit.is_some() {
                 return Some(DisconnectReason::Lost);
             }
-            self.core.borrow_mut().ping(&mut fx);
-            open.deadline = self.next_heartbeat();
+            let Some(must_ping) = self.core.borrow_mut().liveness.check(now_us) else { return Some(DisconnectReason::Lost) };
+            if must_ping {
+                self.core.borrow_mut().ping(&mut fx);
+            }
+            open.deadline = self.next_liveness_check(shared);
         }
-        let now_us = shared.clock.now_us();
         self.core.borrow_mut().pump(now_us, &mut fx);
         self.core.borrow_mut().send_markers(now_us, &mut shared.accounting.borrow_mut(), &mut fx);
         self.apply_effects(fx, shared);
         None
     }
 
-    fn next_heartbeat(&self) -> Option<Instant> {
-        let interval = Duration::from_millis(self.core().heartbeat_ms?.into());
-        Some(Instant::now() + interval.mul_f64(rand::random_range(0.75..1.0)))
+    fn next_liveness_check(&self, shared: &Shared) -> Instant {
+        shared.clock.at(self.core().liveness.next_check_us(shared.clock.now_us(), rand::random())).into()
     }
 
     /// Handles all complete incoming messages. Returns whether the connection is ready, or why it must end.

@@ -17,6 +17,7 @@ use crate::history::{Entry, RequestKey};
 use crate::measure::ActionKind;
 use crate::report::Offending;
 use crate::run::accounting::Accounting;
+use crate::run::liveness::Liveness;
 use crate::run::text::Marker;
 
 /// The limit for each kind of request that awaits a response or a connection. Reaching it means that the node is far behind.
@@ -41,8 +42,7 @@ pub struct Core {
     /// Set when a draining or busy node asks the device to reconnect after this delay. No new requests are sent to that node.
     pub(super) requested_delay: Option<Duration>,
     pub(super) page_max: u16,
-    /// `None` if the server sends the heartbeats.
-    pub heartbeat_ms: Option<u32>,
+    pub liveness: Liveness,
     /// Set while a new connection has not yet received everything that it missed.
     pub(super) catch_up: Option<CatchUp>,
     /// The index of the room on this user's screen, which follows their actions. With `None` the user never sends `show`.
@@ -141,7 +141,7 @@ impl Core {
             ready: false,
             requested_delay: None,
             page_max: 200,
-            heartbeat_ms: None,
+            liveness: Liveness::default(),
             catch_up: None,
             shown: None,
             sdk: None,

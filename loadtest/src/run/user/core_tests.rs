@@ -1,12 +1,13 @@
 //! Tests of a virtual user's core: the frames, counts and violations that result from incoming frames.
 
 use schema::client::{RequestHeader, RoomCommand};
-use schema::event::{Event, EventBody, Member, Message, RoomSettings};
-use schema::server::{ClientLimits, Done, Gap, History, Ready, Reconnect, RoomState};
+use schema::event::{Event, EventBody, Member, RoomSettings};
+use schema::server::{Done, Gap, History, Ready, Reconnect};
 use schema::{ErrorCode, Role, RoomKind, ServerEvent};
 
 use super::*;
 use crate::client::request;
+use crate::fixtures::{self, message_body, room};
 use crate::report::Offending;
 
 /// User 3 in room 0, with the worker's shared accounting.
@@ -16,10 +17,6 @@ struct Fixture {
     now_us: u64,
     /// The room's events on the node. Seq 1 existed before the run.
     log: Vec<Event>,
-}
-
-fn room() -> RoomId {
-    RoomId::from_bytes([7; 16])
 }
 
 impl Fixture {
@@ -65,7 +62,7 @@ impl Fixture {
     fn commit(&mut self, request: &ClientEvent) -> Event {
         let (header, command) = request::parts(request).expect("an ordered request");
         let body = match command {
-            RoomCommand::Post { text, .. } => EventBody::Message(Message { text, reply: None, origin: None, ..Default::default() }),
+            RoomCommand::Post { text, .. } => message_body(&text),
             RoomCommand::Edit { target, text } => EventBody::Edit { target, text },
             RoomCommand::React { target, emoji, on } => EventBody::React { target, emoji, on },
             _ => panic!("unexpected room command"),
@@ -81,11 +78,7 @@ impl Fixture {
     fn message_from_other_user(&mut self, number: u32) -> Event {
         let marker = Marker { room: 0, sender: 9, number, intended_us: self.now_us - 1_000, lag_us: 200 };
         let cmid = Cmid::from_bytes([number as u8; 16]);
-        self.append(
-            UserId::from_bytes([9; 16]),
-            cmid,
-            EventBody::Message(Message { text: marker.text(64), reply: None, origin: None, ..Default::default() }),
-        )
+        self.append(UserId::from_bytes([9; 16]), cmid, message_body(&marker.text(64)))
     }
 
     fn violations(&self) -> Vec<(Offending, &str)> {
@@ -97,35 +90,9 @@ impl Fixture {
 }
 
 fn ready(head: u64) -> Ready {
-    let limits = ClientLimits {
-        message_bytes_max: 1,
-        text_bytes_max: 1,
-        requests_in_flight_max: 2,
-        resume_events_max: 1,
-        watch_max: 1,
-        page_max: 200,
-    };
-    let state = RoomState {
-        room: room(),
-        kind: RoomKind::Group,
-        settings: RoomSettings::default(),
-        role: Role::Member,
-        head,
-        ordinal: 0,
-        at: 0,
-        read_seq: 0,
-        read_ordinal: 0,
-        unread: None,
-        unread_from: None,
-        mentions: Vec::new(),
-        draft: String::new(),
-        peer: None,
-        members: 2,
-        online: 0,
-        encrypted_since: None,
-    };
-    let (user, login, device, installation) = Default::default();
-    Ready { level: 1, user, login, device, installation, now: 1, heartbeat_ms: 30_000, limits, rooms: vec![state], nodes: Vec::new() }
+    let mut ready = fixtures::ready(head, 0);
+    ready.limits.requests_in_flight_max = 2;
+    ready
 }
 
 fn header(request: &ClientEvent) -> RequestHeader {
@@ -180,12 +147,13 @@ fn only_an_sdk_user_sends_receipts_and_batches_read_markers() {
 }
 
 #[test]
-fn a_user_pings_only_a_server_that_sends_no_heartbeats() {
+fn a_user_pings_a_server_that_sends_no_heartbeats_and_leaves_a_silent_one() {
     let mut fixture = Fixture::new();
-    for (level, expected) in [(5, None), (4, Some(30_000))] {
+    for (level, expected) in [(5, false), (4, true)] {
         fixture.disconnect();
         fixture.receive(ServerEvent::Ready(Ready { level, ..ready(1) }));
-        assert_eq!(fixture.core.heartbeat_ms, expected);
+        let checks = [50, 51, 59, 61].map(|seconds| fixture.core.liveness.check(fixture.now_us + seconds * 1_000_000));
+        assert_eq!(checks, [Some(expected), Some(true), Some(expected), None]);
     }
 }
 

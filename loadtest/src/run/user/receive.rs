@@ -15,6 +15,7 @@ use crate::measure::ActionKind;
 use crate::report::Offending;
 use crate::run::accounting::Accounting;
 use crate::run::ledger::{LedgerEntry, Lookup};
+use crate::run::liveness::Liveness;
 use crate::run::text::Marker;
 use crate::run::wire::{PeekedFrame, peek_frame};
 
@@ -73,7 +74,8 @@ impl Core {
 
     fn on_ready(&mut self, now_us: u64, ready: &Ready, accounting: &mut Accounting, fx: &mut Effects) {
         self.ready = true;
-        self.heartbeat_ms = (ready.level < HEARTBEAT_LEVEL).then_some(ready.heartbeat_ms);
+        self.liveness = Liveness::new(ready.heartbeat_ms, ready.level < HEARTBEAT_LEVEL);
+        self.liveness.on_input(now_us);
         self.shown = self.shown.filter(|_| ready.level >= SHOW_LEVEL);
         self.show(fx);
         self.page_max = ready.limits.page_max.max(1);

@@ -4,6 +4,7 @@ use anyhow::{Context, Result, ensure};
 use schema::{Event, EventBody};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
+use crate::counting::Checksum;
 use crate::run::text::Marker;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,44 +36,29 @@ fn read_marker(seq: u64, text: &str) -> Result<Option<Marker>> {
     Ok(marker)
 }
 
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Digest {
-    pub messages: u64,
-    checksum: u64,
-}
-
-impl Digest {
-    pub fn add(&mut self, message: &Message) {
-        self.messages += 1;
-        self.checksum = self.checksum.wrapping_add(message.id);
-    }
-}
-
 #[derive(Debug, Default)]
 pub struct History {
     /// The seq that every connected viewer must reach.
     pub head: u64,
-    /// The seq of each message, and the digest of all messages up to it.
-    digests: Vec<(u64, Digest)>,
+    /// The seq of each message, and the checksum of all messages up to it.
+    checksums: Vec<(u64, Checksum)>,
 }
 
 impl History {
     pub fn push(&mut self, message: &Message) {
-        let mut digest = self.up_to(message.seq);
-        digest.add(message);
-        self.digests.push((message.seq, digest));
+        let mut checksum = self.up_to(message.seq);
+        checksum.add(message.id);
+        self.checksums.push((message.seq, checksum));
     }
 
-    fn up_to(&self, seq: u64) -> Digest {
-        let count = self.digests.partition_point(|(own, _)| *own <= seq);
-        self.digests[..count].last().map_or_else(Digest::default, |(_, digest)| *digest)
+    fn up_to(&self, seq: u64) -> Checksum {
+        let count = self.checksums.partition_point(|(own, _)| *own <= seq);
+        self.checksums[..count].last().map_or_else(Checksum::default, |(_, checksum)| *checksum)
     }
 
-    /// The digest of the messages after `start` and up to `end`.
-    pub fn between(&self, start: u64, end: u64) -> Digest {
-        let before = self.up_to(start);
-        let all = self.up_to(end);
-        Digest { messages: all.messages - before.messages, checksum: all.checksum.wrapping_sub(before.checksum) }
+    /// The checksum of the messages after `start` and up to `end`.
+    pub fn between(&self, start: u64, end: u64) -> Checksum {
+        self.up_to(end).without(self.up_to(start))
     }
 }
 
@@ -81,14 +67,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_missing_or_replaced_message_changes_the_digest() {
+    fn a_missing_or_replaced_message_changes_the_checksum() {
         let message = |(seq, id): (u64, u64)| Message { seq, id, marker: None };
         let mut history = History::default();
         [(2, 10), (5, u64::MAX), (6, 30), (9, 40)].into_iter().for_each(|it| history.push(&message(it)));
         let matches = |received: &[(u64, u64)]| {
-            let mut digest = Digest::default();
-            received.iter().for_each(|it| digest.add(&message(*it)));
-            digest == history.between(2, 8)
+            let mut checksum = Checksum::default();
+            received.iter().for_each(|it| checksum.add(it.1));
+            checksum == history.between(2, 8)
         };
         assert!(matches(&[(6, 30), (5, u64::MAX)]));
         assert!(!matches(&[(6, 30)]) && !matches(&[(5, 20), (6, 30)]));

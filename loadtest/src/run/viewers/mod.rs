@@ -2,6 +2,7 @@
 
 mod history;
 mod outbox;
+mod pool;
 mod requests;
 mod thread;
 mod viewer;
@@ -10,7 +11,6 @@ use std::sync::{Arc, mpsc};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use hyper::Method;
 use parking_lot::Mutex;
 use schema::RoomId;
 use schema::rest::Page;
@@ -113,12 +113,12 @@ impl Viewers {
 }
 
 async fn fetch_page(job: &Job, targets: &Targets, room: RoomId, after: u64) -> Result<Page> {
-    let key = job.api_key.as_deref().context("viewers need an API key")?;
+    let key = job.settings.api_key.as_deref().context("viewers need an API key")?;
     let mut target = targets.node(job.places.nodes[0]);
     let mut retries = Retries::default();
     let path = format!("/v1/server/rooms/{room}/messages?after={after}&limit={}", schema::limits::PAGE_MAX);
     loop {
-        match Api::signed_in(target, key).call(Method::GET, &path, None).await {
+        match Api::signed_in(target, key).read_page(&path).await {
             Ok(page) => return Ok(page),
             Err(error) => retries.wait(error).await.with_context(|| format!("cannot read room {room}"))?,
         }

@@ -1,9 +1,9 @@
 //! The bytes that viewers send.
 
 use bytes::BytesMut;
-use schema::client::{Delivered, History, Messages, Ping, Read, Resume, Show, Subscribe};
+use schema::client::{Delivered, Messages, Ping, Read, Resume, Show, Subscribe};
 use schema::wire::Format;
-use schema::{ClientEvent, RoomId, limits};
+use schema::{ClientEvent, RoomId};
 
 use crate::client::frame;
 use crate::client::handshake::hello;
@@ -75,11 +75,6 @@ pub fn show(out: &mut BytesMut, room: RoomId) {
 pub fn receipts(out: &mut BytesMut, room: RoomId, seq: u64, ordinal: u64) {
     write(out, ClientEvent::Delivered(Delivered { room, seq }));
     write(out, ClientEvent::Read(Read { id: READ_ID, room, seq, ordinal }));
-}
-
-pub fn history(out: &mut BytesMut, room: RoomId, after: u64) {
-    let limit = Some(limits::PAGE_MAX as u16);
-    write(out, ClientEvent::History(History { id: HISTORY_ID, room, before: None, after: Some(after), around: None, at: None, limit }));
 }
 
 pub fn messages(out: &mut BytesMut, room: RoomId, before: u64) {

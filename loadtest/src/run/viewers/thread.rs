@@ -10,9 +10,10 @@ use schema::RoomId;
 
 use super::history::History;
 use super::outbox::Outbox;
+use super::pool::{Pool, PoolSettings};
 use super::viewer::{Shared, Viewer, Visit};
-use crate::counting::{Pool, PoolSettings, now_us};
-use crate::measure::Tally;
+use crate::counting::now_us;
+use crate::measure::{Tally, own};
 use crate::plan::Headcount;
 use crate::report::Offending;
 use crate::run::clock::RunClock;
@@ -34,16 +35,19 @@ pub struct Status {
     pub connections: u64,
     /// Viewers with a like or a post that has no final response.
     pub unanswered: u64,
+    /// The thread's CPU time. It stays 0 if the process has one core, because its threads then compete for it.
+    pub cpu_us: u64,
     pub violation: Option<String>,
     pub last_error: Option<String>,
 }
 
 pub struct ViewerThread {
-    pool: Pool<Viewer>,
+    pool: Pool,
     pub status: Arc<Mutex<Status>>,
     /// In the order of the viewed rooms.
     pub histories: Vec<History>,
     order_only: bool,
+    has_own_core: bool,
     headcount: Headcount,
     /// How many of the first viewers are online.
     pub online: usize,
@@ -76,14 +80,15 @@ impl ViewerThread {
             pool.add(Viewer::new(number, room), number as usize, address);
         }
         let headcount = job.additions.viewers_online(&job.scenario, all);
-        let online = pool.sessions.partition_point(|viewer| viewer.number < headcount.at(0));
-        (online..pool.sessions.len()).for_each(|index| pool.disconnect(index, None));
+        let online = pool.viewers.partition_point(|viewer| viewer.number < headcount.at(0));
+        (online..pool.viewers.len()).for_each(|index| pool.disconnect(index, None));
         Ok(Self {
             online,
             pool,
             status: Arc::default(),
             histories: rooms.iter().map(|_| History::default()).collect(),
             order_only: job.audience.order_only,
+            has_own_core: crate::process::processors() > 1,
             headcount,
             ended: Vec::new(),
             phases: (0, 0..0),
@@ -117,8 +122,8 @@ impl ViewerThread {
         self.status.lock().tally.take();
         self.phases = (start_us, span);
         for index in 0..self.online {
-            let Pool { sessions, shared, .. } = &mut self.pool;
-            let viewer = &mut sessions[index];
+            let Pool { viewers, shared, .. } = &mut self.pool;
+            let viewer = &mut viewers[index];
             if let Some(participants) = shared.rooms[viewer.room].protocol.participants()
                 && self.phases.1.end == self.scenario_us
             {
@@ -138,36 +143,36 @@ impl ViewerThread {
     fn follow_headcount(&mut self) {
         let (start_us, span) = &self.phases;
         let count = self.headcount.at(span.end.min(span.start + now_us().saturating_sub(*start_us)));
-        let planned = self.pool.sessions.partition_point(|viewer| viewer.number < count);
+        let planned = self.pool.viewers.partition_point(|viewer| viewer.number < count);
         (self.online..planned).for_each(|index| self.pool.disconnect(index, Some(0)));
         self.online = self.online.max(planned);
         if self.online > planned {
             let mut heads = vec![0; self.histories.len()];
-            for viewer in &self.pool.sessions[..self.online] {
+            for viewer in &self.pool.viewers[..self.online] {
                 heads[viewer.room] = viewer.cursor.position().unwrap_or(0).max(heads[viewer.room]);
             }
-            for viewer in &mut self.pool.sessions[planned..self.online] {
+            for viewer in &mut self.pool.viewers[planned..self.online] {
                 viewer.leave_after(heads[viewer.room]);
             }
         }
-        while self.online > planned && self.pool.sessions[self.online - 1].may_leave() {
+        while self.online > planned && self.pool.viewers[self.online - 1].may_leave() {
             self.online -= 1;
             self.pool.disconnect(self.online, None);
-            let viewer = &mut self.pool.sessions[self.online];
+            let viewer = &mut self.pool.viewers[self.online];
             self.ended.extend(viewer.visit());
             *viewer = Viewer::new(viewer.number, viewer.room);
         }
     }
 
     fn publish_status(&mut self) {
-        let count = |matches: fn(&&Viewer) -> bool| self.pool.sessions.iter().filter(matches).count() as u64;
-        let connections = count(|viewer| viewer.is_live);
-        let unanswered = count(|viewer| !viewer.outbox.is_empty());
+        let count = |matches: fn(&&Viewer) -> bool| self.pool.viewers.iter().filter(matches).count() as u64;
         let mut status = self.status.lock();
-        let mut tally = self.pool.shared.tally.take();
-        tally.merge(&status.tally);
-        *status =
-            Status { tally, connections, unanswered, violation: self.pool.violation.clone(), last_error: self.pool.last_error.clone() };
+        status.connections = count(|viewer| viewer.is_live);
+        status.unanswered = count(|viewer| !viewer.outbox.is_empty());
+        status.tally.merge(&self.pool.shared.tally.take());
+        status.cpu_us = if self.has_own_core { own::thread_cpu_us() } else { 0 };
+        status.violation.clone_from(&self.pool.violation);
+        status.last_error.clone_from(&self.pool.last_error);
     }
 
     /// Ends the ramp, and compares every visit with its room's history.
@@ -182,7 +187,7 @@ impl ViewerThread {
             outcome.offences.add(kind, RoomId::default(), None, format!("a viewer's {violation}"));
         }
         self.ended.iter().for_each(|visit| self.check_visit(visit, visit.end, &mut outcome));
-        for viewer in &self.pool.sessions[..self.online] {
+        for viewer in &self.pool.viewers[..self.online] {
             let Viewer { number, room, likes, likes_due, .. } = *viewer;
             let problem = match viewer.visit() {
                 None => format!("viewer {number} never subscribed; last error: {}", self.pool.last_error.as_deref().unwrap_or("none")),
@@ -202,12 +207,12 @@ impl ViewerThread {
         let Visit { number, room, start, end, received } = *visit;
         let due = if self.order_only { received } else { self.histories[room].between(start, head) };
         outcome.receivers += 1;
-        outcome.due += due.messages;
-        outcome.delivered += received.messages;
+        outcome.due += due.count;
+        outcome.delivered += received.count;
         let (kind, problem) = if end < head {
             (Offending::Lost, format!("viewer {number} never got seq {} to {head}", end + 1))
-        } else if received.messages < due.messages {
-            (Offending::Lost, format!("viewer {number} got {} of {} messages after seq {start}", received.messages, due.messages))
+        } else if received.count < due.count {
+            (Offending::Lost, format!("viewer {number} got {} of {} messages after seq {start}", received.count, due.count))
         } else if received != due {
             (Offending::Wrong, format!("viewer {number} got messages after seq {start} that the history does not have"))
         } else {

@@ -4,16 +4,18 @@ use std::ops::Range;
 
 use anyhow::{Result, ensure};
 use bytes::BytesMut;
+use schema::limits::PAGE_MAX;
 
-use super::history::Digest;
 use super::outbox::Outbox;
 use super::requests;
 use crate::counting::cursor::Cursor;
 use crate::counting::decoder::{Batch, Decoder, Source, Update};
-use crate::counting::{Input, Session, Stop, now_us};
+use crate::counting::hubbub::write_history;
+use crate::counting::{Checksum, Input, Stop, now_us};
 use crate::measure::{Tally, ViewerAction};
 use crate::run::clock::RunClock;
 use crate::run::job::{Protocol, ViewedRoom};
+use crate::run::liveness::Liveness;
 
 /// The delay before a request is repeated, unless the server asks for a longer one.
 const RETRY_US: u64 = 250_000;
@@ -50,7 +52,7 @@ pub struct Visit {
     pub room: usize,
     pub start: u64,
     pub end: u64,
-    pub received: Digest,
+    pub received: Checksum,
 }
 
 #[derive(Debug, Default)]
@@ -61,7 +63,7 @@ pub struct Viewer {
     pub is_live: bool,
     pub cursor: Cursor,
     start: u64,
-    received: Digest,
+    received: Checksum,
     /// The seq that the viewer must reach before it leaves.
     last_due: Option<u64>,
     pub outbox: Outbox,
@@ -71,29 +73,33 @@ pub struct Viewer {
     pub likes_due: u64,
     /// Whether the subscription is at level 5, where missing messages are fetched backwards and without reactions.
     has_snapshot: bool,
-    timer_us: u64,
+    /// When a live viewer wants `on_timer`, or 0 for never.
+    pub timer_us: u64,
     /// When the last live connection was lost.
     lost_us: u64,
-    /// `None` if the server needs no pings.
-    heartbeat_ms: Option<u32>,
+    /// `None` on Centrifugo.
+    liveness: Option<Liveness>,
     is_fetching: bool,
     /// The seq and ordinal of the latest live event of the current read.
     unread: Option<(u64, u64)>,
 }
 
-impl Session for Viewer {
-    type Shared = Shared;
+impl Viewer {
+    pub fn new(number: u32, room: usize) -> Self {
+        Self { number, room, ..Self::default() }
+    }
 
-    fn on_input(&mut self, input: Input<'_>, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
+    pub fn on_input(&mut self, input: Input<'_>, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
         let protocol = &shared.rooms[self.room].protocol;
         match input {
             Input::Open => protocol.open(out, self.number, self.cursor.position()),
             Input::Message(message) => return self.on_message(message, shared, out),
-            Input::Heartbeat => self.heartbeat_ms = None,
+            Input::Heartbeat => self.liveness.iter_mut().for_each(|liveness| liveness.must_ping = false),
             Input::Read(bytes) => {
                 if let (Protocol::Members { room, .. }, Some((seq, ordinal))) = (protocol, self.unread.take()) {
                     requests::receipts(out, *room, seq, ordinal);
                 }
+                self.liveness.iter_mut().filter(|_| bytes > 0).for_each(|liveness| liveness.on_input(now_us()));
                 shared.tally.viewer_bytes += bytes as u64;
                 self.send_due(shared, out);
             }
@@ -101,37 +107,26 @@ impl Session for Viewer {
         Ok(())
     }
 
-    /// Sends a ping if the server needs one, and the requests that are due.
-    fn on_timer(&mut self, shared: &mut Shared, out: &mut BytesMut) {
-        if self.heartbeat_ms.is_some() {
+    /// Sends a ping if one is needed, and the requests that are due.
+    pub fn on_timer(&mut self, shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
+        if let Some(liveness) = &mut self.liveness
+            && liveness.check(now_us()).ok_or_else(|| Stop::Disconnect("the server is silent".to_owned()))?
+        {
             requests::ping(out);
         }
-        self.schedule_ping(0.9);
+        self.schedule_check();
         self.fetch_missing(&shared.rooms[self.room].protocol, out);
         self.send_due(shared, out);
+        Ok(())
     }
 
-    fn on_disconnect(&mut self, _: &mut Shared) {
+    pub fn on_disconnect(&mut self) {
         if std::mem::take(&mut self.is_live) {
             self.lost_us = now_us();
         }
         self.is_fetching = false;
         self.has_snapshot = false;
         self.outbox.on_disconnect();
-    }
-
-    fn is_live(&self) -> bool {
-        self.is_live
-    }
-
-    fn timer_us(&self) -> u64 {
-        self.timer_us
-    }
-}
-
-impl Viewer {
-    pub fn new(number: u32, room: usize) -> Self {
-        Self { number, room, ..Self::default() }
     }
 
     /// Returns `None` before the first subscription.
@@ -158,8 +153,8 @@ impl Viewer {
         }
     }
 
-    fn schedule_ping(&mut self, heartbeats: f64) {
-        self.timer_us = self.heartbeat_ms.map_or(0, |ms| now_us() + (f64::from(ms) * 1000.0 * heartbeats) as u64);
+    fn schedule_check(&mut self) {
+        self.timer_us = self.liveness.map_or(0, |liveness| liveness.next_check_us(now_us(), rand::random()));
     }
 
     fn on_message(&mut self, message: &[u8], shared: &mut Shared, out: &mut BytesMut) -> Result<(), Stop> {
@@ -171,7 +166,7 @@ impl Viewer {
         let received = &mut self.received;
         let mut count = |tally: &mut Tally, batch: &Batch, seqs: &Range<u64>| {
             for message in batch.messages.iter().filter(|message| seqs.contains(&message.seq)) {
-                received.add(message);
+                received.add(message.id);
                 let Some(marker) = message.marker else { continue };
                 let latency_us = now_us.wrapping_sub(*epoch_us).saturating_sub(marker.intended_us);
                 tally.record_viewer(action, latency_us, latency_us.saturating_sub(marker.lag_us));
@@ -179,30 +174,30 @@ impl Viewer {
         };
         let retry_us = |after_ms: u32| now_us + RETRY_US.max(u64::from(after_ms) * 1000);
         let is_first = self.cursor.position().is_none();
-        let (head, heartbeat_ms) = match update {
+        let (head, liveness) = match update {
             Update::Events(batch) => {
                 self.cursor.on_live(&batch.seqs)?;
                 count(tally, batch, &batch.seqs);
                 self.unread = self.cursor.position().map(|seq| (seq, batch.ordinal));
                 return Ok(());
             }
-            Update::Subscribed { head, heartbeat_ms, .. } if is_first => (*head, *heartbeat_ms),
-            Update::Subscribed { head, heartbeat_ms, replay: Some(batch) } => {
+            Update::Subscribed { head, liveness, .. } if is_first => (*head, *liveness),
+            Update::Subscribed { head, liveness, replay: Some(batch) } => {
                 self.cursor.on_live(&batch.seqs)?;
                 expect_position(&self.cursor, *head)?;
                 count(tally, batch, &batch.seqs);
-                (*head, *heartbeat_ms)
+                (*head, *liveness)
             }
-            Update::Subscribed { head, heartbeat_ms, replay: None } => {
+            Update::Subscribed { head, liveness, replay: None } => {
                 if protocol.room().is_none() {
                     // The harness does not use Centrifugo's recovery.
                     expect_position(&self.cursor, *head)?;
                 }
                 self.cursor.skip_to(*head)?;
                 tally.count_gap();
-                (*head, *heartbeat_ms)
+                (*head, *liveness)
             }
-            Update::Snapshot { batch, is_resumed, likes } => {
+            Update::Snapshot { batch, is_resumed, likes, liveness } => {
                 let head = batch.seqs.end - 1;
                 if self.cursor.position() > Some(head) {
                     return Err(Stop::Disconnect(format!("the node is only at seq {head}")));
@@ -220,7 +215,7 @@ impl Viewer {
                 self.has_snapshot = true;
                 self.likes = *likes;
                 self.likes_seq = head;
-                (head, None)
+                (head, Some(*liveness))
             }
             Update::Totals { seqs, likes } => {
                 self.cursor.on_reactions(seqs)?;
@@ -248,9 +243,9 @@ impl Viewer {
                 self.outbox.retry(*id, retry_us(*retry_after_ms) + rand::random_range(0..RETRY_US));
                 return Ok(());
             }
-            Update::Ready { head, heartbeat_ms } => {
+            Update::Ready { head, liveness } => {
                 protocol.room().into_iter().for_each(|room| requests::show(out, room));
-                (*head, *heartbeat_ms)
+                (*head, Some(*liveness))
             }
             Update::Gap { from, to, .. } => {
                 expect_position(&self.cursor, from.saturating_sub(1))?;
@@ -287,9 +282,9 @@ impl Viewer {
             tally.record_viewer(ViewerAction::Resume, now_us - self.lost_us, now_us - self.lost_us);
         }
         self.is_live = true;
-        self.heartbeat_ms = heartbeat_ms;
-        // Viewers that connect together must not ping together.
-        self.schedule_ping(rand::random_range(0.0..0.9));
+        self.liveness = liveness;
+        self.liveness.iter_mut().for_each(|liveness| liveness.on_input(now_us));
+        self.schedule_check();
         self.fetch_missing(protocol, out);
         Ok(())
     }
@@ -299,7 +294,7 @@ impl Viewer {
             self.is_fetching = true;
             match self.cursor.last_missing().filter(|_| self.has_snapshot) {
                 Some(last) => requests::messages(out, room, last + 1),
-                None => requests::history(out, room, seq - 1),
+                None => write_history(out, requests::HISTORY_ID, room, Some(seq - 1), PAGE_MAX as u16),
             }
         }
     }

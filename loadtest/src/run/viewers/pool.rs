@@ -1,4 +1,4 @@
-//! Keeps sessions connected to a set of nodes: paces their connects, runs their timers, and moves them to another node after a loss.
+//! Keeps viewers connected to a set of nodes: paces their connects, runs their timers, and moves them to another node after a loss.
 
 use std::cmp::Reverse;
 use std::collections::{BinaryHeap, VecDeque};
@@ -6,12 +6,9 @@ use std::io;
 use std::net::IpAddr;
 use std::time::Duration;
 
-use bytes::BytesMut;
-
-use super::connection::{Connection, Input, Stop, Transport};
-use super::now_us;
-use super::sockets::Sockets;
+use super::viewer::{Shared, Viewer};
 use crate::client::Target;
+use crate::counting::{Connection, Input, Sockets, Stop, Transport, now_us};
 
 /// Also the resolution of timers.
 const POLL_TIMEOUT: Duration = Duration::from_millis(10);
@@ -20,20 +17,6 @@ const POLL_TIMEOUT: Duration = Duration::from_millis(10);
 const PAUSE: Duration = Duration::from_millis(1);
 const CONNECT_TIMEOUT_US: u64 = 20_000_000;
 const RECONNECT_JITTER_US: u64 = 1_000_000;
-
-/// One client's protocol state, which outlasts its connections. Times are on the clock of [`now_us`].
-pub trait Session {
-    /// What all sessions of a pool share.
-    type Shared;
-
-    fn on_input(&mut self, input: Input<'_>, shared: &mut Self::Shared, out: &mut BytesMut) -> Result<(), Stop>;
-    fn on_timer(&mut self, shared: &mut Self::Shared, out: &mut BytesMut);
-    fn on_disconnect(&mut self, shared: &mut Self::Shared);
-    /// Whether the session has finished connecting.
-    fn is_live(&self) -> bool;
-    /// When a live session wants `on_timer`, or 0 for never.
-    fn timer_us(&self) -> u64;
-}
 
 pub struct PoolSettings {
     pub nodes: Vec<Target>,
@@ -61,27 +44,27 @@ struct Slot {
     timer_us: u64,
 }
 
-pub struct Pool<S: Session> {
-    pub sessions: Vec<S>,
-    pub shared: S::Shared,
-    /// The first violation. Its session stays offline.
+pub struct Pool {
+    pub viewers: Vec<Viewer>,
+    pub shared: Shared,
+    /// The first violation. Its viewer stays offline.
     pub violation: Option<String>,
     /// Why a connection was last lost.
     pub last_error: Option<String>,
     settings: PoolSettings,
     sockets: Sockets,
     slots: Vec<Slot>,
-    /// The sessions that are due to connect.
+    /// The viewers that are due to connect.
     waiting: VecDeque<usize>,
     connecting: usize,
     /// An entry is stale unless it equals its slot's `timer_us`.
     timers: BinaryHeap<Reverse<(u64, usize)>>,
 }
 
-impl<S: Session> Pool<S> {
-    pub fn new(settings: PoolSettings, shared: S::Shared) -> io::Result<Self> {
+impl Pool {
+    pub fn new(settings: PoolSettings, shared: Shared) -> io::Result<Self> {
         Ok(Self {
-            sessions: Vec::new(),
+            viewers: Vec::new(),
             shared,
             violation: None,
             last_error: None,
@@ -94,10 +77,10 @@ impl<S: Session> Pool<S> {
         })
     }
 
-    /// Adds a session that connects as soon as it may. `number` selects its first node, in round-robin order.
-    pub fn add(&mut self, session: S, number: usize, source: Option<IpAddr>) {
-        self.waiting.push_back(self.sessions.len());
-        self.sessions.push(session);
+    /// Adds a viewer that connects as soon as it may. `number` selects its first node, in round-robin order.
+    pub fn add(&mut self, viewer: Viewer, number: usize, source: Option<IpAddr>) {
+        self.waiting.push_back(self.viewers.len());
+        self.viewers.push(viewer);
         self.slots.push(Slot { state: State::Waiting, node: number % self.settings.nodes.len(), source, timer_us: 0 });
     }
 
@@ -112,9 +95,9 @@ impl<S: Session> Pool<S> {
         let mut read = Vec::new();
         let failed = self.sockets.poll(POLL_TIMEOUT, |index, input, out| {
             read.extend(matches!(input, Input::Read(_)).then_some(index));
-            self.sessions[index].on_input(input, &mut self.shared, out)
+            self.viewers[index].on_input(input, &mut self.shared, out)
         })?;
-        read.into_iter().for_each(|index| self.follow_session(index));
+        read.into_iter().for_each(|index| self.follow_viewer(index));
         failed.into_iter().for_each(|(index, stop)| self.on_stop(index, stop));
         if !self.sockets.has_more() {
             std::thread::sleep(PAUSE);
@@ -122,28 +105,25 @@ impl<S: Session> Pool<S> {
         Ok(())
     }
 
-    /// Calls a live session's `on_timer` now.
+    /// Calls a live viewer's `on_timer` now.
     pub fn wake(&mut self, index: usize) {
         if self.slots[index].state != State::Live {
             return;
         }
-        let sent = self.sockets.send(index, |out| {
-            self.sessions[index].on_timer(&mut self.shared, out);
-            Ok(())
-        });
+        let sent = self.sockets.send(index, |out| self.viewers[index].on_timer(&mut self.shared, out));
         match sent {
-            Ok(()) => self.follow_session(index),
+            Ok(()) => self.follow_viewer(index),
             Err(stop) => self.on_stop(index, stop),
         }
     }
 
-    /// Closes the session's connection, if it has one. It connects again after `delay_us`, or with `None` not until the next call.
+    /// Closes the viewer's connection, if it has one. It connects again after `delay_us`, or with `None` not until the next call.
     pub fn disconnect(&mut self, index: usize, delay_us: Option<u64>) {
         self.sockets.remove(index);
         let state = std::mem::replace(&mut self.slots[index].state, State::Offline);
         self.connecting -= usize::from(state == State::Connecting);
         if matches!(state, State::Connecting | State::Live) {
-            self.sessions[index].on_disconnect(&mut self.shared);
+            self.viewers[index].on_disconnect();
         }
         self.set_timer(index, delay_us.map_or(0, |delay_us| now_us() + delay_us));
     }
@@ -162,12 +142,12 @@ impl<S: Session> Pool<S> {
         }
     }
 
-    /// Applies what a callback changed in the session.
-    fn follow_session(&mut self, index: usize) {
-        if self.sessions[index].is_live() {
+    /// Applies what a callback changed in the viewer.
+    fn follow_viewer(&mut self, index: usize) {
+        if self.viewers[index].is_live {
             self.connecting -= usize::from(self.slots[index].state == State::Connecting);
             self.slots[index].state = State::Live;
-            self.set_timer(index, self.sessions[index].timer_us());
+            self.set_timer(index, self.viewers[index].timer_us);
         }
     }
 
@@ -206,7 +186,7 @@ impl<S: Session> Pool<S> {
             }
             Stop::Disconnect(reason) => {
                 self.last_error = Some(format!("{origin}: {reason}"));
-                // Any other node, so that the sessions of a dead node spread evenly.
+                // Any other node, so that the viewers of a dead node spread evenly.
                 slot.node = (slot.node + rand::random_range(1..nodes.len().max(2))) % nodes.len();
                 let delay_us = if slot.state == State::Live { self.settings.reconnect_delay_us } else { 0 };
                 self.disconnect(index, Some(delay_us + rand::random_range(0..RECONNECT_JITTER_US)));
