@@ -8,7 +8,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 from importlib import metadata, resources
 from unittest import mock
 
-from hubbub import ApiError, Client, WebhookVerificationError, ext, models, verify_webhook
+from hubbub import SYSTEM_USER, ApiError, Client, WebhookVerificationError, ext, models, verify_webhook
 
 URL = os.environ["CHAT_URL"]
 client = Client(URL + "/", os.environ["CHAT_API_KEY"])
@@ -55,6 +55,8 @@ class PackageTest(unittest.TestCase):
         self.assertEqual([client.post_batch([old])["results"] for _ in range(2)], [[{"seq": 2}]] * 2)
         [stored] = client.transcript(room)["messages"]
         self.assertEqual((stored["at"], stored["attachments"]), (1_600_000_000_000, [file]))
+        notice = {"room": room, "user": SYSTEM_USER, "text": "closed", "key": "m2", "origin": {"at": 1_600_000_001_000}}
+        self.assertEqual(client.post_batch([notice])["results"], [{"seq": 3}])
 
     def test_users_rooms_and_messages(self):
         user = client.upsert_user(17, display="Zoë", custom={"plan": None})["id"]

@@ -2,6 +2,9 @@
 
 from typing import Any, Literal, NotRequired, TypedDict
 
+SYSTEM_USER = "ffffffff-ffff-ffff-ffff-ffffffffffff"
+"""The author of system messages."""
+
 Json = dict[str, Any]
 Role = Literal["guest", "member", "moderator", "owner"]
 RoomRight = Literal[

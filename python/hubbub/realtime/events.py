@@ -3,7 +3,7 @@
 import json
 from dataclasses import replace
 
-from ..models import Json
+from ..models import SYSTEM_USER, Json
 from .models import (
     Authors,
     ButtonClick,
@@ -19,8 +19,6 @@ from .models import (
     RoomSignal,
     Typing,
 )
-
-SYSTEM_USER = "ffffffff-ffff-ffff-ffff-ffffffffffff"
 
 
 def body_of(event: Json, kind: str) -> Json | None:
