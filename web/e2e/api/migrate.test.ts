@@ -53,11 +53,11 @@ test("the manual's recipe survives an interruption, and keeps order, times, thre
   const users = ['ann', 'ben', 'gone'].map((id) => ({ id, name: id }));
   const history = (length: number, start: number) =>
     range(0, length - 1).map((n) => ({
-      id: `m${n}`,
+      id: n,
       author: users[n % 3]!.id,
       text: `${n} &amp; *more*`,
       sentAt: start + n,
-      threadId: n % 100 === 1 ? 'm0' : undefined,
+      threadId: n % 100 === 1 ? 0 : null,
       files: n === 2 ? [{ name: 'invoice.txt', content: '40 euros' }] : [],
     }));
   const conversation = (id: string, messages: Iterable<object>) => ({ id, title: id, members: ['ann', 'ben'], messages });
