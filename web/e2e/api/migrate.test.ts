@@ -150,6 +150,7 @@ test('an invalid message fails alone, and a repeat does not restore a deleted on
     [old(room, disabled.id, 'root', { origin: { at: AT, thread: 'root' } }), 2],
     [old(room, ann.id, 'future', { origin: { at: Date.now() + 3_600_000 } }), 'bad_request'],
     [old(room, ann.id, 'seconds', { origin: { at: AT / 1000 } }), 'bad_request'],
+    [{ room, user: ann.id, text: 'no key', origin: { at: AT } }, 'bad_request'],
     [old(room, ann.id, 'empty', { text: '' }), 'bad_request'],
     [old(room, ann.id, 'blank', { text: ' ' }), 'bad_request'],
     [old(room, ann.id, 'orphan', { origin: { at: AT, thread: 'blank' } }), 'not_found'],

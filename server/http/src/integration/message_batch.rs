@@ -121,6 +121,9 @@ async fn find_author(http: &Http, api: &ServerApi, resolver: &Resolver<'_>, auth
 /// `default_key` applies to a message without a key of its own.
 fn prepare(message: BatchMessage, room: RoomId, user: UserId, default_key: Key) -> Result<Post, Error> {
     let BatchMessage { text, reply, thread, custom, key, attachments, origin, .. } = message;
+    if origin.is_some() && key.is_none() {
+        return Err(Error::new(ErrorCode::BadRequest, "missing field `key`: without it, a repeated import would store the message twice"));
+    }
     let key = own_key(key.as_deref())?.unwrap_or(default_key);
     if user == UserId::SYSTEM {
         refuse_call_record(custom.as_ref())?;
