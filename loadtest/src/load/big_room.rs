@@ -71,7 +71,8 @@ async fn measure_activity(clients: &mut Clients, users: &[TestUser], node: &Proc
                 }
             })?;
         }
-        clients.run_until(start_us + (tick + 1) * 1_000_000 / TICKS_PER_ROUND, Wait::Millisecond)?;
+        // A generator that is behind its schedule must still read.
+        clients.run_until((start_us + (tick + 1) * 1_000_000 / TICKS_PER_ROUND).max(now_us() + 1000), Wait::Millisecond)?;
     }
     let reactions = (reactors * users.len()) as u64;
     clients.wait_until("the last reactions", |ledger| ledger.counts.live >= reactions)?;

@@ -190,6 +190,5 @@ async fn create_pairs(node: &Process, users: &[TestUser], count: usize) -> Resul
 }
 
 pub(crate) fn machine(processors: usize) -> String {
-    let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
-    format!("{processors} cores, Linux {}", kernel.trim())
+    format!("{processors} cores, {}", crate::run::machine().system)
 }
