@@ -102,7 +102,7 @@ impl From<&Scenario> for FullScenario {
 impl FullScenario {
     /// Parses and validates a scenario file. Each error has a line and a key.
     pub fn read(text: &str) -> Result<Self, Vec<ScenarioError>> {
-        let full = Self::parse(text).map_err(|error| vec![ScenarioError::from_toml(&error, text)])?;
+        let full = Self::parse(text).map_err(|error| vec![parse_error(&error, text)])?;
         let mut errors = full.scenario.validate(text);
         errors.extend(locate_errors(full.validate_additions(), text));
         if errors.is_empty() { Ok(full) } else { Err(errors) }
@@ -179,6 +179,27 @@ impl FullScenario {
     }
 }
 
+/// The released types list only their own keys as expected, so this appends the added keys of the same table.
+fn parse_error(error: &toml::de::Error, text: &str) -> ScenarioError {
+    let mut located = ScenarioError::from_toml(error, text);
+    for (array, key) in KEYS {
+        if located.what.starts_with("unknown field") && error.span().is_some_and(|span| has_key_at(text, array, span.start)) {
+            located.what = format!("{}, `{key}`", located.what);
+        }
+    }
+    located
+}
+
+/// Whether a table of `array` has a key that starts at this byte offset.
+fn has_key_at(text: &str, array: &str, offset: usize) -> bool {
+    let Ok(root) = DeTable::parse(text) else { return false };
+    let Some(DeValue::Array(items)) = root.get_ref().get(array).map(toml::Spanned::get_ref) else { return false };
+    items.iter().any(|item| match item.get_ref() {
+        DeValue::Table(table) => table.iter().any(|(key, _)| key.span().start == offset),
+        _ => false,
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -196,6 +217,20 @@ mod tests {
             assert_eq!(text.lines().nth(error.line - 1), Some(wrong), "{error}");
         }
         assert!(FullScenario::read(&text.replace("viewers = 5000", "viewers = 20000000")).is_err());
+    }
+
+    #[test]
+    fn hint_for_an_unknown_key_lists_the_added_keys_of_its_table() {
+        let hint = |table: &str| {
+            let text = built_in_text("live-event").unwrap().replacen(table, &format!("{table}veiwers = 1\n"), 1);
+            FullScenario::read(&text).unwrap_err().remove(0).what
+        };
+        let rooms = hint("[[rooms]]\n");
+        assert!(rooms.ends_with("`zipf`, `viewers`"), "{rooms}");
+        let phase = hint("[[phase]]\n");
+        assert!(phase.ends_with("`measured`, `users`, `users_to`, `viewers`, `viewers_to`"), "{phase}");
+        let population = hint("[population]\n");
+        assert!(population.starts_with("unknown field") && !population.contains("`viewers`"), "{population}");
     }
 
     #[test]
