@@ -47,7 +47,15 @@ pub(crate) fn throughput_with(report: &RunReport, diagnosis: &Diagnosis) -> Opti
     // Latencies include harness lag, so in an uncertified run they are an upper bound.
     let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
     let (posts, deliveries) = (rate(post.per_second), rate(deliver.per_second));
-    Some(format!("{posts} messages and {deliveries} deliveries per second, delivery p99 {} ms{lag_note}; {limit}", ms(latency.p99_us)))
+    let p99 = ms(latency.p99_us);
+    let viewers = viewer_throughput(report, lag_note).unwrap_or_default();
+    Some(format!("{posts} messages and {deliveries} deliveries per second, delivery p99 {p99} ms{lag_note}{viewers}; {limit}"))
+}
+
+fn viewer_throughput(report: &RunReport, lag_note: &str) -> Option<String> {
+    let deliver = report.action("viewer_deliver")?;
+    let p99 = ms(deliver.from_intended.as_ref()?.p99_us);
+    Some(format!("; {} deliveries per second to viewers, p99 {p99} ms{lag_note}", rate(deliver.per_second)))
 }
 
 fn violation_summary(integrity: &Integrity) -> String {
@@ -91,7 +99,8 @@ fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
 }
 
 fn latencies(report: &RunReport) -> String {
-    let rows = [("post", "messages acknowledged"), ("deliver", "deliveries")].into_iter().filter_map(|(name, label)| {
+    let actions = [("post", "messages acknowledged"), ("deliver", "deliveries"), ("viewer_deliver", "deliveries to viewers")];
+    let rows = actions.into_iter().filter_map(|(name, label)| {
         let action = report.action(name)?;
         Some((label, action.per_second, action.from_intended.as_ref()?))
     });

@@ -1,14 +1,14 @@
 //! Pure. The charts of the HTML report.
 
 use super::axis::{Axis, Scale, format_compact};
-use super::chart::{Chart, Series, downsample};
+use super::chart::{Chart, SERIES_COLOURS, Series, downsample};
 use super::markup::Markup;
 use crate::measure::Samples;
 use crate::report::diagnosis::{Diagnosis, NodeSample, STORE_MS_MAX, USED_PERCENT_MAX};
 use crate::report::{Beat, Moment, RunReport, judge};
 
-/// The actions in the percentile chart, most important first.
-const SPECTRUM: [&str; 5] = ["deliver", "post", "replay", "resume", "page"];
+/// The actions in the percentile chart, most important first. It shows as many as there are colours.
+const SPECTRUM: [&str; 6] = ["deliver", "viewer_deliver", "post", "replay", "resume", "page"];
 
 pub fn latencies(report: &RunReport, out: &mut Markup) {
     out.open("div", "charts");
@@ -32,7 +32,7 @@ fn spectrum(report: &RunReport, out: &mut Markup) {
         let point = |(quantile, us): &(f64, u64)| (1.0 / (1.0 - quantile.min(last)), (*us as f64 / 1000.0).max(0.001));
         Some(Series { name: (*name).to_owned(), points: latency.spectrum.iter().map(point).collect() })
     });
-    let series: Vec<_> = lines.collect();
+    let series: Vec<_> = lines.take(SERIES_COLOURS).collect();
     if series.is_empty() {
         return;
     }
