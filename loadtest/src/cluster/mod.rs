@@ -16,6 +16,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
+use tokio::sync::OwnedMutexGuard;
 
 pub use database::Database;
 pub use net::Net;
@@ -132,6 +133,15 @@ impl LocalCluster {
 
     pub fn nodes(&self) -> Vec<MonitoredNode> {
         self.members().into_iter().map(|member| member.handle).collect()
+    }
+
+    /// Locks every node's process, which keeps faults away while the guards are held.
+    pub(crate) async fn lock_nodes(&self) -> Result<Vec<OwnedMutexGuard<Process>>> {
+        let mut guards = Vec::new();
+        for node in self.nodes() {
+            guards.push(node.process().await?);
+        }
+        Ok(guards)
     }
 
     /// Returns the addresses that clients connect to.

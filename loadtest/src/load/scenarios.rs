@@ -5,8 +5,8 @@ use anyhow::{Context, ensure};
 use super::{Error, Measurement};
 use crate::process::Process;
 use crate::report::{self, RunReport, Verdict, headline};
-use crate::run::{self, MonitoredNode};
-use crate::scenario::built_in;
+use crate::run::MonitoredNode;
+use crate::scenario::{Scenario, built_in};
 
 pub async fn storm(node: Process) -> Result<Vec<Measurement>, Error> {
     run_scenario("storm", node, headline::storm).await
@@ -17,18 +17,12 @@ pub async fn jitter(node: Process) -> Result<Vec<Measurement>, Error> {
 }
 
 async fn run_scenario(name: &str, node: Process, extract: fn(&RunReport) -> Vec<report::Figure>) -> Result<Vec<Measurement>, Error> {
-    let scenario = built_in(name).with_context(|| format!("unknown scenario {name}"))?;
+    let scenario = scenario(name)?;
     let address = node.target().node;
-    let handle = MonitoredNode::started(node).await;
-    let options = run::Options { nodes: vec![handle.clone()], ..run::Options::new(name, address) };
-    let outcome = run::run(&scenario, &options, &|_| {}).await;
-    let report = match outcome {
-        Ok(report) => report,
-        Err(error) => return Err(error.context(format!("end of the node's log:\n{}", handle.log_tail().await))),
-    };
+    let report = MonitoredNode::started(node).await.run(&scenario, name, address).await?;
+    ensure_green(&report)?;
     let integrity = &report.integrity;
-    ensure!(report.verdict == Verdict::Green, "the run failed its integrity checks: {:?}", integrity.offences.first());
-    let certified = if report.generator.certified { "" } else { "; NOT CERTIFIED: the harness was too slow to measure latency" };
+    let certified = certification_note(&report);
     let results = extract(&report).into_iter().map(|measurement| {
         let detail = format!("{}; {} of {} deliveries{certified}", measurement.detail, integrity.delivered, integrity.due);
         let unit = match measurement.unit.as_str() {
@@ -39,4 +33,17 @@ async fn run_scenario(name: &str, node: Process, extract: fn(&RunReport) -> Vec<
         Measurement::new(format!("{name}: {}", measurement.name), measurement.value, unit, detail)
     });
     Ok(results.collect())
+}
+
+pub(super) fn scenario(name: &str) -> Result<Scenario, Error> {
+    built_in(name).with_context(|| format!("unknown scenario {name}"))
+}
+
+pub(super) fn ensure_green(report: &RunReport) -> Result<(), Error> {
+    ensure!(report.verdict == Verdict::Green, "the run failed its integrity checks: {:?}", report.integrity.offences.first());
+    Ok(())
+}
+
+pub(super) fn certification_note(report: &RunReport) -> &'static str {
+    if report.generator.certified { "" } else { "; NOT CERTIFIED: the harness was too slow to measure latency" }
 }

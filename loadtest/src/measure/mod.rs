@@ -9,4 +9,4 @@ pub use crate::compat::aliases::measure::*;
 pub use latencies::Latencies;
 pub(crate) use samples::Samples;
 pub use tally::{ActionKind, ActionStats, Tally};
-pub(crate) use tally::{VIEWER_ACTIONS, ViewerAction};
+pub(crate) use tally::{DELIVERY_ACTIONS, VIEWER_ACTIONS, ViewerAction};

@@ -63,6 +63,9 @@ pub(crate) enum ViewerAction {
     Post,
 }
 
+/// The actions that count as deliveries, live or replayed.
+pub(crate) const DELIVERY_ACTIONS: [&str; 4] = ["deliver", "replay", "viewer_deliver", "viewer_replay"];
+
 /// The name of each `ViewerAction`.
 pub(crate) const VIEWER_ACTIONS: [&str; 6] =
     ["viewer_deliver", "viewer_replay", "viewer_resume", "viewer_gap", "viewer_like", "viewer_post"];

@@ -103,9 +103,8 @@ pub struct Report {
 
 impl Report {
     pub fn new(processors: usize) -> Self {
-        let kernel = std::fs::read_to_string("/proc/sys/kernel/osrelease").unwrap_or_default();
         let placement = if processors > 1 { "servers on the first, harness on the last" } else { "shared, so results are noisy" };
-        let machine = format!("{processors} cores ({placement}), Linux {}", kernel.trim());
+        let machine = format!("{processors} cores ({placement}), {}", crate::run::machine().system);
         let changed = process::describe_keys(&process::benchmark_keys());
         Self { machine, changed, rows: Vec::new(), missing: Vec::new() }
     }

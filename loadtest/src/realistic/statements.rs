@@ -123,10 +123,8 @@ async fn measure(
     workload: Workload,
     progress: &Progress,
 ) -> Result<StatementReport> {
-    let (addresses, mut locked) = (cluster.addresses().await?, Vec::new());
-    for node in cluster.nodes() {
-        locked.push(node.process().await?);
-    }
+    let addresses = cluster.addresses().await?;
+    let locked = cluster.lock_nodes().await?;
     let nodes: Vec<&Process> = locked.iter().map(|node| &**node).collect();
     let target = Target { tls: Some(trust.build().map_err(anyhow::Error::msg)?), ..nodes[0].target() };
     let (dataset, receiver) = (Dataset::create_on(nodes[0], target, workload, progress).await?, Receiver::start().await?);

@@ -17,7 +17,7 @@ use anyhow::{Context, Error, Result, ensure};
 use crate::peers;
 use crate::process::{self, runtime};
 use crate::report::{RunReport, Verdict, screen};
-use crate::run::{self, MonitoredNode};
+use crate::run::MonitoredNode;
 use crate::scenario::Scenario;
 
 pub use crate::compat::aliases::regression::*;
@@ -124,11 +124,7 @@ impl Node {
         let mut scenario = crate::scenario::built_in(name).with_context(|| format!("unknown scenario {name}"))?;
         change(&mut scenario);
         let scenario = Scenario::read(&scenario.to_toml()).map_err(|errors| Error::msg(errors[0].what.clone()))?;
-        let options = run::Options { nodes: vec![self.handle.clone()], ..run::Options::new("guard", self.target.node) };
-        let report = match run::run(&scenario, &options, &|_| {}).await {
-            Ok(report) => report,
-            Err(error) => return Err(error.context(format!("end of the node's log:\n{}", self.handle.log_tail().await))),
-        };
+        let report = self.handle.run(&scenario, "guard", self.target.node).await?;
         let integrity = &report.integrity;
         let is_complete = integrity.acked == integrity.asked && integrity.delivered == integrity.due && integrity.due > 0;
         ensure!(report.verdict == Verdict::Green && is_complete, "not every request was delivered:\n{}", screen::screen(&report));

@@ -1,6 +1,7 @@
 //! Pure. Determines whether a run reached the node's limit or only its offered load. `capacity` searches for the limit.
 
 use super::{Action, Phase, RunReport};
+use crate::measure::DELIVERY_ACTIONS;
 
 /// A percentage of all the machine's cores.
 const SATURATED_CPU_PERCENT: f64 = 90.0;
@@ -53,11 +54,7 @@ fn deferred_percent(actions: &[Action]) -> f64 {
     let (deferred, total) =
         actions.iter().filter(|it| it.name != "connect").fold((0, 0), |(deferred, total), it| (deferred + it.put_off, total + it.count));
     // Deliveries are not requests either.
-    let delivered: u64 = actions
-        .iter()
-        .filter(|it| ["deliver", "replay", "viewer_deliver", "viewer_replay"].contains(&it.name.as_str()))
-        .map(|it| it.count)
-        .sum();
+    let delivered: u64 = actions.iter().filter(|it| DELIVERY_ACTIONS.contains(&it.name.as_str())).map(|it| it.count).sum();
     deferred as f64 * 100.0 / (total - delivered).max(1) as f64
 }
 

@@ -7,6 +7,8 @@ use super::stages::Setup;
 use super::{LoadResults, collect};
 use crate::client::{Api, Target};
 use crate::history::{Entry, Recorder};
+use crate::measure::DELIVERY_ACTIONS;
+use crate::process;
 use crate::report::{self, FORMAT, Machine, RunReport, ScenarioEcho, Server, Verdict};
 use crate::scenario::{Scenario, Span};
 
@@ -18,7 +20,7 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         .phases()
         .iter()
         .flat_map(|phase| &phase.actions)
-        .filter(|it| ["deliver", "replay", "viewer_deliver", "viewer_replay"].contains(&it.name.as_str()))
+        .filter(|it| DELIVERY_ACTIONS.contains(&it.name.as_str()))
         .map(|it| it.done)
         .sum();
     let (phases, actions) = (collector.phases(), collector.actions());
@@ -83,7 +85,7 @@ pub(crate) fn machine() -> Machine {
         output.map(|output| String::from_utf8_lossy(&output.stdout).trim().to_owned()).unwrap_or_default()
     };
     Machine {
-        processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u32),
+        processors: process::processors() as u32,
         model: read("machdep.cpu.brand_string"),
         system: format!("macOS {}", read("kern.osproductversion")),
         memory_bytes: read("hw.memsize").parse().unwrap_or(0),
@@ -98,7 +100,7 @@ pub(crate) fn machine() -> Machine {
     };
     let memory = value(&read("/proc/meminfo"), "MemTotal").and_then(|text| text.split_whitespace().next()?.parse::<u64>().ok());
     Machine {
-        processors: std::thread::available_parallelism().map_or(1, |count| count.get() as u32),
+        processors: process::processors() as u32,
         model: value(&read("/proc/cpuinfo"), "model name").unwrap_or_default(),
         system: format!("Linux {}", read("/proc/sys/kernel/osrelease").trim()),
         memory_bytes: memory.unwrap_or(0) * 1024,

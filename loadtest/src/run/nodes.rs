@@ -13,8 +13,8 @@ use tokio::sync::{Mutex, OwnedMutexGuard};
 
 use super::{RunEvent, RunEventSink};
 use crate::process::{self, Process};
-use crate::report::{Node, NodeMoment};
-use crate::scenario::FaultKind;
+use crate::report::{Node, NodeMoment, RunReport};
+use crate::scenario::{FaultKind, Scenario};
 use crate::users::{self, TestUser};
 
 /// How long a node may take to passivate all its rooms and sessions.
@@ -85,6 +85,15 @@ impl MonitoredNode {
             );
         }
         Ok(())
+    }
+
+    /// Runs a scenario on this node alone, without showing progress. An error includes the end of the node's log.
+    pub(crate) async fn run(&self, scenario: &Scenario, mode: &str, address: SocketAddr) -> anyhow::Result<RunReport> {
+        let options = super::Options { nodes: vec![self.clone()], ..super::Options::new(mode, address) };
+        match super::run(scenario, &options, &|_| {}).await {
+            Ok(report) => Ok(report),
+            Err(error) => Err(error.context(format!("end of the node's log:\n{}", self.log_tail().await))),
+        }
     }
 
     /// Meaningful only while no fault is being injected.

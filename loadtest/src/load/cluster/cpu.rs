@@ -6,7 +6,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Launcher, lock_nodes};
+use super::Launcher;
 use crate::cluster::LocalCluster;
 use crate::counting::Clients;
 use crate::load::fan_out::{self, IN_FLIGHT};
@@ -92,7 +92,7 @@ async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<M
 impl Setup {
     async fn start(launcher: &Launcher<'_>, name: &str, nodes: usize, shape: (usize, usize)) -> Result<Self, Error> {
         let cluster = launcher.start(name, &vec![100; nodes], 0, vec![0]).await?;
-        let guards = lock_nodes(&cluster).await?;
+        let guards = cluster.lock_nodes().await?;
         // The offset puts each room's first member, who posts, on a different node.
         let clients = fan_out::connect(&guards[0], "member", shape, |member| guards[(member + member / shape.1) % nodes].target()).await?;
         Ok(Self { cluster, clients, rounds: Vec::new() })
@@ -100,7 +100,7 @@ impl Setup {
 
     async fn cpu_us(&self) -> Result<(u64, u64), Error> {
         let mut sum = 0;
-        for node in lock_nodes(&self.cluster).await? {
+        for node in self.cluster.lock_nodes().await? {
             sum += node.cpu_us()?;
         }
         Ok((sum, self.cluster.store_cpu_us().await?))

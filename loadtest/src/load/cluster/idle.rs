@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{Launcher, lock_nodes, with_log_tail};
+use super::{Launcher, with_log_tail};
 use crate::cluster::LocalCluster;
 use crate::load::{Error, Measurement};
 use crate::measure::Samples;
@@ -61,7 +61,7 @@ async fn measure_at(cluster: &LocalCluster, size: usize) -> Result<Vec<Measureme
 }
 
 async fn rates(cluster: &LocalCluster) -> Result<Vec<Usage>, Error> {
-    let nodes = lock_nodes(cluster).await?;
+    let nodes = cluster.lock_nodes().await?;
     let mut starts = Vec::new();
     for node in &nodes {
         let (started, counters) = (Instant::now(), read(node).await?);

@@ -39,7 +39,7 @@ async fn measure_failovers(
     per_second: f64,
 ) -> Result<Vec<Measurement>, Error> {
     let (users, rooms) = {
-        let nodes = super::lock_nodes(cluster).await?;
+        let nodes = cluster.lock_nodes().await?;
         let users = create_users(&nodes[0], "poster", USERS).await?;
         if idle_rooms > 0 {
             // These rooms belong to users who never connect, so that their initial sync is not measured.

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::{Launcher, lock_nodes};
+use super::Launcher;
 use crate::load::message::{Echo, PAIRS, connect_echo, connect_pairs, format_percentiles, measure_alternately};
 use crate::load::{Error, Measurement};
 use crate::measure::Latencies;
@@ -21,7 +21,7 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let cpus = vec![0];
     let cluster = launcher.start("group-message", &[100, 0, 0], 0, cpus.clone()).await?;
     let echo = Echo::start(launcher.options, launcher.folder, &cpus)?;
-    let nodes = lock_nodes(&cluster).await?;
+    let nodes = cluster.lock_nodes().await?;
     let duration = Duration::from_secs(launcher.options.seconds);
     let mut echo_load = connect_echo(&echo)?;
     let (mut results, mut single_node) = (Vec::new(), Vec::new());

@@ -13,11 +13,10 @@ mod traffic;
 use std::path::Path;
 
 use anyhow::Context;
-use tokio::sync::OwnedMutexGuard;
 
 use super::{Error, Measurement, Options};
 use crate::cluster::{ClusterSpec, LocalCluster};
-use crate::process::{Key, Process};
+use crate::process::Key;
 
 pub const BENCHMARKS: [&str; 9] = [
     "group-message",
@@ -66,15 +65,6 @@ impl Launcher<'_> {
     fn all_cpus(&self) -> Vec<usize> {
         (0..self.options.processors).collect()
     }
-}
-
-/// Locks every node's process, which keeps faults away while the guards are held.
-async fn lock_nodes(cluster: &LocalCluster) -> Result<Vec<OwnedMutexGuard<Process>>, Error> {
-    let mut guards = Vec::new();
-    for node in cluster.nodes() {
-        guards.push(node.process().await?);
-    }
-    Ok(guards)
 }
 
 async fn with_log_tail<T>(cluster: &LocalCluster, outcome: Result<T, Error>) -> Result<T, Error> {

@@ -23,7 +23,7 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
 
 async fn measure_moves(cluster: &LocalCluster) -> Result<Vec<Measurement>, Error> {
     let (users, rooms) = {
-        let nodes = super::lock_nodes(cluster).await?;
+        let nodes = cluster.lock_nodes().await?;
         let users = create_users(&nodes[0], "mover", USERS).await?;
         let rooms = create_pairs(&nodes[0], &users, ROOMS).await?;
         (users, rooms)

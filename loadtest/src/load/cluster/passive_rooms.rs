@@ -10,7 +10,7 @@ use schema::RoomId;
 use schema::rest::{Committed, PostMessage, Tokens};
 use schema::wire::to_json;
 
-use super::{Launcher, lock_nodes};
+use super::Launcher;
 use crate::client::Api;
 use crate::load::idle::{Memory, wait_until_passive};
 use crate::load::{Error, Measurement, TEXT, create_pairs, create_users};
@@ -26,7 +26,7 @@ const CONCURRENCY: usize = 16;
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cluster = launcher.start("sleeping-rooms", &[100], 0, launcher.all_cpus()).await?;
-    let nodes = lock_nodes(&cluster).await?;
+    let nodes = cluster.lock_nodes().await?;
     let (node, total) = (&nodes[0], launcher.options.rooms.max(2 * BASELINE_ROOMS));
     let users = create_users(node, "maker", USERS).await?;
     let first = create_pairs(node, &users, BASELINE_ROOMS).await?;

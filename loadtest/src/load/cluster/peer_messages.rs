@@ -4,7 +4,7 @@
 
 use std::time::{Duration, Instant};
 
-use super::{Launcher, lock_nodes};
+use super::Launcher;
 use crate::cluster::LocalCluster;
 use crate::counting::Clients;
 use crate::load::{Error, Measurement, create_groups, create_users};
@@ -17,7 +17,7 @@ const RAFT_MESSAGES: &str = "hubbub_cluster_link_words_total{lane=\"group\"}";
 
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cluster = launcher.start("group-words", &[100, 0, 0], 0, launcher.all_cpus()).await?;
-    let nodes = lock_nodes(&cluster).await?;
+    let nodes = cluster.lock_nodes().await?;
     let users = create_users(&nodes[0], "member", SIZES[2]).await?;
     let rooms = create_groups(&nodes[0], &users, &SIZES.map(|size| (0..size).collect())).await?;
     let mut clients = Clients::of_users(&rooms, &users, |member| nodes[member % NODES].target())?;

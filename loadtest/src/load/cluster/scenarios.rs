@@ -3,14 +3,15 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use anyhow::{Context, ensure};
+use anyhow::Context;
 
 use super::{Launcher, with_log_tail};
 use crate::cluster::LocalCluster;
+use crate::load::scenarios::{certification_note, ensure_green, scenario};
 use crate::load::{Error, Measurement};
-use crate::report::{RunReport, Verdict};
+use crate::report::RunReport;
 use crate::run;
-use crate::scenario::{Scenario, built_in};
+use crate::scenario::Scenario;
 
 /// The store process's row and range reads, by table.
 const READS_METRIC: &str = "hubbub_store_reads_total";
@@ -68,17 +69,13 @@ pub async fn storm(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     ])
 }
 
-fn scenario(name: &str) -> Result<Scenario, Error> {
-    built_in(name).with_context(|| format!("unknown scenario {name}"))
-}
-
 async fn run_scenario(cluster: &Arc<LocalCluster>, scenario: &Scenario) -> Result<RunReport, Error> {
     let (nodes, addresses) = (cluster.nodes(), cluster.addresses().await?);
     let first = *addresses.first().context("the cluster has no nodes")?;
     let options = run::Options { addresses, nodes, group: Some(Arc::clone(cluster)), ..run::Options::new(&scenario.name, first) };
     let outcome = run::run(scenario, &options, &|_| {}).await;
     let report = with_log_tail(cluster, outcome).await?;
-    ensure!(report.verdict == Verdict::Green, "the run failed its integrity checks: {:?}", report.integrity.offences.first());
+    ensure_green(&report)?;
     Ok(report)
 }
 
@@ -93,7 +90,7 @@ fn refusal_result(label: &str, report: &RunReport) -> Measurement {
 fn latency_result(label: &str, report: &RunReport) -> Measurement {
     let latency = report.action("post").and_then(|action| action.from_intended.as_ref());
     let [p50, p99, max] = latency.map_or([0; 3], |it| [it.p50_us, it.p99_us, it.max_us]).map(|us| us as f64 / 1e3);
-    let certified = if report.generator.certified { "" } else { "; NOT CERTIFIED: the harness was too slow to measure latency" };
+    let certified = certification_note(report);
     Measurement::new(
         format!("{label}: wait for an ack"),
         p99,

@@ -53,7 +53,7 @@ pub fn hubbub(options: &Options, nodes: usize, folder: &Path, processors: usize,
     }
     let spec = ClusterSpec { cpus, ..ClusterSpec::new(nodes, &keys) };
     let cluster = runtime.block_on(LocalCluster::start_pinned(&options.server, folder, spec))?;
-    let guards = cluster.nodes().iter().map(|node| runtime.block_on(node.process())).collect::<Result<Vec<_>>>()?;
+    let guards = runtime.block_on(cluster.lock_nodes())?;
     let adapter = runtime.block_on(hubbub::populate(&guards.iter().map(|node| &**node).collect::<Vec<_>>(), layout, false))?;
     let pids = guards.iter().map(|node| node.pid()).collect();
     Ok((Target { name, pids, processes: Processes::Cluster(Box::new(cluster), runtime) }, adapter))

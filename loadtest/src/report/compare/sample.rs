@@ -2,7 +2,7 @@
 
 use super::RunReport;
 use super::bootstrap::{self, Interval};
-use crate::measure::Latencies;
+use crate::measure::{DELIVERY_ACTIONS, Latencies};
 use crate::report::Slice;
 
 /// The slices of each run of one side.
@@ -34,7 +34,7 @@ pub fn cpu_change(sides: [&[RunReport]; 2]) -> Option<Interval> {
         // A sample covers the second that ends at `at_s`.
         let samples = run.timeline.iter().filter(|moment| moment.at_s > slice.from_s && moment.at_s <= slice.to_s);
         let cpu_us = samples.flat_map(|moment| &moment.nodes).map(|node| node.cpu_percent * 10_000.0).sum();
-        (cpu_us, ["deliver", "replay", "viewer_deliver", "viewer_replay"].iter().map(|name| count(slice, name)).sum())
+        (cpu_us, DELIVERY_ACTIONS.iter().map(|name| count(slice, name)).sum())
     })
 }
 
