@@ -8,6 +8,7 @@ use schema::limits::*;
 use serde_json::{Value, json};
 
 pub const USERNAME_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9._-]+$";
+pub const ID_OR_EXTERNAL_PATTERN: &str = "^(ext:[!-~]+|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$";
 pub const LABEL_PATTERN: &str = r"^[^,\s\x00-\x1f\x7f-\x9f]+$";
 
 fn bytes(min: usize, max: usize) -> Value {
@@ -31,7 +32,7 @@ fn limits() -> Vec<(&'static str, Value)> {
         ("RoomSettings.topic UpdateRoom.topic", json!({ "minLength": 0, "maxLength": TOPIC_CHARS_MAX })),
         ("PostMessage.text EditMessage.text ServerMessage.text BatchMessage.text SystemMessage.text", bytes(0, TEXT_BYTES_MAX)),
         ("EditMessage.text SystemMessage.text", json!({ "minLength": 1 })),
-        ("BatchMessage.room BatchMessage.user", json!({ "pattern": "^(ext:[!-~]+|[0-9a-fA-F]{8}(-[0-9a-fA-F]{4}){3}-[0-9a-fA-F]{12})$" })),
+        ("BatchMessage.room BatchMessage.user", json!({ "pattern": ID_OR_EXTERNAL_PATTERN })),
         ("CreateRoom.members", json!({ "maxItems": CREATE_MEMBERS_MAX })),
         ("OpenGroup.members", json!({ "minItems": 2, "maxItems": CREATE_MEMBERS_MAX })),
         ("RoomLabels.labels EnsureRoom.labels", json!({ "maxItems": 16, "items": label })),

@@ -4,7 +4,7 @@
 
 use serde_json::Value;
 
-use super::constraints::{LABEL_PATTERN, USERNAME_PATTERN};
+use super::constraints::{ID_OR_EXTERNAL_PATTERN, LABEL_PATTERN, USERNAME_PATTERN};
 use super::types::{Schemas, ref_name};
 
 /// Validates `value` against `schema`. `path` is its location from the root, for error messages.
@@ -53,7 +53,7 @@ fn kind(rule: &Value, value: &Value) -> Result<(), String> {
 
 fn format(rule: &Value, value: &Value) -> Result<(), String> {
     let is_valid = match rule.as_str() {
-        Some("uuid") => value.as_str().is_some_and(|text| text.len() == 36 && text.split('-').map(str::len).eq([8, 4, 4, 4, 12])),
+        Some("uuid") => value.as_str().is_some_and(is_uuid),
         Some("uint16") => value.as_u64().is_some_and(|number| number <= u64::from(u16::MAX)),
         Some("uint32") => value.as_u64().is_some_and(|number| number <= u64::from(u32::MAX)),
         Some("uint64") => value.as_u64().is_some(),
@@ -68,12 +68,20 @@ fn format(rule: &Value, value: &Value) -> Result<(), String> {
     if is_valid || value.is_null() { Ok(()) } else { Err(format!("is no {rule}")) }
 }
 
-/// xtask has no regular expressions, so this knows only the patterns of a username, a label and a signal's kind.
+fn is_uuid(text: &str) -> bool {
+    text.split('-').map(str::len).eq([8, 4, 4, 4, 12])
+}
+
+/// xtask has no regular expressions, so this knows only the patterns that the examples need.
 fn pattern(rule: &Value, value: &Value) -> Result<(), String> {
     let is_allowed = |(index, c): (usize, char)| c.is_ascii_alphanumeric() || (index > 0 && "._-".contains(c));
     let is_match = match rule.as_str() {
         Some(USERNAME_PATTERN) => value.as_str().is_none_or(|text| text.char_indices().all(is_allowed)),
         Some(LABEL_PATTERN) => value.as_str().is_none_or(|text| !text.contains(|c: char| c == ',' || c.is_whitespace() || c.is_control())),
+        Some(ID_OR_EXTERNAL_PATTERN) => value.as_str().is_none_or(|text| match text.strip_prefix("ext:") {
+            Some(name) => !name.is_empty() && name.chars().all(|c| c.is_ascii_graphic()),
+            None => is_uuid(text),
+        }),
         Some(r"^app\.") => value.as_str().is_none_or(|text| text.starts_with("app.")),
         _ => return Err(format!("has an unsupported pattern: {rule}")),
     };
