@@ -1,7 +1,8 @@
-// A dashboard's JSON, composed from Grafana's types for dashboards and for the two panel plugins in use.
+// A dashboard's JSON, composed from Grafana's types for dashboards and for the panel plugins in use.
 
 import type * as Grafana from '@grafana/schema';
 import type * as Stat from '@grafana/schema/dist/types/raw/composable/stat/panelcfg/x/StatPanelCfg_types.gen.d.ts';
+import type * as Table from '@grafana/schema/dist/types/raw/composable/table/panelcfg/x/TablePanelCfg_types.gen.d.ts';
 import type * as TimeSeries from '@grafana/schema/dist/types/raw/composable/timeseries/panelcfg/x/TimeSeriesPanelCfg_types.gen.d.ts';
 
 /** Replaces string enums with their values. */
@@ -22,7 +23,12 @@ export type Dashboard = Json<
   With<
     Grafana.Dashboard,
     {
-      panels: (Grafana.RowPanel | Panel<'stat', Stat.Options, never> | Panel<'timeseries', TimeSeries.Options, TimeSeries.FieldConfig>)[];
+      panels: (
+        | Grafana.RowPanel
+        | Panel<'stat', Stat.Options, never>
+        | Panel<'table', Table.Options, never>
+        | Panel<'timeseries', TimeSeries.Options, TimeSeries.FieldConfig>
+      )[];
       annotations: { list: (Grafana.AnnotationQuery & { expr: string; titleFormat: string; step: string })[] };
       templating: { list: (Grafana.VariableModel & { definition?: string })[] };
     }

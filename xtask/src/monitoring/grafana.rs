@@ -163,7 +163,7 @@ fn render_panel(panel: &Panel, id: usize, grid_position: Value) -> Result<Value>
         }
         Kind::Table => {
             rendered["type"] = json!("table");
-            rendered["options"] = json!({ "showHeader": true, "cellHeight": "sm" });
+            rendered["options"] = json!({ "showHeader": true, "cellHeight": "sm", "frameIndex": 0 });
             rendered["transformations"] = table::transformations(&panel.columns, &panel.lines)?;
             rendered["fieldConfig"]["overrides"] = table::overrides(&panel.columns);
         }
