@@ -181,9 +181,10 @@ fn post_in_bursts(clients: &mut Clients, load: &[Arrival]) -> Result<(), Error> 
         }
         next_burst += BURST_INTERVAL;
         sleep(next_burst.saturating_duration_since(Instant::now()));
-        clients.finish()?;
+        // Checking every member here would delay the next burst.
+        clients.wait_until("a burst's deliveries", |ledger| burst.iter().all(|arrival| ledger.rooms[arrival.room].in_flight() == 0))?;
     }
-    Ok(())
+    clients.finish().map(drop)
 }
 
 /// Measures a standalone node with the default configuration and no users.
