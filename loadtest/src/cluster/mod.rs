@@ -1,6 +1,7 @@
 //! Runs a cluster as local processes on a store process or a database, monitors it and injects faults. The nodes use loopback, or one
 //! network namespace each so that packets between them can be dropped.
 
+mod cpu;
 mod database;
 #[doc(hidden)]
 pub mod defect;
@@ -18,6 +19,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result, ensure};
 use tokio::sync::OwnedMutexGuard;
 
+pub(crate) use cpu::CpuSnapshot;
 pub use database::Database;
 pub use net::Net;
 pub use status::Status;

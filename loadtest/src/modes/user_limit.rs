@@ -8,6 +8,7 @@ use anyhow::{Context, Result, anyhow, ensure};
 
 use super::session::Session;
 use super::{node, output};
+use crate::cluster::CpuSnapshot;
 use crate::measure::ActionKind;
 use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
@@ -126,10 +127,10 @@ async fn run_step(session: &Session, copies: &mut Copies, count: u32, started_us
         connected => connected?,
     };
 
-    let before = machine_ticks();
+    let before = CpuSnapshot::take(options.group.as_deref()).await;
     let (loaded, nodes) = session.sample(ready(()), connected.load()).await;
-    let after = machine_ticks();
-    let machine_percent = after.busy.saturating_sub(before.busy) as f64 * 100.0 / after.total.saturating_sub(before.total).max(1) as f64;
+    let after = CpuSnapshot::take(options.group.as_deref()).await;
+    let machine_percent = after.machine_percent_since(&before);
     let (mut run, _) = loaded?.checkpoint().await?;
     // A checkpoint counts only the rooms whose history it read.
     run.integrity.rooms = copies.size(count).1.into();
@@ -182,20 +183,6 @@ fn finish(trials: &[Trial], unit: u32, output: &output::Options) -> Result<u8> {
     }
     output::print(&format!("\n{conclusion}\n"));
     Ok(exit_code)
-}
-
-/// The time of all this machine's cores, which is zero without `/proc`.
-struct Ticks {
-    busy: u64,
-    total: u64,
-}
-
-fn machine_ticks() -> Ticks {
-    let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
-    // The fields are user, nice, system, idle, iowait, irq, softirq and steal.
-    let ticks: Vec<u64> = stat.split_whitespace().skip(1).take(8).filter_map(|field| field.parse().ok()).collect();
-    let total: u64 = ticks.iter().sum();
-    Ticks { busy: total - ticks.iter().skip(3).take(2).sum::<u64>(), total }
 }
 
 #[cfg(test)]

@@ -53,6 +53,10 @@ impl MonitoredNode {
         self.version.as_deref()
     }
 
+    pub(crate) fn pid(&self) -> u32 {
+        self.pid.load(Ordering::Relaxed)
+    }
+
     /// Finds the local process that listens on `address`, if permissions allow inspecting it.
     pub fn find_local(address: SocketAddr) -> Option<Self> {
         let pid = listening_pid(address)?;

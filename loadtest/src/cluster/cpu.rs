@@ -1,0 +1,104 @@
+//! Measures the CPU time that a local cluster and its machine use between two snapshots.
+
+use std::collections::HashMap;
+use std::time::Instant;
+
+use super::LocalCluster;
+use crate::process;
+use crate::report::Figure;
+
+pub(crate) struct CpuSnapshot {
+    taken_at: Instant,
+    /// The running nodes, by process ID.
+    nodes_us: HashMap<u32, u64>,
+    /// `None` if the store's processes are unknown or have exited.
+    store_us: Option<u64>,
+    machine: MachineTicks,
+}
+
+impl CpuSnapshot {
+    /// Without a cluster, the snapshot covers only the machine.
+    pub async fn take(cluster: Option<&LocalCluster>) -> Self {
+        let store_us = match cluster {
+            // A database without `--cql-processes` reports 0.
+            Some(cluster) => cluster.store_cpu_us().await.ok().filter(|us| *us > 0),
+            None => None,
+        };
+        let nodes = cluster.map(LocalCluster::nodes).unwrap_or_default();
+        let nodes_us = nodes.iter().filter_map(|node| Some((node.pid(), process::cpu_us(node.pid()).ok()?))).collect();
+        Self { taken_at: Instant::now(), nodes_us, store_us, machine: MachineTicks::read() }
+    }
+
+    /// Returns the mean use since `before`, in cores. A node that was added in between counts in full, and one that exited is left out.
+    pub fn figures_since(&self, before: &Self) -> Vec<Figure> {
+        let elapsed_us = self.taken_at.duration_since(before.taken_at).as_micros().max(1) as f64;
+        let figure = |name: &str, used_us: u64| Figure::cost(name, used_us as f64 / elapsed_us, "cores");
+        let node_us = |(pid, us): (&u32, &u64)| us.saturating_sub(before.nodes_us.get(pid).copied().unwrap_or(0));
+        let nodes_us: Vec<u64> = self.nodes_us.iter().map(node_us).collect();
+        let mut figures = Vec::new();
+        if let Some(busiest_us) = nodes_us.iter().max() {
+            figures.push(figure("nodes CPU", nodes_us.iter().sum()).with_detail(format!("sum of {} running", nodes_us.len())));
+            figures.push(figure("busiest node CPU", *busiest_us));
+        }
+        if let Some((now_us, before_us)) = self.store_us.zip(before.store_us) {
+            figures.push(figure("store CPU", now_us.saturating_sub(before_us)));
+        }
+        if self.machine.total > 0 {
+            let busy_us = self.machine.busy.saturating_sub(before.machine.busy) * 1_000_000 / rustix::param::clock_ticks_per_second();
+            let detail = format!("{:.0} % of all cores", self.machine_percent_since(before));
+            figures.push(figure("machine CPU", busy_us).with_detail(detail));
+        }
+        figures
+    }
+
+    /// How busy all the machine's cores were since `before`.
+    pub fn machine_percent_since(&self, before: &Self) -> f64 {
+        let busy = self.machine.busy.saturating_sub(before.machine.busy);
+        let total = self.machine.total.saturating_sub(before.machine.total);
+        busy as f64 * 100.0 / total.max(1) as f64
+    }
+}
+
+/// The time of all this machine's cores, which is zero without `/proc`.
+struct MachineTicks {
+    busy: u64,
+    total: u64,
+}
+
+impl MachineTicks {
+    fn read() -> Self {
+        let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
+        // The fields are user, nice, system, idle, iowait, irq, softirq and steal.
+        let ticks: Vec<u64> = stat.split_whitespace().skip(1).take(8).filter_map(|field| field.parse().ok()).collect();
+        let total: u64 = ticks.iter().sum();
+        Self { busy: total - ticks.iter().skip(3).take(2).sum::<u64>(), total }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+
+    #[test]
+    fn an_added_node_counts_in_full_and_a_killed_one_is_left_out() {
+        let second = rustix::param::clock_ticks_per_second();
+        let before = CpuSnapshot {
+            taken_at: Instant::now(),
+            nodes_us: HashMap::from([(1, 5_000_000), (2, 9_000_000)]),
+            store_us: Some(1_000_000),
+            machine: MachineTicks { busy: 0, total: second },
+        };
+        let after = CpuSnapshot {
+            taken_at: before.taken_at + Duration::from_secs(2),
+            nodes_us: HashMap::from([(1, 6_000_000), (3, 500_000)]),
+            store_us: Some(1_250_000),
+            machine: MachineTicks { busy: 3 * second, total: 5 * second },
+        };
+        let figures = after.figures_since(&before);
+        let values: Vec<_> = figures.iter().map(|figure| (figure.name.as_str(), figure.value)).collect();
+        assert_eq!(values, [("nodes CPU", 0.75), ("busiest node CPU", 0.5), ("store CPU", 0.125), ("machine CPU", 1.5)]);
+        assert_eq!(after.machine_percent_since(&before), 75.0);
+    }
+}
