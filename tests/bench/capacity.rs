@@ -71,6 +71,22 @@ fn the_search_finds_the_user_limit_on_reused_accounts_and_rooms() {
 }
 
 #[test]
+fn a_cluster_with_limited_nodes_reports_its_cpu_use_or_the_missing_permission() {
+    let scenario = format!("{TEN_USERS}of = \"connect.per_second\"\nat_most = 35");
+    let more = ["--find-users", "--from", "10", "--steps", "1", "--cluster", "--nodes", "2", "--node-cpu", "0.5"];
+    let (code, text, report) = bench("capacity", &scenario, &more);
+    if text.contains("--node-cpu requires Linux and permission to create cgroups") {
+        assert!(code == 1 && report.is_none(), "{text}");
+        return;
+    }
+    assert!(code == 0 && text.contains("CPU in cores: node limit 0.500, nodes ") && !text.contains("cannot remove"), "{text}");
+    let report = report.unwrap();
+    let names: Vec<_> = report.figures.iter().map(|figure| figure.name.as_str()).collect();
+    assert_eq!(names, ["user limit", "node CPU limit", "nodes CPU", "busiest node CPU", "store CPU", "machine CPU", "generator CPU"]);
+    assert!(report.server.config.iter().any(|key| key == "edge.io_workers=1"), "{text}");
+}
+
+#[test]
 fn a_search_in_which_no_step_passes_exits_with_99() {
     let scenario = format!("{TEN_USERS}of = \"post.intended.p99_ms\"\nat_most = 0.001");
     for more in [&["--steps", "1"][..], &["--steps", "1", "--find-users", "--from", "10"]] {

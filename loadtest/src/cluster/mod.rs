@@ -80,6 +80,8 @@ pub struct LocalCluster {
     spec: ClusterSpec,
     /// The nodes must not move clients to balance their connections.
     pins_clients: bool,
+    /// The worker threads of each node's runtime, instead of one per core.
+    node_threads: Option<u64>,
     members: Mutex<Vec<Member>>,
     store: tokio::sync::Mutex<Store>,
     /// Empty unless a private network reaches a database.
@@ -92,15 +94,21 @@ impl LocalCluster {
     /// Starts the cluster and waits until every node serves. The first node founds it, and the others join. With `spec.net`, the calling
     /// thread and the threads that it spawns afterwards move into the cluster's network.
     pub async fn start(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
-        Self::launch(binary, folder, spec, false).await
+        Self::launch(binary, folder, spec, false, None).await
     }
 
     /// Like [`Self::start`], for a measurement that chooses each client's node.
     pub(crate) async fn start_pinned(binary: &Path, folder: &Path, spec: ClusterSpec) -> Result<Self> {
-        Self::launch(binary, folder, spec, true).await
+        Self::launch(binary, folder, spec, true, None).await
     }
 
-    pub(crate) async fn launch(binary: &Path, folder: &Path, spec: ClusterSpec, pins_clients: bool) -> Result<Self> {
+    pub(crate) async fn launch(
+        binary: &Path,
+        folder: &Path,
+        spec: ClusterSpec,
+        pins_clients: bool,
+        node_threads: Option<u64>,
+    ) -> Result<Self> {
         let net = if spec.net { Some(Net::create(1 + spec.nodes + spec.spare)?) } else { None };
         let mut relays = Vec::new();
         if let Some(net) = &net {
@@ -117,7 +125,7 @@ impl LocalCluster {
         let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment: Vec::new() };
         let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
         let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
-        let cluster = Self { binary, folder, spec, pins_clients, members: Mutex::default(), store, relays, net };
+        let cluster = Self { binary, folder, spec, pins_clients, node_threads, members: Mutex::default(), store, relays, net };
         for _ in 0..cluster.spec.nodes {
             cluster.add_node().await?;
         }
@@ -205,6 +213,7 @@ impl LocalCluster {
             // Earlier releases ignore an unknown variable, but reject an unknown key in the file.
             launch.environment.push(("HUBBUB_CLUSTER_BALANCE_CONNECTIONS", "false".into()));
         }
+        launch.environment.extend(self.node_threads.map(|threads| ("TOKIO_WORKER_THREADS", threads.to_string())));
         let chooses_slots = self.spec.keys.iter().any(|(section, key, _)| section == "cluster" && key == "slots");
         if self.spec.nodes + self.spec.spare <= SMALL_CLUSTER_NODES_MAX && !chooses_slots {
             launch.environment.push(("HUBBUB_CLUSTER_SLOTS", "256".into()));

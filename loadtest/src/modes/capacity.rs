@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 
 use super::run::{ScenarioOptions, execute, load};
 use super::{node, output, user_limit};
-use crate::process;
+use crate::process::{self, CpuQuota};
 use crate::report::table::Table;
 use crate::report::{RunReport, headline, judge};
 use crate::scenario::{Phase, Scenario, Span};
@@ -32,6 +32,12 @@ pub struct Options {
     /// The load is generated on the remaining cores
     #[arg(long, value_name = "N", value_delimiter = ',', requires = "start", conflicts_with_all = ["json", "html", "history", "metrics"])]
     cores: Vec<NonZeroUsize>,
+    /// Limit each node of the started cluster to this share of a core, such as 0.1, while a step's load runs; requires Linux and
+    /// permission to create cgroups
+    #[arg(long, value_name = "CORES", value_parser = CpuQuota::parse, requires_all = ["find_users", "start", "group"])]
+    // Clap waives a requirement that conflicts with a given option.
+    #[arg(conflicts_with_all = ["cores", "history", "admin"])]
+    node_cpu: Option<CpuQuota>,
     #[command(flatten)]
     common: ScenarioOptions,
 }
@@ -49,7 +55,7 @@ pub async fn capacity(options: &Options) -> Result<u8> {
     scenario.fault.clear();
     if options.find_users {
         let ramp = user_limit::Ramp { first_users: options.from.map_or(1_000, NonZeroU32::get), factor, steps };
-        return user_limit::find(&scenario, ramp, &options.common.node, &options.common.output).await;
+        return user_limit::find(&scenario, ramp, options.node_cpu, &options.common.node, &options.common.output).await;
     }
     let scenario = with_load_steps(scenario, factor, steps).context("the scenario has no phase")?;
     if options.cores.is_empty() {

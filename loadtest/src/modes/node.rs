@@ -78,6 +78,9 @@ pub struct Options {
     pub pins_clients: bool,
     #[arg(skip)]
     pub cpus: Option<Vec<usize>>,
+    /// The runtime threads and I/O workers of each node of a started cluster, instead of one per core.
+    #[arg(skip)]
+    pub node_threads: Option<u64>,
 }
 
 impl Connection {
@@ -224,6 +227,7 @@ impl TargetNodes {
         if options.group && !has_bucket && options.needs_files {
             keys.push(("files", "dir", serde_json::to_string(&folder.path().join("files"))?));
         }
+        keys.extend(options.node_threads.map(|threads| ("edge", "io_workers", threads.to_string())));
         let keys = process::with_overrides(keys, &options.set);
         ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");
@@ -232,7 +236,7 @@ impl TargetNodes {
         if options.group {
             let base = ClusterSpec::new(options.nodes as usize, &keys);
             let spec = ClusterSpec { spare: 1, net: options.net, database: options.database.clone(), cpus: options.cpus.clone(), ..base };
-            let started = LocalCluster::launch(&options.server, folder.path(), spec, options.pins_clients).await;
+            let started = LocalCluster::launch(&options.server, folder.path(), spec, options.pins_clients, options.node_threads).await;
             let started = Arc::new(started.with_context(start_error)?);
             (nodes, addresses) = (started.nodes(), started.addresses().await?);
             cluster = Some(started);

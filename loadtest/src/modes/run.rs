@@ -11,7 +11,7 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::{Figure, RunReport};
 use crate::run::{self, RunEvent};
-use crate::scenario::{FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
+use crate::scenario::{BUILT_IN, FullScenario, Scenario, Span, built_in, built_in_names, built_in_text};
 use crate::view::View;
 
 #[derive(Clone, Debug, clap::Args)]
@@ -98,7 +98,7 @@ impl ScenarioOverrides {
 pub fn load(name: &str) -> Result<FullScenario> {
     let path = Path::new(name);
     // A newer name must not hide a file that earlier releases would have read.
-    let is_released = built_in(name).is_some_and(|scenario| scenario.name == name);
+    let is_released = BUILT_IN.iter().any(|(released, _)| *released == name);
     let text = match built_in_text(name).filter(|_| is_released || !path.is_file()) {
         Some(text) => text.to_owned(),
         None if path.exists() => std::fs::read_to_string(path).with_context(|| format!("cannot read {name}"))?,

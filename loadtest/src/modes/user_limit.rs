@@ -10,12 +10,13 @@ use super::session::Session;
 use super::{node, output};
 use crate::cluster::CpuSnapshot;
 use crate::measure::ActionKind;
+use crate::process::{CpuCgroups, CpuQuota};
 use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::screen::{grouped, ms};
 use crate::report::search::{self, Step};
 use crate::report::{Figure, Integrity, Phase, RunReport, Verdict, judge};
-use crate::run::{self, ConnectStalled, Connected, Copies, RunEventSink};
+use crate::run::{self, ConnectStalled, Connected, Copies, MonitoredNode, RunEventSink};
 use crate::scenario::{Scenario, USERS_MAX};
 
 /// The pause between steps. It is also how far a cluster's reads may lag, so the next step reads the rooms' final heads.
@@ -46,7 +47,13 @@ impl Step for Trial {
     }
 }
 
-pub async fn find(scenario: &Scenario, ramp: Ramp, node: &node::Options, output: &output::Options) -> Result<u8> {
+pub async fn find(
+    scenario: &Scenario,
+    ramp: Ramp,
+    node_cpu: Option<CpuQuota>,
+    node: &node::Options,
+    output: &output::Options,
+) -> Result<u8> {
     ensure!(node.start || node.connection.api_key_file.is_some(), "--find-users needs --start or --api-key-file");
     ensure!(node.group || node.nodes == 1, "--find-users needs one node or --cluster");
     ensure!(
@@ -54,12 +61,16 @@ pub async fn find(scenario: &Scenario, ramp: Ramp, node: &node::Options, output:
         "with --find-users, set {} on every machine and start the workers with --repeat",
         run::KEY_ENV
     );
-    let node = node::Options { needs_api_key: true, ..node.clone() };
+    // Declared before the session, so that they are removed after its nodes have exited.
+    let cgroups = node_cpu.map(|quota| CpuCgroups::create(quota, node.nodes)).transpose();
+    let cgroups = cgroups.context("--node-cpu requires Linux and permission to create cgroups, usually as root")?;
+    // The nodes start before the limit applies, so they cannot derive their threads from it.
+    let node = node::Options { needs_api_key: true, node_threads: node_cpu.map(CpuQuota::whole_cores), ..node.clone() };
     let (mut session, view) = Session::open(scenario.into(), "capacity", &node, output, |_| {}).await?;
     let (stop, on_event) = (session.targets.options.stop.clone(), |event| view.on_event(event));
     let mut trials = Vec::new();
     let searched = tokio::select! {
-        searched = run_steps(&mut session, ramp, &mut trials, &on_event) => searched,
+        searched = run_steps(&mut session, ramp, cgroups.as_ref(), &mut trials, &on_event) => searched,
         () = stop.requested() => Err(anyhow!("interrupted")),
     };
     let code = match searched {
@@ -72,7 +83,17 @@ pub async fn find(scenario: &Scenario, ramp: Ramp, node: &node::Options, output:
     session.close(code).await
 }
 
-async fn run_steps(session: &mut Session, ramp: Ramp, trials: &mut Vec<Trial>, on_event: RunEventSink<'_>) -> Result<()> {
+async fn run_steps(
+    session: &mut Session,
+    ramp: Ramp,
+    cgroups: Option<&CpuCgroups>,
+    trials: &mut Vec<Trial>,
+    on_event: RunEventSink<'_>,
+) -> Result<()> {
+    if let Some(cgroups) = cgroups {
+        let pids: Vec<_> = session.targets.nodes.iter().map(MonitoredNode::pid).collect();
+        cgroups.attach(&pids)?;
+    }
     let mut copies = Copies::new(&session.scenario);
     let unit = session.scenario.people.users;
     let idle = copies.idle_users();
@@ -93,15 +114,16 @@ async fn run_steps(session: &mut Session, ramp: Ramp, trials: &mut Vec<Trial>, o
         if session.deployment.id != id {
             session.print_cleanup_command();
         }
-        let trial =
-            run_step(session, &mut copies, users / unit, started_us, on_event).await.with_context(|| format!("at {users} users"))?;
+        let trial = run_step(session, &mut copies, users / unit, cgroups, started_us, on_event).await;
+        let trial = trial.with_context(|| format!("at {users} users"))?;
         let latency = trial.report.as_ref().and_then(|report| report.run.action("deliver")?.from_intended.as_ref());
         let result = match (&trial.failure, latency) {
             (Some(failure), _) => format!("failed: {failure}"),
             (None, Some(latency)) => format!("passed, delivery p99 {} ms", ms(latency.p99_us)),
             (None, None) => "passed".to_owned(),
         };
-        output::print(&format!("step {number}, {} users: {result}\n", grouped(users.into())));
+        let cpu = trial.report.as_ref().map(|report| describe_cpu(&report.run.figures)).unwrap_or_default();
+        output::print(&format!("step {number}, {} users: {result}{cpu}\n", grouped(users.into())));
         trials.push(trial);
         if trials.iter().any(Trial::has_violation) {
             break;
@@ -110,7 +132,14 @@ async fn run_steps(session: &mut Session, ramp: Ramp, trials: &mut Vec<Trial>, o
     Ok(())
 }
 
-async fn run_step(session: &Session, copies: &mut Copies, count: u32, started_us: u64, on_event: RunEventSink<'_>) -> Result<Trial> {
+async fn run_step(
+    session: &Session,
+    copies: &mut Copies,
+    count: u32,
+    cgroups: Option<&CpuCgroups>,
+    started_us: u64,
+    on_event: RunEventSink<'_>,
+) -> Result<Trial> {
     let (scenario, options) = (session.scenario.copies(count), &session.targets.options);
     let users = scenario.people.users;
     let mut prepared = copies.prepare(count, options, &session.deployment, on_event).await?;
@@ -127,16 +156,31 @@ async fn run_step(session: &Session, copies: &mut Copies, count: u32, started_us
         connected => connected?,
     };
 
+    let limit = cgroups.map(CpuCgroups::limit).transpose()?;
     let before = CpuSnapshot::take(options.group.as_deref()).await;
     let (loaded, nodes) = session.sample(ready(()), connected.load()).await;
     let after = CpuSnapshot::take(options.group.as_deref()).await;
+    drop(limit);
     let machine_percent = after.machine_percent_since(&before);
-    let (mut run, _) = loaded?.checkpoint().await?;
+    let loaded = loaded?;
+    let generator = Figure::cost("generator CPU", loaded.generator_cores(), "cores");
+    let (mut run, _) = loaded.checkpoint().await?;
+    if options.group.is_some() {
+        run.figures.extend(cgroups.map(|cgroups| Figure::cost("node CPU limit", cgroups.quota().cores(), "cores")));
+        run.figures.extend(after.figures_since(&before));
+        run.figures.push(generator);
+    }
     // A checkpoint counts only the rooms whose history it read.
     run.integrity.rooms = copies.size(count).1.into();
     let diagnosis = Diagnosis::new(&run, nodes, session.warnings.clone());
     let failure = failure_reason(&run, &scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(machine_percent)));
     Ok(Trial { users, failure, report: Some(ReportFile { run, diagnosis }) })
+}
+
+/// Formats figures in cores as the end of a step's line.
+fn describe_cpu(figures: &[Figure]) -> String {
+    let parts: Vec<_> = figures.iter().map(|figure| format!("{} {:.3}", figure.name.replace(" CPU", ""), figure.value)).collect();
+    if parts.is_empty() { String::new() } else { format!(". CPU in cores: {}", parts.join(", ")) }
 }
 
 fn failure_reason(run: &RunReport, scenario: &Scenario) -> Option<String> {
@@ -178,7 +222,7 @@ fn finish(trials: &[Trial], unit: u32, output: &output::Options) -> Result<u8> {
     };
     if let Some(Trial { users, report: Some(ReportFile { run, diagnosis }), .. }) = shown {
         let limit = Figure::gain("user limit", f64::from(*users), "users").with_detail(format!("within the thresholds. {beyond}"));
-        let figures = if exit_code == judge::GREEN { vec![limit] } else { Vec::new() };
+        let figures = (exit_code == judge::GREEN).then_some(limit).into_iter().chain(run.figures.iter().cloned()).collect();
         output.finish(ReportFile { run: RunReport { exit_code, figures, ..run.clone() }, diagnosis: diagnosis.clone() })?;
     }
     output::print(&format!("\n{conclusion}\n"));
@@ -189,6 +233,13 @@ fn finish(trials: &[Trial], unit: u32, output: &output::Options) -> Result<u8> {
 mod tests {
     use super::*;
     use crate::report::Action;
+
+    #[test]
+    fn a_step_lists_its_cpu_figures_if_it_has_any() {
+        let figures = [Figure::cost("nodes CPU", 0.25, "cores"), Figure::cost("store CPU", 0.0312, "cores")];
+        assert_eq!(describe_cpu(&figures), ". CPU in cores: nodes 0.250, store 0.031");
+        assert_eq!(describe_cpu(&[]), "");
+    }
 
     #[test]
     fn overload_is_no_violation_but_a_lost_message_is() {

@@ -2,6 +2,7 @@
 //! line, configuration keys and admin port.
 
 mod admin;
+mod cgroup;
 mod overrides;
 mod ports;
 mod system;
@@ -27,6 +28,7 @@ use crate::client::{Api, Target};
 pub use crate::compat::aliases::process::*;
 pub(crate) use admin::Metrics;
 pub use admin::{is_ready, metric, metric_by_labels};
+pub(crate) use cgroup::{CpuCgroups, CpuQuota};
 pub(crate) use overrides::{ConfigOverride, describe_keys, parse_override, with_overrides};
 pub use ports::free_address;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};

@@ -20,6 +20,8 @@ pub struct Collector {
     stopped_s: Option<f64>,
     /// For each phase, the CPU time of the busiest worker and the number of seconds that it covers.
     busy_us: Vec<(u64, u64)>,
+    /// The CPU time of all workers during the phases.
+    workers_cpu_us: u64,
 }
 
 /// A second that some workers have not reported yet.
@@ -39,11 +41,14 @@ impl Collector {
         let busy_us = vec![(0, 0); scenario.phase.len()];
         let measured_s = scenario.phase.iter().filter(|phase| phase.measured).map(|phase| phase.lasts.seconds()).sum();
         let (scenario, seconds, timeline, slices) = (scenario.clone(), BTreeMap::new(), Vec::new(), Slices::new(measured_s));
-        Self { scenario, workers, seconds, phases, timeline, slices, stopped_s: None, busy_us }
+        Self { scenario, workers, seconds, phases, timeline, slices, stopped_s: None, busy_us, workers_cpu_us: 0 }
     }
 
     /// Adds one worker's statistics for a second. Once all workers have reported it, returns its timeline sample and merged tally.
     pub fn add_second(&mut self, second: &SecondStats, nodes: impl FnOnce() -> Vec<NodeMoment>) -> Option<(Moment, Tally)> {
+        if !self.is_past(second.number) {
+            self.workers_cpu_us += second.cpu_us;
+        }
         let pending = self.seconds.entry(second.number).or_default();
         pending.tally.merge(&second.tally);
         pending.connections += second.connections;
@@ -164,6 +169,11 @@ impl Collector {
     pub fn cpu_percent(&self) -> f64 {
         let measured = self.scenario.phase.iter().zip(&self.busy_us).filter(|(phase, _)| phase.measured);
         percent(measured.fold((0, 0), |(busy, seconds), (_, more)| (busy + more.0, seconds + more.1)))
+    }
+
+    /// The mean CPU use of all workers together over all phases, in cores.
+    pub fn workers_cores(&self) -> f64 {
+        self.workers_cpu_us as f64 / 1e6 / self.duration_s().ceil().max(1.0)
     }
 
     pub fn generator(&self, connections: u64) -> Generator {

@@ -94,6 +94,11 @@ impl<'a> Connected<'a> {
 }
 
 impl<'a> Loaded<'a> {
+    /// The mean CPU use of all workers together, in cores.
+    pub fn generator_cores(&self) -> f64 {
+        self.results.collector.workers_cores()
+    }
+
     /// Verifies all deliveries so far and a sample of the histories, and keeps the users connected for further phases. The report's
     /// latencies cover the phases that just ran, and its integrity counts cover the whole run.
     pub async fn checkpoint(self) -> Result<(RunReport, Connected<'a>)> {

@@ -12,8 +12,9 @@ macro_rules! built_in {
 
 built_in! { "quick", "storm", "jitter", "capacity", "chaos", "chaos-group", "chaos-database", "chaos-net", "kills", "roll", "group-storm", "soak", "big-room", "town", "crowd", "product", "example", }
 
-/// The scenarios that only `FullScenario` can read.
-const WITH_ADDITIONS: &[(&str, &str)] = &[("live-event", include_str!("../../scenarios/live-event.toml"))];
+/// A file of the same name takes precedence over these scenarios. Only `FullScenario` can read `live-event`.
+const OVERRIDABLE: &[(&str, &str)] =
+    &[("live-event", include_str!("../../scenarios/live-event.toml")), ("scale-out", include_str!("../../scenarios/scale-out.toml"))];
 
 pub fn built_in(name: &str) -> Option<Scenario> {
     // A test checks that all of them are valid.
@@ -21,11 +22,11 @@ pub fn built_in(name: &str) -> Option<Scenario> {
 }
 
 pub(crate) fn built_in_text(name: &str) -> Option<&'static str> {
-    BUILT_IN.iter().chain(WITH_ADDITIONS).find(|(candidate, _)| *candidate == SCENARIOS.released(name)).map(|(_, text)| *text)
+    BUILT_IN.iter().chain(OVERRIDABLE).find(|(candidate, _)| *candidate == SCENARIOS.released(name)).map(|(_, text)| *text)
 }
 
 pub(crate) fn built_in_names() -> Vec<&'static str> {
-    BUILT_IN.iter().chain(WITH_ADDITIONS).map(|(name, _)| SCENARIOS.standard(name)).collect()
+    BUILT_IN.iter().chain(OVERRIDABLE).map(|(name, _)| SCENARIOS.standard(name)).collect()
 }
 
 #[cfg(test)]
@@ -39,6 +40,12 @@ mod tests {
             assert_eq!(scenario.name, *name);
             assert!(!scenario.about.is_empty(), "{name} has no description");
         }
+    }
+
+    #[test]
+    fn scale_out_has_the_personas_of_realistic() {
+        let realistic = Scenario::read(include_str!("../../scenarios/realistic.toml")).unwrap();
+        assert_eq!(built_in("scale-out").unwrap().persona, realistic.persona);
     }
 
     #[test]
