@@ -1,7 +1,8 @@
 //! Starts a node, warms it up, and loads it while a `Meter` counts.
 //!
 //! Each load is followed by a wait for its deferred work, so that a measurement includes its own and none of the warm-up's. The search
-//! index is set to commit exactly once per load.
+//! index is set to commit exactly once per load. Sessions stay loaded, because the node would otherwise unload those of the warm-up during
+//! a measurement.
 
 use std::path::{Path, PathBuf};
 use std::thread::sleep;
@@ -26,9 +27,12 @@ const COMMIT_MARGIN: Duration = Duration::from_millis(500);
 /// A node checks once a second whether a commit is due.
 const COMMIT_DELAY_MAX: Duration = Duration::from_millis(1100);
 const QUIET_SAMPLE: Duration = Duration::from_millis(250);
-/// A node's capacity planner renders every metric this often, which takes thousands of allocations.
+/// A node's capacity planner renders every metric this often, which takes thousands of allocations. No setting changes that. Its clock
+/// starts just before the node is ready, and the node's other jobs of this period count from the process's start, so they precede it.
 const PLANNER_INTERVAL: Duration = Duration::from_secs(10);
+/// Covers the duration of the samples, each of which delays the following ones.
 const PLANNER_MARGIN: Duration = Duration::from_secs(1);
+const SESSION_IDLE: Duration = Duration::from_secs(3600);
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Pace {
@@ -80,10 +84,12 @@ impl Trial<'_> {
             meter.enable(testbed)?;
             testbed.join(warm_up)?;
             self.settle(testbed, started + STARTUP)?;
-            let counts = meter.measure(testbed, self.profile(Workload::Connect), |testbed| {
-                testbed.join(layout.connections() - warm_up)?;
-                self.settle(testbed, Instant::now())?;
-                Ok(layout.connections() - warm_up)
+            let counts = self.between_samples(started, || {
+                meter.measure(testbed, self.profile(Workload::Connect), |testbed| {
+                    testbed.join(layout.connections() - warm_up)?;
+                    self.settle(testbed, Instant::now())?;
+                    Ok(layout.connections() - warm_up)
+                })
             })?;
             report.add(Workload::Connect, counts);
         } else {
@@ -98,19 +104,36 @@ impl Trial<'_> {
         meter.enable(testbed)?;
         self.post(testbed, &schedule::poisson(0, layout.rooms, rate, layout.rooms))?;
         let load = schedule::poisson(1, layout.rooms, rate, (rate * f64::from(self.options.seconds)).round() as usize);
-        if self.pace == Pace::Bursts && self.counts.contains(&Count::Allocations) {
-            let duration = Duration::from_secs(u64::from(self.options.seconds) + u64::from(self.options.settle));
-            sleep(delay_to_avoid_planner(started.elapsed(), duration));
-        }
-        let counts = meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, &load).map(|()| load.len()))?;
+        let counts = self.between_samples(started, || {
+            meter.measure(testbed, self.profile(workload), |testbed| self.post(testbed, &load).map(|()| load.len()))
+        })?;
         report.add(workload, counts);
         Ok(())
+    }
+
+    /// Runs `measure` directly after a sample of the capacity planner, if a sample would distort the counts: bursts have too few
+    /// operations to absorb its allocations. `started` is when the node became ready.
+    fn between_samples<T>(&self, started: Instant, measure: impl FnOnce() -> Result<T, Error>) -> Result<T, Error> {
+        if self.pace != Pace::Bursts || !self.counts.contains(&Count::Allocations) {
+            return measure();
+        }
+        sleep(delay_until_after_sample(started.elapsed()));
+        let next_sample = Instant::now() + (PLANNER_INTERVAL - PLANNER_MARGIN);
+        let counts = measure()?;
+        if Instant::now() > next_sample {
+            eprintln!("the measurement was too long to fit between two samples of the capacity planner, so its counts include one");
+        }
+        Ok(counts)
     }
 
     /// Creates the users and rooms at full speed, then restarts the node with the meter's tools and empty caches.
     fn start(&self, layout: Layout, folder: &Path, meter: &Meter<'_>) -> Result<Testbed, Error> {
         require_files(layout)?;
-        let own_keys = [("search", "commit_ms", self.commit_after().as_millis()), ("canary", "every_ms", 0)];
+        let own_keys = [
+            ("search", "commit_ms", self.commit_after().as_millis()),
+            ("canary", "every_ms", 0),
+            ("rooms", "session_idle_ms", SESSION_IDLE.as_millis()),
+        ];
         let own_keys = own_keys.map(|(section, key, value)| (section.to_owned(), key.to_owned(), value.to_string()));
         let overrides = &[&own_keys[..], &self.options.set[..]].concat();
         // Without cores of its own, the node inherits this thread's.
@@ -162,14 +185,10 @@ impl Trial<'_> {
     }
 }
 
-/// How long to wait so that a measurement falls between two samples of the capacity planner, or starts after one if it is too long.
-fn delay_to_avoid_planner(uptime: Duration, duration: Duration) -> Duration {
-    let since_sample = Duration::from_secs_f64(uptime.as_secs_f64() % PLANNER_INTERVAL.as_secs_f64());
-    if since_sample + duration + PLANNER_MARGIN <= PLANNER_INTERVAL {
-        PLANNER_MARGIN.saturating_sub(since_sample)
-    } else {
-        PLANNER_INTERVAL + PLANNER_MARGIN - since_sample
-    }
+/// The time from `uptime` until the next moment that is one margin after a sample of the capacity planner.
+fn delay_until_after_sample(uptime: Duration) -> Duration {
+    let samples = uptime.saturating_sub(PLANNER_MARGIN).div_duration_f64(PLANNER_INTERVAL).ceil() as u32;
+    (PLANNER_INTERVAL * samples + PLANNER_MARGIN).saturating_sub(uptime)
 }
 
 /// Ignores the arrival times. Deliveries are read when the next burst is due, so that the harness does not interrupt the node.
@@ -209,8 +228,8 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_measurement_waits_only_if_it_would_include_a_sample() {
-        let delay = |uptime| delay_to_avoid_planner(Duration::from_secs(uptime), Duration::from_secs(6)).as_secs();
-        assert_eq!([7, 10, 11, 13, 14].map(delay), [4, 1, 0, 0, 7]);
+    fn a_measurement_starts_one_margin_after_a_sample() {
+        let start_s = |uptime| uptime + delay_until_after_sample(Duration::from_secs(uptime)).as_secs();
+        assert_eq!([3, 10, 11, 12, 20].map(start_s), [11, 11, 11, 21, 21]);
     }
 }
