@@ -28,12 +28,7 @@ impl LocalCluster {
         match fault.kind {
             FaultKind::Kill | FaultKind::Pause | FaultKind::Restart => node.handle.inject_fault(fault.kind, duration).await?,
             FaultKind::KillTwo => self.kill_two(&node, duration).await?,
-            FaultKind::Roll => {
-                for member in &members {
-                    member.handle.inject_fault(FaultKind::Restart, Duration::ZERO).await?;
-                    self.wait_until_settled().await?;
-                }
-            }
+            FaultKind::Roll => self.restart_nodes().await?,
             FaultKind::Drain => {
                 self.drain(&node).await?;
                 node.handle.inject_fault(FaultKind::Restart, duration).await?;
@@ -55,6 +50,15 @@ impl LocalCluster {
             }
         }
         self.wait_until_settled().await
+    }
+
+    /// Restarts the nodes one at a time, and waits for the cluster to recover after each.
+    pub(crate) async fn restart_nodes(&self) -> Result<()> {
+        for node in self.nodes() {
+            node.inject_fault(FaultKind::Restart, Duration::ZERO).await?;
+            self.wait_until_settled().await?;
+        }
+        Ok(())
     }
 
     fn inject_network_fault(&self, fault: &Fault, node: &Member, members: &[Member]) -> Result<()> {

@@ -304,6 +304,11 @@ impl LocalCluster {
         self.store.lock().await.cpu_us()
     }
 
+    /// `None` on a database.
+    pub(crate) async fn store_pid(&self) -> Option<u32> {
+        self.store.lock().await.pid()
+    }
+
     pub async fn log_tail(&self) -> String {
         let mut logs = self.store.lock().await.log_tail();
         for member in self.members() {

@@ -72,6 +72,11 @@ impl Store {
         Ok(process.cpu_us()?)
     }
 
+    /// `None` on a database.
+    pub fn pid(&self) -> Option<u32> {
+        self.process.as_ref().map(Process::pid)
+    }
+
     pub fn log_tail(&self) -> String {
         self.process.as_ref().map_or_else(String::new, |process| format!("store process:\n{}\n", process.log_tail()))
     }

@@ -29,7 +29,7 @@ pub(super) fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     start(setup, CONFIGURATION)
 }
 
-/// Starts `redis-server` from `PATH` on the same cores, as the broker.
+/// Starts `redis-server` from `PATH` on the same cores, as the broker of all nodes.
 pub(super) fn launch_with_redis(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let (address, folder) = (free_address()?, setup.folder.join("redis"));
     std::fs::create_dir_all(&folder)?;
@@ -39,7 +39,7 @@ pub(super) fn launch_with_redis(setup: &Setup<'_>) -> Result<RunningServer, Erro
     let redis = Server::start(command, &folder, setup.cpus, address, String::new())?;
     let broker = format!("[broker]\nenabled = true\ntype = \"redis\"\n[broker.redis]\naddress = \"redis://{address}\"\n");
     let RunningServer { server, adapter } = start(setup, &format!("{CONFIGURATION}\n{broker}"))?;
-    Ok(RunningServer { server: server.with_backend(redis), adapter })
+    Ok(RunningServer { server: server.with_companion(redis), adapter })
 }
 
 pub fn start_server(program: &Path, configuration: &str, folder: &Path, cpus: &[usize]) -> Result<(Server, SocketAddr), Error> {
@@ -53,9 +53,20 @@ pub fn start_server(program: &Path, configuration: &str, folder: &Path, cpus: &[
 
 fn start(setup: &Setup<'_>, configuration: &str) -> Result<RunningServer, Error> {
     let secret = Uuid::new_v4().to_string();
-    let (server, address) = start_server(setup.program, &configuration.replace("SECRET", &secret), setup.folder, setup.cpus)?;
+    let configuration = configuration.replace("SECRET", &secret);
+    let (mut server, first_address) = start_server(setup.program, &configuration, setup.folder, setup.cpus)?;
+    let mut addresses = vec![first_address];
+    for number in 2..=setup.nodes {
+        let folder = setup.folder.join(number.to_string());
+        std::fs::create_dir_all(&folder)?;
+        let (node, address) = start_server(setup.program, &configuration, &folder, setup.cpus)?;
+        server = server.with_companion(node);
+        addresses.push(address);
+    }
     let key = EncodingKey::from_secret(secret.as_bytes());
-    let adapter = Adapter::peer(setup.layout.shape(), move |member, room| join(address, &key, member, room), classify, post);
+    let layout = setup.layout;
+    let join_node = move |member: usize, room: usize| join(addresses[layout.node_of(member, addresses.len())], &key, member, room);
+    let adapter = Adapter::peer(layout.shape(), join_node, classify, post);
     Ok(RunningServer { server, adapter: Adapter { acknowledges: true, ..adapter } })
 }
 

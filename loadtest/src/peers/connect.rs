@@ -35,8 +35,8 @@ pub struct ConnectRow {
     pub idle_resident_bytes: Both<f64>,
 }
 
-/// The servers must have no connections yet.
-pub fn compare(peer: &Peer, layout: Layout, testbeds: &mut [Testbed; 2]) -> Result<ConnectRow, Error> {
+/// The servers must have no connections yet. `load` scales the rate of the final check.
+pub fn compare(peer: &Peer, layout: Layout, load: f64, testbeds: &mut [Testbed; 2]) -> Result<ConnectRow, Error> {
     sleep(STARTUP);
     let empty_bytes = [resident_bytes(&testbeds[0].server)?, resident_bytes(&testbeds[1].server)?];
     let batch = |_, testbed: &mut Testbed| {
@@ -64,7 +64,7 @@ pub fn compare(peer: &Peer, layout: Layout, testbeds: &mut [Testbed; 2]) -> Resu
     }
 
     // One post per room proves that every connection is still open and subscribed.
-    let check = schedule::poisson(0, layout.rooms, CHECK_POSTS_PER_SECOND, layout.rooms);
+    let check = schedule::poisson(0, layout.rooms, load * CHECK_POSTS_PER_SECOND, layout.rooms);
     cost::round(testbeds, |_, testbed| Ok(testbed.play(&check)?.live)).context("checking subscriptions")?;
     Ok(ConnectRow {
         peer: peer.name,

@@ -61,6 +61,12 @@ pub struct Options {
     /// An unavailable server and the reason, to list in the report
     #[arg(long = "missing", value_name = "NAME=REASON", value_parser = parse_pair)]
     missing: Vec<(String, String)>,
+    /// Nodes on each side, sharing one core; more than one need the peer `centrifugo-redis` or `another-hubbub` [default: 1]
+    #[arg(long, value_name = "N")]
+    nodes: Option<usize>,
+    /// Multiply the rates of the open-loop workloads by this factor [default: 1]
+    #[arg(long, value_name = "FACTOR")]
+    load: Option<f64>,
     /// Posts in flight per room in the `large-rooms` workload
     #[arg(long = "in-flight", alias = "under-way", value_name = "N", value_delimiter = ',', default_value = "1,4,16")]
     under_way: Vec<usize>,
@@ -89,6 +95,7 @@ struct Peer {
 }
 
 const ANOTHER_HUBBUB: &str = "another-hubbub";
+const CENTRIFUGO_REDIS: &str = "centrifugo-redis";
 
 const PEERS: &[Peer] = &[
     Peer { name: ANOTHER_HUBBUB, persistence: "same as Hubbub (another build or configuration)", launch: hubbub::launch },
@@ -96,7 +103,7 @@ const PEERS: &[Peer] = &[
     Peer { name: "bun-our-bytes", persistence: "nothing; same payload size as Hubbub", launch: bun::launch_with_hubbub_payload },
     Peer { name: "centrifugo", persistence: "memory, the last 100 of a room; resume by offset", launch: centrifugo::launch },
     Peer {
-        name: "centrifugo-redis",
+        name: CENTRIFUGO_REDIS,
         persistence: "Redis, the last 100 of a room, synced before it is delivered; resume by offset",
         launch: centrifugo::launch_with_redis,
     },
@@ -116,6 +123,8 @@ struct Setup<'a> {
     /// The cores that the server may use; empty means all.
     cpus: &'a [usize],
     layout: Layout,
+    /// Only Hubbub and Centrifugo on Redis support more than one.
+    nodes: usize,
     /// Whether no member may have connected before, and nothing may be cached from the setup.
     cold: bool,
     /// Only Hubbub uses these two.
@@ -125,7 +134,7 @@ struct Setup<'a> {
 
 impl<'a> Setup<'a> {
     fn new(program: &'a Path, folder: &'a Path, processors: usize, layout: Layout, cold: bool) -> Self {
-        Self { program, folder, cpus: server_cpus(processors), layout, cold, overrides: &[], environment: &[] }
+        Self { program, folder, cpus: server_cpus(processors), layout, nodes: 1, cold, overrides: &[], environment: &[] }
     }
 }
 
@@ -139,7 +148,7 @@ impl Options {
     pub fn run_workloads(&self, server: &Path, processors: usize, workloads: &[Workload]) -> Result<Results, Error> {
         self.validate()?;
         let report = Report { missing: self.missing.clone(), ..Report::new(processors) };
-        let mut results = Results { report, open_loop: Vec::new(), connect: Vec::new() };
+        let mut results = Results { report, nodes: self.nodes(), load: self.load(), open_loop: Vec::new(), connect: Vec::new() };
         for workload in workloads {
             self.run_workload(server, processors, *workload, &mut results)?;
         }
@@ -157,7 +166,7 @@ impl Options {
             let reusable = previous.take().filter(|_| !cold && peer.name != ANOTHER_HUBBUB);
             let peer_folder = tempfile::tempdir()?;
             let peer_setup = Setup::new(program, peer_folder.path(), processors, layout, cold);
-            let peer_setup = Setup { overrides: &self.peer_set, environment: &self.peer_env, ..peer_setup };
+            let peer_setup = Setup { nodes: self.nodes(), overrides: &self.peer_set, environment: &self.peer_env, ..peer_setup };
             // A peer that fails to start is listed as missing and the others are still measured. A lost delivery fails the run.
             let peer_testbed = match require_files(layout).and_then(|()| Testbed::start(peer.launch, &peer_setup)) {
                 Ok(testbed) => testbed,
@@ -170,14 +179,14 @@ impl Options {
                 Some(reusable) => reusable,
                 None => {
                     let folder = tempfile::tempdir()?;
-                    let setup = Setup::new(server, folder.path(), processors, layout, cold);
+                    let setup = Setup { nodes: self.nodes(), ..Setup::new(server, folder.path(), processors, layout, cold) };
                     (Testbed::start(hubbub::launch, &setup).context("hubbub")?, folder)
                 }
             };
             let mut testbeds = [hubbub, peer_testbed];
-            match workload.posts_per_second() {
+            match self.posts_per_second(workload) {
                 Some(rate) => results.open_loop.push(open_loop::compare(self, peer, workload, rate, &mut testbeds).context(label)?),
-                None if cold => results.connect.push(connect::compare(peer, layout, &mut testbeds).context(label)?),
+                None if cold => results.connect.push(connect::compare(peer, layout, self.load(), &mut testbeds).context(label)?),
                 None => results.report.rows.extend(self.compare(peer, &mut testbeds).context(label)?),
             }
             let [hubbub, _] = testbeds;
@@ -191,6 +200,18 @@ impl Options {
         Ok(self.run_workloads(server, processors, &[Workload::LargeRooms])?.report)
     }
 
+    fn nodes(&self) -> usize {
+        self.nodes.unwrap_or(1)
+    }
+
+    fn load(&self) -> f64 {
+        self.load.unwrap_or(1.0)
+    }
+
+    fn posts_per_second(&self, workload: Workload) -> Option<f64> {
+        workload.posts_per_second().map(|rate| (rate * self.load()).round())
+    }
+
     fn validate(&self) -> Result<(), Error> {
         ensure!(!self.under_way.is_empty() && self.turns > 0 && self.turn_seconds > 0.0, "there is nothing to measure");
         ensure!(self.under_way.iter().all(|n| (1..=IN_FLIGHT_MAX).contains(n)), "posts in flight must be between 1 and {IN_FLIGHT_MAX}");
@@ -199,6 +220,15 @@ impl Options {
             has_own_peer || (self.peer_set.is_empty() && self.peer_env.is_empty()),
             "--peer-set and --peer-env need --peer another-hubbub"
         );
+        ensure!((0.01..=100.0).contains(&self.load()), "--load must be between 0.01 and 100");
+        ensure!(self.nodes() > 0, "--nodes must be at least 1");
+        if self.nodes() > 1 {
+            for (name, _) in &self.peers {
+                let has_cluster = name == CENTRIFUGO_REDIS || name == ANOTHER_HUBBUB;
+                ensure!(has_cluster, "{name} cannot be measured as a cluster; with --nodes, use {CENTRIFUGO_REDIS} or {ANOTHER_HUBBUB}");
+            }
+            ensure!(self.peer_env.is_empty(), "--peer-env supports only one node; use --peer-set");
+        }
         Ok(())
     }
 
@@ -319,4 +349,29 @@ fn find_file(folder: &Path, name: &str) -> Option<PathBuf> {
 fn library_path(folder: &Path) -> std::ffi::OsString {
     let folders = [format!("usr/lib/{}-linux-gnu", std::env::consts::ARCH), "usr/lib".to_owned()];
     std::env::join_paths(folders.map(|inner| folder.join(inner))).unwrap_or_default()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(peer: &str, nodes: usize, load: f64) -> Options {
+        let peers = vec![(peer.to_owned(), String::new())];
+        Options { peers, nodes: Some(nodes), load: Some(load), ..Options::default() }.with_rounds(1, 1, 1.0)
+    }
+
+    #[test]
+    fn only_peers_with_a_cluster_accept_several_nodes() {
+        assert!(PEERS.iter().all(|peer| options(peer.name, 1, 1.0).validate().is_ok()));
+        let accepted: Vec<_> = PEERS.iter().map(|peer| peer.name).filter(|name| options(name, 3, 1.0).validate().is_ok()).collect();
+        assert_eq!(accepted, [ANOTHER_HUBBUB, CENTRIFUGO_REDIS]);
+        assert!(options(CENTRIFUGO_REDIS, 0, 1.0).validate().is_err());
+    }
+
+    #[test]
+    fn the_load_scales_the_open_loop_rates() {
+        let rates = [Workload::Direct, Workload::SmallRooms, Workload::LargeRooms].map(|it| options("bun", 1, 0.07).posts_per_second(it));
+        assert_eq!(rates, [Some(140.0), Some(70.0), None]);
+        assert!([0.0, -1.0, f64::NAN].into_iter().all(|load| options("bun", 1, load).validate().is_err()));
+    }
 }

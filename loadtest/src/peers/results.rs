@@ -18,6 +18,10 @@ pub struct Results {
     /// The machine, the `large-rooms` rows and the peers that could not be measured.
     #[serde(flatten)]
     pub report: Report,
+    /// Nodes on each side.
+    pub(super) nodes: usize,
+    /// The factor on the open-loop rates.
+    pub(super) load: f64,
     pub(super) open_loop: Vec<OpenLoopRow>,
     pub(super) connect: Vec<ConnectRow>,
 }
@@ -36,6 +40,10 @@ impl Benchmark for Results {
 
 impl fmt::Display for Results {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        writeln!(f, "Nodes per side: {}; open-loop load: {}×", self.nodes, self.load)?;
+        if self.nodes > 1 {
+            writeln!(f, "Each side is charged for all its processes, including Hubbub's store process and Redis")?;
+        }
         write!(f, "{}", self.report)?;
         for workload in Workload::value_variants() {
             self.open_loop_table(f, *workload)?;
@@ -86,9 +94,20 @@ fn with_cpu<R>(table: Table<&R>, cpu: fn(&R) -> &Comparison) -> Table<&R> {
 mod tests {
     use super::*;
 
+    fn results() -> Results {
+        Results { report: Report::new(2), nodes: 3, load: 0.25, open_loop: Vec::new(), connect: Vec::new() }
+    }
+
+    #[test]
+    fn both_reports_name_the_nodes_and_the_load() {
+        let json = serde_json::to_value(results()).unwrap();
+        assert!(json["nodes"] == 3 && json["load"] == 0.25, "{json}");
+        assert!(results().to_string().starts_with("Nodes per side: 3; open-loop load: 0.25×\n"));
+    }
+
     #[test]
     fn the_report_fields_stay_at_the_top_level_of_the_json() {
-        let json = serde_json::to_value(Results { report: Report::new(2), open_loop: Vec::new(), connect: Vec::new() }).unwrap();
+        let json = serde_json::to_value(results()).unwrap();
         for field in ["machine", "changed", "rows", "missing", "open_loop", "connect"] {
             assert!(json.get(field).is_some(), "{field}");
         }

@@ -10,19 +10,25 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Error, bail};
 use rustix::process::{Pid, Signal, kill_process_group};
 
+use crate::cluster::LocalCluster;
 use crate::process;
+use crate::run::MonitoredNode;
 
 const START_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub enum Server {
     /// `Process` manages the node's lifetime.
     Hubbub(process::Process),
+    HubbubCluster {
+        cluster: Box<LocalCluster>,
+        store_pid: Option<u32>,
+    },
     Peer {
         child: Child,
         log: PathBuf,
         version: String,
-        /// A service that the server depends on. It is measured as part of the server.
-        backend: Option<Box<Server>>,
+        /// The server's other nodes and the services that it depends on. They are measured as part of the server.
+        companions: Vec<Server>,
     },
 }
 
@@ -35,7 +41,7 @@ impl Server {
         let program = command.get_program().to_string_lossy().into_owned();
         let spawned = process::spawn_on(command, (!cpus.is_empty()).then(|| cpus.to_vec()));
         let child = spawned.with_context(|| format!("cannot start {program}"))?;
-        let mut server = Self::Peer { child, log, version, backend: None };
+        let mut server = Self::Peer { child, log, version, companions: Vec::new() };
         server.wait_until_ready(address)?;
         Ok(server)
     }
@@ -59,23 +65,30 @@ impl Server {
         Ok(())
     }
 
-    pub fn with_backend(mut self, service: Self) -> Self {
-        if let Self::Peer { backend, .. } = &mut self {
-            *backend = Some(Box::new(service));
+    pub fn with_companion(mut self, companion: Self) -> Self {
+        if let Self::Peer { companions, .. } = &mut self {
+            companions.push(companion);
         }
         self
     }
 
+    /// The process id of the first node.
     pub fn pid(&self) -> u32 {
+        self.own_pids()[0]
+    }
+
+    /// The process ids without a store process, companions and descendants.
+    pub fn own_pids(&self) -> Vec<u32> {
         match self {
-            Self::Hubbub(node) => node.pid(),
-            Self::Peer { child, .. } => child.id(),
+            Self::Hubbub(node) => vec![node.pid()],
+            Self::HubbubCluster { cluster, .. } => cluster.nodes().iter().map(MonitoredNode::pid).collect(),
+            Self::Peer { child, .. } => vec![child.id()],
         }
     }
 
     pub fn version(&self) -> &str {
         match self {
-            Self::Hubbub(_) => env!("CARGO_PKG_VERSION"),
+            Self::Hubbub(_) | Self::HubbubCluster { .. } => env!("CARGO_PKG_VERSION"),
             Self::Peer { version, .. } => version,
         }
     }
@@ -83,26 +96,35 @@ impl Server {
     pub fn log_tail(&self) -> String {
         let tail = match self {
             Self::Hubbub(node) => node.log_tail(),
-            Self::Peer { log, .. } => process::last_lines(&fs::read_to_string(log).unwrap_or_default()),
+            Self::HubbubCluster { cluster, .. } => {
+                process::runtime().map(|runtime| runtime.block_on(cluster.log_tail())).unwrap_or_default()
+            }
+            Self::Peer { log, companions, .. } => {
+                let mut tails = vec![process::last_lines(&fs::read_to_string(log).unwrap_or_default())];
+                tails.extend(companions.iter().map(Self::log_tail));
+                tails.join("\n")
+            }
         };
         format!("end of the server's log:\n{tail}")
     }
 
-    /// User and system CPU time of the server, its backend and their descendants, in microseconds.
+    /// User and system CPU time of all [`Self::pids`], in microseconds.
     pub fn cpu_us(&self) -> Result<u64, Error> {
         let ticks: u64 = self.process_tree()?.iter().map(|process| process.ticks).sum();
         Ok(ticks * 1_000_000 / rustix::param::clock_ticks_per_second())
     }
 
-    /// The process ids of the server, its backend and their descendants.
+    /// The process ids of the server, its store process or companions, and their descendants.
     pub fn pids(&self) -> Result<Vec<u32>, Error> {
         Ok(self.process_tree()?.iter().map(|process| process.pid).collect())
     }
 
     fn process_tree(&self) -> Result<Vec<Usage>, Error> {
-        let mut roots = vec![self.pid()];
-        if let Self::Peer { backend: Some(backend), .. } = self {
-            roots.push(backend.pid());
+        let mut roots = self.own_pids();
+        match self {
+            Self::Hubbub(_) => {}
+            Self::HubbubCluster { store_pid, .. } => roots.extend(*store_pid),
+            Self::Peer { companions, .. } => roots.extend(companions.iter().map(Self::pid)),
         }
         with_descendants(roots)
     }
@@ -167,15 +189,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_backend_is_measured_with_its_server() {
+    fn companions_are_measured_and_stopped_with_their_server() {
         let start = || {
             let child = Command::new("cat").stdin(Stdio::piped()).process_group(0).spawn().unwrap();
-            Server::Peer { child, log: PathBuf::new(), version: String::new(), backend: None }
+            Server::Peer { child, log: PathBuf::new(), version: String::new(), companions: Vec::new() }
         };
-        let (server, backend) = (start(), start());
-        let expected = [server.pid(), backend.pid()];
-        let pids = server.with_backend(backend).pids().unwrap();
-        assert!(pids.len() == 2 && expected.iter().all(|pid| pids.contains(pid)), "{pids:?}");
+        let servers = [start(), start(), start()];
+        let expected = servers.each_ref().map(Server::pid);
+        let pids = servers.into_iter().reduce(Server::with_companion).unwrap().pids().unwrap();
+        assert!(pids.len() == 3 && expected.iter().all(|pid| pids.contains(pid)), "{pids:?}");
         assert!(!expected.into_iter().any(process::is_alive));
     }
 

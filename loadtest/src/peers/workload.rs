@@ -72,6 +72,12 @@ impl Layout {
     pub fn members_of(self, room: usize) -> Range<usize> {
         room * self.members..(room + 1) * self.members
     }
+
+    /// A room's members are on consecutive nodes. Each room starts one node further, because its first member is the one who posts.
+    pub fn node_of(self, member: usize, nodes: usize) -> usize {
+        let room = member / self.members;
+        (room + member % self.members) % nodes
+    }
 }
 
 #[cfg(test)]
@@ -81,5 +87,14 @@ mod tests {
     #[test]
     fn connect_adds_a_warm_up_batch_and_caps_the_batches() {
         assert_eq!([1, 5, 40].map(|rounds| Workload::Connect.layout(rounds).connections()), [2000, 6000, 9000]);
+    }
+
+    #[test]
+    fn members_of_a_room_and_authors_of_different_rooms_are_on_different_nodes() {
+        let layout = Layout { rooms: 3, members: 2 };
+        let spread = |nodes| (0..layout.connections()).map(|member| layout.node_of(member, nodes)).collect::<Vec<_>>();
+        assert_eq!(spread(1), [0; 6]);
+        assert_eq!(spread(2), [0, 1, 1, 0, 0, 1]);
+        assert_eq!(spread(3), [0, 1, 1, 2, 2, 0]);
     }
 }
