@@ -3,6 +3,7 @@
 
 mod audience;
 mod capacity;
+mod failover;
 mod overload;
 mod proxy;
 mod realistic;

@@ -122,7 +122,10 @@ impl LocalCluster {
             Some(net) => (at(7700), at(9190), net.exec_prefix(STORE_HOST)),
             None => (process::free_address()?, process::free_address()?, Vec::new()),
         };
-        let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment: Vec::new() };
+        // The cache belongs to the store process, which has no configuration file.
+        let cache = spec.keys.iter().filter(|(section, key, _)| section == "store" && key == "cache_bytes");
+        let environment = cache.map(|(_, _, bytes)| ("HUBBUB_STORE_CACHE_BYTES", bytes.replace('_', ""))).collect();
+        let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment };
         let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
         let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
         let cluster = Self { binary, folder, spec, pins_clients, node_threads, members: Mutex::default(), store, relays, net };

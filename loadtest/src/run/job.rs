@@ -1,6 +1,7 @@
 //! The messages between a coordinator and its workers.
 
 use std::collections::BTreeSet;
+use std::net::SocketAddr;
 use std::ops::Range;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -9,6 +10,7 @@ use schema::{DeviceId, RoomId};
 use serde::{Deserialize, Serialize};
 
 use super::accounting::Counts;
+use super::displaced::DisplacedUsers;
 use super::targets::TargetConfig;
 use super::violations::Violations;
 use crate::measure::Tally;
@@ -53,6 +55,8 @@ pub struct UserSettings {
     pub connect_stall_timeout: Option<Duration>,
     /// Present only if the scenario's actions or viewers need it.
     pub api_key: Option<String>,
+    /// The node that the run kills. Its clients are counted until they are connected again.
+    pub victim: Option<SocketAddr>,
 }
 
 /// The standing viewers of a run. Of n workers, each holds every nth.
@@ -183,12 +187,15 @@ pub struct Outcome {
     pub offences: Violations,
     /// Why a checkpoint is incomplete.
     pub unfinished: Option<String>,
+    /// Set at a checkpoint, for the time since the previous one.
+    pub displaced: DisplacedUsers,
 }
 
 impl Outcome {
     pub fn merge(&mut self, other: Self) {
         self.counts.merge(other.counts);
         self.offences.merge(other.offences);
+        self.displaced = self.displaced.merge(other.displaced);
         self.unknown += other.unknown;
         self.due += other.due;
         self.delivered += other.delivered;

@@ -9,6 +9,7 @@ use tokio::time::timeout;
 
 use super::build_report::{api_version, build_report, write_faults};
 use super::clock::RunClock;
+use super::displaced::DisplacedUsers;
 use super::fleet::{Fleet, WorkerOptions};
 use super::lock_times::LockTimes;
 use super::nodes::{self, MonitoredNode, ResourceMonitor};
@@ -38,6 +39,8 @@ pub struct Connected<'a> {
     setup: Setup<'a>,
     fleet: Fleet,
     monitor: ResourceMonitor,
+    /// As of the last checkpoint.
+    pub displaced: DisplacedUsers,
 }
 
 /// A run whose phases are over. Its users are still connected.
@@ -70,7 +73,12 @@ impl<'a> Connected<'a> {
         prepared.release_accounts();
         let first = prepared.additions.users_online(scenario).at(0) + prepared.additions.viewers_online(scenario, viewers).at(0);
         options.stop.cancel_on_request(wait_until_connected(&mut fleet, first, on_event)).await?;
-        Ok(Self { setup: Setup { scenario, options, prepared, started_us, clock, on_event }, fleet, monitor })
+        Ok(Self {
+            setup: Setup { scenario, options, prepared, started_us, clock, on_event },
+            fleet,
+            monitor,
+            displaced: DisplacedUsers::default(),
+        })
     }
 
     /// Runs all phases and waits for the responses.
@@ -84,7 +92,7 @@ impl<'a> Connected<'a> {
 
     /// Runs some of the phases. The times of faults count from the first of these.
     pub async fn load_phases(self, phases: Range<usize>) -> Result<Loaded<'a>> {
-        let Self { setup, mut fleet, monitor } = self;
+        let Self { setup, mut fleet, monitor, .. } = self;
         let scenario = Scenario { phase: setup.scenario.phase[phases.clone()].to_vec(), ..setup.scenario.clone() };
         let lock_times = LockTimes::start(&setup.options.nodes).await;
         let results = run_phases(&scenario, phases, &setup, &mut fleet, monitor).await?;
@@ -120,10 +128,11 @@ impl<'a> Loaded<'a> {
         (setup.on_event)(RunEvent::Converging);
         let outcomes = converge(heads, &mut fleet, &mut results, true).await?;
         let sampled = outcomes.iter().map(|outcome| outcome.rooms_audited.len()).sum();
+        let displaced = outcomes.iter().map(|outcome| outcome.displaced).fold(DisplacedUsers::default(), DisplacedUsers::merge);
         let monitor = results.monitor.clone();
         let total = results.collector.total();
         let report = build_report(&scenario, &setup, results, outcomes, sampled);
-        Ok((report, total, Connected { setup, fleet, monitor }))
+        Ok((report, total, Connected { setup, fleet, monitor, displaced }))
     }
 
     /// Waits for all deliveries, audits every room and judges the run.
@@ -160,7 +169,8 @@ impl<'a> Loaded<'a> {
 }
 
 async fn server_version(options: &Options, prepared: &Prepared) -> Result<Option<String>> {
-    if let Some(version) = options.nodes.first().and_then(MonitoredNode::version) {
+    let members = options.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default();
+    if let Some(version) = options.nodes.first().or(members.first()).and_then(MonitoredNode::version) {
         return Ok(Some(version.to_owned()));
     }
     let node = prepared.target_config.build()?.node(options.addresses[0]);

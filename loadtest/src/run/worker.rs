@@ -91,6 +91,8 @@ impl Worker {
             connect_permits: Semaphore::new(job.connecting_max as usize),
             connections: Cell::new(0),
             last_error: RefCell::new(None),
+            victim: job.settings.victim,
+            displaced: RefCell::default(),
         });
         let population = plan.population();
         let targets = &shared.targets;
@@ -357,6 +359,7 @@ impl Worker {
         let audited = audit::audit_sample(&self.job, grown, &self.shared).await;
         let mut outcome = self.outcome(&heads, self.unanswered());
         outcome.receivers -= unsettled;
+        outcome.displaced = self.shared.displaced.borrow_mut().take();
         outcome.unfinished = (unsettled > 0).then(|| "not all users are connected and up to date".to_owned());
         match audited {
             Ok(rooms) => outcome.rooms_audited = rooms,

@@ -1,8 +1,9 @@
 //! The set-up of `user-memory --failover`. Users connect in batches, each a run of its own with rooms that span the nodes.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::atomic::{AtomicU32, Ordering};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
 use anyhow::Result;
 use schema::RoomId;
@@ -12,22 +13,32 @@ use crate::client::{Target, Trust};
 use crate::plan::Population;
 use crate::run::{self, Connected, MonitoredNode, Prepared, RunEventSink};
 use crate::scenario::Scenario;
-use crate::users::{add_all, create_rooms};
+use crate::users::{TestUser, add_all, create_rooms};
 
 /// A single worker would be a thread, and share this process's open-file limit.
 pub const WORKERS_PER_BATCH: u32 = 2;
 /// The SDK's limit. Clients that retry sooner would take the CPU time that the nodes need to recover.
 const BACKOFF_MAX: Duration = Duration::from_secs(15);
+/// The first number whose `account_name` has four characters.
+const FIRST_ACCOUNT: u32 = 36 * 36 * 36;
 
 pub struct Batch {
     pub scenario: Scenario,
+    /// The node that creates the accounts and signs them in.
+    node: MonitoredNode,
     options: run::Options,
 }
 
-/// A batch's accounts and rooms. The users sign in only when they connect, because tokens expire.
+/// A batch's accounts and rooms. The users sign in shortly before they connect, because access tokens last ten minutes.
 pub struct Dataset {
-    prefix: String,
+    accounts: Range<u32>,
     rooms: Vec<(RoomId, u64)>,
+}
+
+pub struct SignedIn {
+    users: Vec<TestUser>,
+    rooms: Vec<(RoomId, u64)>,
+    finished_at: Instant,
 }
 
 pub fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[MonitoredNode]) -> Vec<Batch> {
@@ -39,10 +50,12 @@ pub fn split(scenario: &Scenario, cluster: &run::Options, survivors: &[Monitored
         scenario.people.accounts = Some(share(scenario.people.accounts()).max(scenario.rooms[0].members));
         scenario.people.users = share(scenario.people.users);
         scenario.rooms[0].count = share(scenario.rooms[0].count).max(1);
-        let mut options = run::Options { nodes: vec![node.clone()], ..cluster.clone() };
+        // A run reads its nodes' page tables every second, and only the first batch is displayed.
+        let nodes = if number == 0 { vec![node.clone()] } else { Vec::new() };
+        let mut options = run::Options { nodes, ..cluster.clone() };
         // Each batch creates its rooms through a different node.
         options.addresses[..survivors.len()].rotate_left(number as usize % survivors.len());
-        Batch { scenario, options }
+        Batch { scenario, node: node.clone(), options }
     };
     (0..count).zip(survivors.iter().cycle()).map(batch).collect()
 }
@@ -55,40 +68,55 @@ pub fn first_target(options: &run::Options) -> Result<Target> {
 impl Batch {
     /// Each call uses new names, so that the rooms of a failed call have no connected members.
     pub async fn create_dataset(&self) -> Result<Dataset> {
-        static DATASETS: AtomicU32 = AtomicU32::new(0);
-        // Names are short, because the server writes a row of the name index for each character.
-        let prefix = format!("{}-", DATASETS.fetch_add(1, Ordering::Relaxed));
-        let name = |account: usize| format!("{prefix}{account}");
+        static NEXT_ACCOUNT: AtomicU32 = AtomicU32::new(FIRST_ACCOUNT);
+        let count = self.scenario.people.accounts();
+        let first = NEXT_ACCOUNT.fetch_add(count, Ordering::Relaxed);
+        let accounts = first..first + count;
         let mut members: Vec<Vec<_>> =
             Population::of(&self.scenario).rooms.iter().map(|room| room.members.iter().map(|n| *n as usize).collect()).collect();
         let owners = choose_owners(&mut members);
-        let node = self.options.nodes[0].process().await?;
-        let mut users = add_all(&node, (0..self.scenario.people.accounts() as usize).map(name).collect(), false, &|_| {}).await?;
-        let signed_in = add_all(&node, owners.iter().copied().map(name).collect(), true, &|_| {}).await?;
-        drop(node);
+        let mut users = self.add_all(accounts.clone(), false).await?;
+        let signed_in = self.add_all(owners.iter().map(|owner| first + *owner as u32), true).await?;
         owners.into_iter().zip(signed_in).for_each(|(owner, user)| users[owner] = user);
         let rooms = create_rooms(first_target(&self.options)?, None, &users, &members, &|_| {}).await?;
-        Ok(Dataset { prefix, rooms })
+        Ok(Dataset { accounts, rooms })
+    }
+
+    async fn add_all(&self, accounts: impl Iterator<Item = u32>, sign_in: bool) -> Result<Vec<TestUser>> {
+        let node = self.node.process().await?;
+        add_all(&node, accounts.map(account_name).collect(), sign_in, &|_| {}).await
     }
 
     /// Creates the dataset if there is none. After a failure, the call can be repeated.
-    pub async fn connect<'a>(
-        &'a self,
-        dataset: &mut Option<Dataset>,
-        is_active: bool,
-        on_event: RunEventSink<'a>,
-    ) -> Result<Connected<'a>> {
-        let Dataset { prefix, rooms } = match dataset.take() {
+    pub async fn sign_in(&self, dataset: &mut Option<Dataset>) -> Result<SignedIn> {
+        let Dataset { accounts, rooms } = match dataset.take() {
             Some(created) => dataset.insert(created),
             None => dataset.insert(self.create_dataset().await?),
         };
-        let users = self.options.nodes[0].create_users(prefix, self.scenario.people.accounts(), &|_| {}).await?;
-        let mut prepared = Prepared::existing(users, rooms.clone(), &self.options);
+        let users = self.add_all(accounts.clone(), true).await?;
+        Ok(SignedIn { users, rooms: rooms.clone(), finished_at: Instant::now() })
+    }
+
+    pub async fn connect<'a>(&'a self, signed_in: SignedIn, is_active: bool, on_event: RunEventSink<'a>) -> Result<Connected<'a>> {
+        let SignedIn { mut users, rooms, finished_at } = signed_in;
+        // A worker counts a token's lifetime from its own start.
+        let age_s = finished_at.elapsed().as_secs() as u32;
+        for user in &mut users {
+            user.tokens.expires_in_s = user.tokens.expires_in_s.saturating_sub(age_s);
+        }
+        let mut prepared = Prepared::existing(users, rooms, &self.options);
         prepared.target_config.together = true;
+        prepared.settings.victim = self.options.addresses.last().copied();
         prepared.settings.show = Some(is_active);
         prepared.settings.backoff_max = Some(BACKOFF_MAX);
         Connected::new(&self.scenario, &self.options, prepared, run::unix_us(), on_event).await
     }
+}
+
+/// The number in base 36. Names are short, because the server writes a row of the name index for each character.
+fn account_name(number: u32) -> String {
+    let digits = (0..=number.ilog(36)).rev().map(|place| number / 36u32.pow(place) % 36);
+    digits.filter_map(|digit| char::from_digit(digit, 36)).collect()
 }
 
 /// Moves an owner to the front of each room's members, and returns all owners. It prefers those who already own a room, because each
@@ -106,6 +134,11 @@ fn choose_owners(rooms: &mut [Vec<usize>]) -> BTreeSet<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_million_names_have_four_characters() {
+        assert_eq!([0, 35, 36, 1_000_000].map(|account| account_name(FIRST_ACCOUNT + account)), ["1000", "100z", "1010", "mfls"]);
+    }
 
     #[test]
     fn an_owner_creates_every_room_that_they_can() {

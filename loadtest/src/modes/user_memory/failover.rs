@@ -3,6 +3,7 @@
 //! When time or memory runs out, the complete batches go on. Each stage (hold, kill, join) is verified and printed when it ends, and the
 //! next one runs even if it failed.
 
+use std::cell::Cell;
 use std::ops::Range;
 use std::path::Path;
 use std::time::Duration;
@@ -13,19 +14,22 @@ use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use schema::RoomId;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::batches::{self, Batch, WORKERS_PER_BATCH, first_target};
+use super::batches::{self, Batch, Dataset, SignedIn, WORKERS_PER_BATCH, first_target};
 use super::hold;
 use super::monitor::Monitor;
-use super::results::Results;
+use super::results::{Results, clients_back};
 use crate::client::Client;
+use crate::cluster::CpuSnapshot;
 use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
 use crate::modes::output;
 use crate::modes::run::ScenarioOptions;
+use crate::peers::usage::process_resident_bytes;
+use crate::process;
 use crate::realistic;
 use crate::report::Figure;
 use crate::report::file::ReportFile;
-use crate::run::{self, Connected, MonitoredNode, RunEvent, RunEventSink};
+use crate::run::{self, Connected, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
 use crate::scenario::{Scenario, Span};
 use crate::view::View;
 
@@ -94,14 +98,26 @@ pub async fn execute(
     node.set.extend(keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)));
     let (monitor, stop) = (Monitor::new(scenario.people.users), run::StopSignal::default());
     let view = View::open(scenario, &stop, output.metrics).await?;
-    let node = node::Options { group: true, nodes: node.nodes.max(3), workers: WORKERS_PER_BATCH, ..node };
+    let nodes = node.nodes.max(3);
+    // The nodes share the cores, so a thread per core in each would only add wake-ups.
+    let node_threads = std::env::var_os("TOKIO_WORKER_THREADS").is_none().then(|| (process::processors() as u64).div_ceil(nodes.into()));
+    let node = node::Options { group: true, nodes, node_threads, workers: WORKERS_PER_BATCH, ..node };
     let on_event = |event| view.on_event(event);
     let mut targets = stop.cancel_on_request(TargetNodes::prepare(&node, "crowd")).await?;
     targets.options.trust = trust;
     targets.options.converge = RECOVERY_TIMEOUT;
     let mut results = Results::default();
     let json = output.json.as_deref();
-    let run = Run { scenario, settings: options, cluster: &targets.options, monitor: &monitor, connect_timeout, json, on_event: &on_event };
+    let run = Run {
+        scenario,
+        settings: options,
+        cluster: &targets.options,
+        monitor: &monitor,
+        connect_timeout,
+        json,
+        on_event: &on_event,
+        killed_us: Cell::new(None),
+    };
     let failure = tokio::select! {
         result = run.measure(&mut results) => result.err().map(|error| format!("{error:#}")),
         reason = monitor.memory_shortage(1) => Some(format!("stopped because {reason}")),
@@ -120,6 +136,8 @@ struct Run<'a> {
     connect_timeout: Duration,
     json: Option<&'a Path>,
     on_event: RunEventSink<'a>,
+    /// The Unix time of the kill, until its stage has been reported.
+    killed_us: Cell<Option<u64>>,
 }
 
 /// What a stage measured besides the users' traffic, and whether that succeeded.
@@ -148,6 +166,7 @@ impl Run<'_> {
         if connected.is_empty() {
             return Ok(());
         }
+        results.add_figure(Figure::cost("set-up", self.monitor.elapsed().as_secs_f64(), "s").with_detail("until the users were connected"));
 
         let (phases, kill_at) = (&self.scenario.phase, self.scenario.fault[0].at.duration());
         if self.settings.hold.is_none() {
@@ -180,23 +199,51 @@ impl Run<'_> {
             self.print(format!("after {seconds} s, the accounts and rooms of batch {done} of {} were {state}", batches.len()));
         }
         datasets.resize_with(batches.len(), || None);
-        for (batch, mut dataset) in batches.iter().zip(datasets) {
+        let mut waiting = batches.iter().zip(datasets).peekable();
+        let mut signed_in = None;
+        while let Some((batch, dataset)) = waiting.next() {
             let on_event: RunEventSink<'b> = if connected.is_empty() { self.on_event } else { &|_| {} };
-            for attempt in 1..=CONNECT_ATTEMPTS {
-                match batch.connect(&mut dataset, self.settings.active, on_event).await {
-                    Ok(users) => {
-                        connected.push(users);
-                        break;
-                    }
-                    Err(error) if attempt == CONNECT_ATTEMPTS => return Err(error),
-                    Err(error) => self.print(format!("retrying a batch: {error:#}")),
-                }
-                sleep(RETRY_DELAY).await;
-            }
-            self.monitor.add(batch.scenario.people.users);
-            self.print(self.monitor.to_string());
+            let connect = async {
+                connected.push(self.connect(batch, dataset, signed_in.take(), on_event).await?);
+                self.monitor.add(batch.scenario.people.users);
+                self.print(self.monitor.to_string());
+                anyhow::Ok(())
+            };
+            // Each step alone leaves the cores idle while it waits for the store. A failed sign-in is repeated in that batch's turn.
+            let sign_in_next = async {
+                let (next, dataset) = waiting.peek_mut()?;
+                next.sign_in(dataset).await.ok()
+            };
+            let (outcome, next) = tokio::join!(connect, sign_in_next);
+            outcome?;
+            signed_in = next;
         }
         Ok(())
+    }
+
+    async fn connect<'b>(
+        &self,
+        batch: &'b Batch,
+        mut dataset: Option<Dataset>,
+        mut signed_in: Option<SignedIn>,
+        on_event: RunEventSink<'b>,
+    ) -> Result<Connected<'b>> {
+        let mut attempt = 1;
+        loop {
+            let connect = async {
+                let users = match signed_in.take() {
+                    Some(users) => users,
+                    None => batch.sign_in(&mut dataset).await?,
+                };
+                batch.connect(users, self.settings.active, on_event).await
+            };
+            match connect.await {
+                Err(error) if attempt < CONNECT_ATTEMPTS => self.print(format!("retrying a batch: {error:#}")),
+                result => return result,
+            }
+            attempt += 1;
+            sleep(RETRY_DELAY).await;
+        }
     }
 
     /// Runs `phases` and `measurement` together, and verifies every batch. A batch whose workers failed leaves `connected`.
@@ -208,9 +255,13 @@ impl Run<'_> {
         connected: &mut Vec<Connected<'_>>,
         results: &mut Results,
     ) -> Result<()> {
+        let cpu_before = CpuSnapshot::take(self.cluster.group.as_deref()).await;
         let loads = join_all(connected.drain(..).map(|batch| batch.load_phases(phases.clone())));
         let (loaded, (own, outcome)) = tokio::join!(loads, measurement);
         outcome.unwrap_or_else(|error| results.fail(format!("{name}: {error:#}")));
+        let usage = self.usage(&cpu_before, loaded.iter().flatten().map(|batch| batch.generator_cores()).sum()).await;
+        let mut own = Vec::from_iter(own);
+        own.extend(self.new_node_connections().await);
         let mut reports = Vec::new();
         for checked in join_all(loaded.into_iter().map(|batch| async move { batch?.checkpoint().await })).await {
             match checked {
@@ -221,19 +272,41 @@ impl Run<'_> {
                 Err(error) => results.fail(format!("{name}: {error:#}")),
             }
         }
+        let displaced = connected.iter().map(|batch| batch.displaced).fold(DisplacedUsers::default(), DisplacedUsers::merge);
+        own.extend(self.killed_us.take().and_then(|killed_us| clients_back(displaced, killed_us, run::unix_us())));
         self.check_nodes(name != "hold", results).await;
-        self.print(results.add_stage(name, reports, Vec::from_iter(own), self.monitor.to_string()));
+        self.print(results.add_stage(name, reports, usage, own, self.monitor.to_string()));
         if let (Some(file), Ok(report)) = (self.json, results.report()) {
             output::write_json(file, &ReportFile::from(&report)).unwrap_or_else(|error| self.print(format!("{error:#}")));
         }
         Ok(())
     }
 
+    /// All nodes in the order of their start, including the killed and the added one.
+    fn nodes(&self) -> Vec<MonitoredNode> {
+        self.cluster.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default()
+    }
+
+    /// The CPU use since `before`, and the nodes' memory now.
+    async fn usage(&self, before: &CpuSnapshot, generator_cores: f64) -> Vec<Figure> {
+        let mut figures = CpuSnapshot::take(self.cluster.group.as_deref()).await.figures_since(before);
+        figures.push(Figure::cost("generators CPU", generator_cores, "cores"));
+        let bytes: u64 = self.nodes().iter().map(|node| process_resident_bytes(node.pid())).sum();
+        figures.push(Figure::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files"));
+        figures
+    }
+
+    /// `None` before the join.
+    async fn new_node_connections(&self) -> Option<Figure> {
+        let nodes = self.nodes();
+        let connections = hold::metric(nodes.get(self.cluster.nodes.len())?, "hubbub_edge_connections").await?;
+        Some(Figure::gain("new node", connections, "connections").with_detail("at the end of the join"))
+    }
+
     /// Fails the run if a node other than the killed one has exited. Its users move to other nodes, so their checks would pass.
     async fn check_nodes(&self, is_after_kill: bool, results: &mut Results) {
         let killed = is_after_kill.then_some(self.cluster.nodes.len());
-        let nodes = self.cluster.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default();
-        for (index, node) in nodes.iter().enumerate() {
+        for (index, node) in self.nodes().iter().enumerate() {
             let number = index + 1;
             if killed != Some(number) && node.has_exited() {
                 results.fail(format!("node {number} exited unexpectedly; end of its log:\n{}", node.log_tail().await));
@@ -244,6 +317,7 @@ impl Run<'_> {
     /// Kills `victim` after `delay`, and measures the time until each of the probe's rooms has acknowledged a post.
     async fn kill(&self, victim: &MonitoredNode, delay: Duration, probe: Client, rooms: &[RoomId]) -> Measurement {
         sleep(delay).await;
+        self.killed_us.set(Some(run::unix_us()));
         let (killed_at, mut served) = (Instant::now(), 0);
         let recovery = async {
             victim.process().await?.kill()?;

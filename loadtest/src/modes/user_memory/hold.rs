@@ -8,11 +8,15 @@ use crate::run::MonitoredNode;
 use crate::scenario::{Phase, Scenario, Span};
 
 /// A saturated node may miss the timeout of a metrics request.
-const TERM_ATTEMPTS: u32 = 5;
+const METRIC_ATTEMPTS: u32 = 5;
+const TERM: &str = "hubbub_cluster_group_term";
+/// The kill and the join last as long as the hold, up to this, so that the cluster recovers under traffic.
+const RECOVERY_PHASE_MAX: Span = Span::from_us(120_000_000);
 
 /// Inserts the hold before the last phase, and delays the faults, which all fall in that. A copy of the last phase covers the added node.
 pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
     let last = scenario.phase.len() - 1;
+    scenario.phase[last].lasts = scenario.phase[last].lasts.max(duration.min(RECOVERY_PHASE_MAX));
     scenario.phase.push(Phase { name: "join".to_owned(), ..scenario.phase[last].clone() });
     scenario.phase.insert(last, Phase { name: "hold".to_owned(), lasts: duration, load: 1.0, load_to: None, measured: true });
     for fault in &mut scenario.fault {
@@ -22,14 +26,15 @@ pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
 
 /// Waits for `duration`, and returns how far the Raft term that `node` knows has risen meanwhile. `None` if the node did not respond.
 pub async fn count_elections(node: &MonitoredNode, duration: Duration) -> Option<f64> {
-    let (before, ()) = tokio::join!(term(node), sleep(duration));
-    Some(term(node).await? - before?)
+    let (before, ()) = tokio::join!(metric(node, TERM), sleep(duration));
+    Some(metric(node, TERM).await? - before?)
 }
 
-async fn term(node: &MonitoredNode) -> Option<f64> {
-    for _ in 0..TERM_ATTEMPTS {
-        if let Ok(term) = node.process().await.ok()?.metric("hubbub_cluster_group_term").await {
-            return Some(term);
+/// `None` if the node did not respond.
+pub async fn metric(node: &MonitoredNode, name: &str) -> Option<f64> {
+    for _ in 0..METRIC_ATTEMPTS {
+        if let Ok(value) = node.process().await.ok()?.metric(name).await {
+            return Some(value);
         }
     }
     None
@@ -46,5 +51,6 @@ mod tests {
         insert_phases(&mut scenario, "10m".parse().unwrap());
         assert_eq!(scenario.phase.iter().map(|phase| phase.name.as_str()).collect::<Vec<_>>(), ["idle", "hold", "talk", "join"]);
         assert_eq!(scenario.fault[0].at.seconds(), 661.0);
+        assert_eq!(scenario.phase.iter().map(|phase| phase.lasts.seconds()).collect::<Vec<_>>(), [60.0, 600.0, 120.0, 120.0]);
     }
 }

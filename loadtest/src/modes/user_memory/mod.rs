@@ -17,6 +17,7 @@ use tokio::time::timeout;
 
 use super::node;
 use super::run::{ScenarioOptions, execute};
+use crate::process::{ConfigOverride, parse_override};
 use crate::report::{RunReport, headline};
 use crate::run;
 use crate::scenario::{Scenario, Span};
@@ -56,11 +57,9 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
         node.nodes = node.nodes.max(scenario.people.users.div_ceil(USERS_PER_NODE) + u32::from(*failover));
     }
     node.workers = node.workers.max(node.nodes);
-    // The store cache is small so that it is full before users connect and does not count as memory per user. Canaries are off because
-    // those of many nodes would keep their room active.
-    for key in ["store.cache_bytes=2097152", "rooms.room_idle_ms=2000", "canary.every_ms=0"] {
-        node.set.push(crate::process::parse_override(key).map_err(anyhow::Error::msg)?);
-    }
+    // The last value of a key wins, so those of `--set` follow.
+    node.set = default_overrides(*failover, node.group)?;
+    node.set.extend(options.node.set.iter().cloned());
     let deadline = connect_timeout.map_or(Duration::MAX, Span::duration);
     if *failover {
         return failover::execute(scenario, cluster, node, options, deadline).await;
@@ -91,6 +90,22 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
     // The workers and nodes keep running until this function returns, so their connections can still be counted.
     monitor.count(started_nodes()).await;
     bail!("{monitor}: stopped because {reason}")
+}
+
+fn default_overrides(is_failover: bool, is_cluster: bool) -> Result<Vec<ConfigOverride>> {
+    // The canaries of many nodes would keep their room active.
+    let mut keys = vec!["canary.every_ms=0"];
+    if is_failover {
+        // The sockets need most of the machine's memory.
+        keys.push("store.cache_bytes=268435456");
+        // Users refresh where the SDK would send a resume token. A repeat that a saturated machine delays must not sign them out.
+        keys.push("auth.refresh_grace_s=600");
+    } else {
+        keys.push("rooms.room_idle_ms=2000");
+        // A node's own cache must be full before users connect, or it would count as memory per user.
+        keys.extend((!is_cluster).then_some("store.cache_bytes=2097152"));
+    }
+    keys.into_iter().map(|key| parse_override(key).map_err(anyhow::Error::msg)).collect()
 }
 
 /// Shortens the first phase, and moves the faults, which all follow it, forward by the same time.

@@ -1,10 +1,12 @@
 //! Pure. The results of the stages of `user-memory --failover`. A later failure adds to them and never replaces them.
 
 use crate::report::{Figure, Integrity, RunReport, Verdict, judge};
+use crate::run::DisplacedUsers;
 
 #[derive(Default)]
 pub struct Results {
     figures: Vec<Figure>,
+    has_stage: bool,
     /// The first report with the worst result, of all stages and batches.
     worst: Option<RunReport>,
     failures: Vec<String>,
@@ -17,9 +19,13 @@ impl Results {
         }
     }
 
-    /// Adds the reports of a stage's batches and its own figures, and returns a description. The figures of a stage after the first are
-    /// named after it, such as `delivery p99 (kill)`.
-    pub fn add_stage(&mut self, stage: &str, reports: Vec<RunReport>, own: Vec<Figure>, detail: String) -> String {
+    pub fn add_figure(&mut self, figure: Figure) {
+        self.figures.push(figure);
+    }
+
+    /// Adds the reports of a stage's batches, its use of resources and its own figures, and returns a description. The figures that every
+    /// stage has are named after it from the second stage on, such as `delivery p99 (kill)`.
+    pub fn add_stage(&mut self, stage: &str, reports: Vec<RunReport>, usage: Vec<Figure>, own: Vec<Figure>, detail: String) -> String {
         let sum = |count: fn(&Integrity) -> u64| reports.iter().map(|report| count(&report.integrity)).sum::<u64>();
         let (acked, asked, delivered, due) = (sum(|it| it.acked), sum(|it| it.asked), sum(|it| it.delivered), sum(|it| it.due));
         let totals = format!(
@@ -38,7 +44,12 @@ impl Results {
                 figures.push(Figure::cost(name, latencies.ms(0.99), "ms").with_detail(detail));
             }
         }
-        if !self.figures.is_empty() {
+        for (action, name) in [("post", "posts"), ("deliver", "deliveries")] {
+            let rates = reports.iter().filter_map(|report| report.action(action)).map(|counted| counted.per_second);
+            figures.push(Figure::gain(name, rates.fold(0.0, |sum, rate| sum + rate), "per second"));
+        }
+        figures.extend(usage);
+        if std::mem::replace(&mut self.has_stage, true) {
             figures.iter_mut().for_each(|figure| figure.name = format!("{} ({stage})", figure.name));
         }
         figures.extend(own);
@@ -69,6 +80,16 @@ impl Results {
     }
 }
 
+/// The time from the kill until the last of the killed node's clients was connected again. It is a lower bound if some are still offline,
+/// and `None` if the node had no clients. Both times are Unix time.
+pub fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Option<Figure> {
+    let total = users.back + users.offline;
+    let until_us = if users.offline == 0 { users.last_back_us } else { now_us };
+    let bound = if users.offline == 0 { "" } else { "at least: only " };
+    let detail = format!("{bound}{} of the killed node's {total} clients reconnected", users.back);
+    (total > 0).then(|| Figure::cost("clients back", until_us.saturating_sub(killed_us) as f64 / 1e6, "s").with_detail(detail))
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -78,20 +99,23 @@ mod tests {
     fn batch(us: u64) -> RunReport {
         let mut latencies = Latencies::default();
         latencies.record(us);
-        let actions = vec![Action { name: "deliver".to_owned(), from_intended: latencies.summary(), ..Action::default() }];
+        let actions = vec![Action { name: "deliver".to_owned(), from_intended: latencies.summary(), per_second: 1.5, ..Action::default() }];
         RunReport { actions, integrity: Integrity { receivers: 5, ..Integrity::default() }, ..RunReport::default() }
     }
 
     #[test]
     fn a_failed_stage_keeps_the_earlier_results_and_fails_the_run() {
         let mut results = Results::default();
-        results.add_stage("hold", vec![batch(1_000), batch(2_000)], Vec::new(), String::new());
+        let usage = |cores| vec![Figure::cost("store CPU", cores, "cores")];
+        results.add_figure(Figure::cost("set-up", 60.0, "s"));
+        results.add_stage("hold", vec![batch(1_000), batch(2_000)], usage(0.5), Vec::new(), String::new());
         assert_eq!(results.report().unwrap().exit_code, judge::GREEN);
         results.fail("kill: a worker exited".to_owned());
-        assert!(results.add_stage("kill", Vec::new(), Vec::new(), String::new()).ends_with("FAILED: kill: a worker exited"));
+        assert!(results.add_stage("kill", Vec::new(), usage(0.25), Vec::new(), String::new()).ends_with("FAILED: kill: a worker exited"));
         let report = results.report().unwrap();
         let value = |name: &str| report.figures.iter().find(|figure| figure.name == name).unwrap().value;
         assert_eq!(["verified", "delivery p99", "verified (kill)"].map(value), [10.0, 2.0, 0.0]);
+        assert_eq!(["set-up", "deliveries", "store CPU", "store CPU (kill)"].map(value), [60.0, 3.0, 0.5, 0.25]);
         assert_eq!(report.exit_code, judge::RED);
     }
 
@@ -99,8 +123,16 @@ mod tests {
     fn reconnects_are_reported_apart_from_deliveries() {
         let mut reconnected = batch(3_000);
         reconnected.actions[0].name = "resume".to_owned();
-        let text = Results::default().add_stage("hold", vec![batch(1_000), reconnected], Vec::new(), String::new());
+        let text = Results::default().add_stage("hold", vec![batch(1_000), reconnected], Vec::new(), Vec::new(), String::new());
         assert!(text.contains("1 deliveries during the hold") && text.contains("1 reconnects during the hold"), "{text}");
+    }
+
+    #[test]
+    fn clients_are_back_only_when_none_is_offline() {
+        let seconds = |offline, back| {
+            clients_back(DisplacedUsers { offline, back, last_back_us: 4_000_000 }, 1_000_000, 9_000_000).map(|figure| figure.value)
+        };
+        assert_eq!([seconds(0, 5), seconds(1, 4), seconds(0, 0)], [Some(3.0), Some(8.0), None]);
     }
 
     #[test]

@@ -5,6 +5,7 @@
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::io;
+use std::net::SocketAddr;
 use std::pin::Pin;
 use std::rc::Rc;
 use std::task::{Context, Poll, Waker, ready};
@@ -23,7 +24,8 @@ use crate::measure::ActionKind;
 use crate::report::Offending;
 use crate::run::account::Accounts;
 use crate::run::accounting::Accounting;
-use crate::run::clock::RunClock;
+use crate::run::clock::{RunClock, unix_us};
+use crate::run::displaced::DisplacedUsers;
 use crate::run::targets::Targets;
 
 /// A handshake or `hello` that takes longer is abandoned and retried.
@@ -45,12 +47,17 @@ pub struct Shared {
     pub connections: Cell<u64>,
     /// The most recent connection error.
     pub last_error: RefCell<Option<String>>,
+    /// The node that the run kills.
+    pub victim: Option<SocketAddr>,
+    pub displaced: RefCell<DisplacedUsers>,
 }
 
 pub struct User {
     core: RefCell<Core>,
     pub target: Cell<Target>,
     pub account: u32,
+    /// Set from the loss of a connection to the victim until the next `ready`.
+    is_displaced: Cell<bool>,
     pub(super) connection: RefCell<Connection>,
     /// The run time from which the user's scheduled actions are performed. `None` while the phases keep the user offline.
     active_from_us: Cell<Option<u64>>,
@@ -116,7 +123,15 @@ impl User {
     pub fn new(core: Core, target: Target, account: u32) -> Rc<Self> {
         let core = RefCell::new(core);
         let target = Cell::new(target);
-        Rc::new(Self { core, target, account, connection: RefCell::default(), active_from_us: Cell::new(None), waker: Cell::new(None) })
+        Rc::new(Self {
+            core,
+            target,
+            account,
+            is_displaced: Cell::new(false),
+            connection: RefCell::default(),
+            active_from_us: Cell::new(None),
+            waker: Cell::new(None),
+        })
     }
 
     pub fn core(&self) -> std::cell::Ref<'_, Core> {
@@ -186,6 +201,10 @@ impl User {
         let was_ready = self.core().is_ready();
         if open.permit.is_none() {
             shared.connections.update(|count| count - 1);
+            if matches!(reason, DisconnectReason::Lost) && !self.is_cut() && shared.victim == Some(self.target.get().node) {
+                self.is_displaced.set(true);
+                shared.displaced.borrow_mut().offline += 1;
+            }
         }
         self.connection.borrow_mut().stream = None;
         self.connection.borrow_mut().out = BytesMut::new();
@@ -222,6 +241,9 @@ impl User {
             match self.handle_incoming(&mut open.incoming, shared) {
                 Ok(true) if open.permit.take().is_some() => {
                     shared.connections.update(|count| count + 1);
+                    if self.is_displaced.take() {
+                        shared.displaced.borrow_mut().on_ready(unix_us());
+                    }
                     open.deadline = self.next_liveness_check(shared);
                 }
                 Ok(_) => {}
