@@ -10,14 +10,16 @@ use crate::scenario::{Phase, Scenario, Span};
 /// A saturated node may miss the timeout of a metrics request.
 const METRIC_ATTEMPTS: u32 = 5;
 const TERM: &str = "hubbub_cluster_group_term";
-/// The kill and the join last as long as the hold, up to this, so that the cluster recovers under traffic.
-const RECOVERY_PHASE_MAX: Span = Span::from_us(120_000_000);
+/// The kill and the join last as long as the hold, up to these, so that the cluster recovers under traffic.
+const KILL_PHASE_MAX: Span = Span::from_us(300_000_000);
+const JOIN_PHASE_MAX: Span = Span::from_us(120_000_000);
 
 /// Inserts the hold before the last phase, and delays the faults, which all fall in that. A copy of the last phase covers the added node.
 pub fn insert_phases(scenario: &mut Scenario, duration: Span) {
     let last = scenario.phase.len() - 1;
-    scenario.phase[last].lasts = scenario.phase[last].lasts.max(duration.min(RECOVERY_PHASE_MAX));
-    scenario.phase.push(Phase { name: "join".to_owned(), ..scenario.phase[last].clone() });
+    let kill = scenario.phase[last].clone();
+    scenario.phase[last].lasts = kill.lasts.max(duration.min(KILL_PHASE_MAX));
+    scenario.phase.push(Phase { name: "join".to_owned(), lasts: kill.lasts.max(duration.min(JOIN_PHASE_MAX)), ..kill });
     scenario.phase.insert(last, Phase { name: "hold".to_owned(), lasts: duration, load: 1.0, load_to: None, measured: true });
     for fault in &mut scenario.fault {
         fault.at = Span::from_us(fault.at.us() + duration.us());
@@ -51,6 +53,6 @@ mod tests {
         insert_phases(&mut scenario, "10m".parse().unwrap());
         assert_eq!(scenario.phase.iter().map(|phase| phase.name.as_str()).collect::<Vec<_>>(), ["idle", "hold", "talk", "join"]);
         assert_eq!(scenario.fault[0].at.seconds(), 661.0);
-        assert_eq!(scenario.phase.iter().map(|phase| phase.lasts.seconds()).collect::<Vec<_>>(), [60.0, 600.0, 120.0, 120.0]);
+        assert_eq!(scenario.phase.iter().map(|phase| phase.lasts.seconds()).collect::<Vec<_>>(), [60.0, 600.0, 300.0, 120.0]);
     }
 }
