@@ -2,18 +2,28 @@
 
 use std::io::{self, ErrorKind, Read, Write};
 use std::pin::Pin;
-use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::task::{Context, Poll, ready};
 
 use bytes::{Buf, BytesMut};
 use rustls::ClientConnection;
 use tokio::io::{AsyncRead, AsyncWrite, Interest, ReadBuf, Ready};
 use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
 
 use super::trust::Tls;
 
 /// Maximum bytes passed to rustls per write. rustls buffers whatever the kernel does not accept.
 const RECORD_BYTES: usize = 16 * 1024;
+const HANDSHAKE_TURNS: usize = 4;
+
+/// One thread stands for thousands of devices, whose handshakes would not delay each other's messages. So only a few steps of handshakes
+/// wait in the thread's task queue at a time.
+async fn wait_for_turn() {
+    thread_local!(static TURNS: Arc<Semaphore> = Arc::new(Semaphore::new(HANDSHAKE_TURNS)));
+    let _turn = TURNS.with(Arc::clone).acquire_owned().await;
+    tokio::task::yield_now().await;
+}
 
 #[derive(Debug)]
 pub struct Stream {
@@ -29,6 +39,7 @@ impl Stream {
 
     /// Performs the TLS handshake. Fails with `InvalidData` if the peer's certificate is rejected or the peer does not speak TLS.
     pub async fn secure(tcp: TcpStream, tls: &Tls) -> io::Result<Self> {
+        wait_for_turn().await;
         let connection = ClientConnection::new(tls.config.clone(), tls.name.clone()).map_err(io::Error::other)?;
         let stream = Self { tcp, tls: Some(Box::new(Mutex::new(connection))) };
         while let Some(tls) = &stream.tls {
@@ -37,6 +48,7 @@ impl Stream {
                 stream.tcp.writable().await?;
             } else if lock(tls).is_handshaking() {
                 stream.tcp.readable().await?;
+                wait_for_turn().await;
                 match stream.read_tls() {
                     // A closed socket stays readable, so the loop would never yield, not even to a timeout.
                     Ok(0) => return Err(ErrorKind::UnexpectedEof.into()),

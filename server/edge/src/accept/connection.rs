@@ -74,8 +74,16 @@ impl Listener {
             return self.metrics.refused_tls_rate.increment(1);
         }
         let timeout = Duration::from_millis(self.workers.limits().head_ms.into());
-        match tokio::time::timeout(timeout, TlsStream::accept(certificates.config(), socket)).await {
-            Ok(Ok(stream)) => self.serve_http(stream, peer, true, address_permit).await,
+        let handshake = async {
+            socket.readable().await?;
+            if !self.tls_turns.wait().await {
+                return Ok(None);
+            }
+            TlsStream::accept(certificates.config(), socket).await.map(Some)
+        };
+        match tokio::time::timeout(timeout, handshake).await {
+            Ok(Ok(Some(stream))) => self.serve_http(stream, peer, true, address_permit).await,
+            Ok(Ok(None)) => self.metrics.refused_tls_rate.increment(1),
             Ok(Err(_)) | Err(_) => self.metrics.refused_tls.increment(1),
         }
     }

@@ -5,6 +5,7 @@
 //! from the same socket. With a socket each (`SO_REUSEPORT`), another process could bind the port too.
 
 mod connection;
+mod turns;
 
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
@@ -23,6 +24,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
 use tokio::task::JoinSet;
 
+use self::turns::HandshakeTurns;
 use super::addresses::{AddressPermit, SocketKind};
 use super::budget::ConnectionBudget;
 use super::certificates::Certificates;
@@ -49,6 +51,7 @@ pub struct Listener {
     certificates: Option<Arc<Certificates>>,
     accepts: NodeMutex<Rate>,
     tls_accepts: NodeMutex<Rate>,
+    tls_turns: HandshakeTurns,
     http_permits: Arc<Semaphore>,
     draining: AtomicBool,
     is_unfit: AtomicBool,
@@ -78,6 +81,7 @@ impl Listener {
         Arc::new(Self {
             accepts: NodeMutex::new(Rate::new(limits.accepts_per_second_max)),
             tls_accepts: NodeMutex::new(Rate::new(limits.tls_accepts_per_core_per_second_max.saturating_mul(cores()))),
+            tls_turns: HandshakeTurns::new(cores()),
             http_permits: Arc::new(Semaphore::new(limits.http_connections_max)),
             router: TowerToHyperService::new(router),
             origins,
