@@ -1,11 +1,17 @@
 //! Measures the CPU time that a local cluster and its machine use between two snapshots.
 
 use std::collections::HashMap;
-use std::time::Instant;
+use std::pin::pin;
+use std::time::{Duration, Instant};
+
+use futures_util::future::join;
+use tokio::time::sleep;
 
 use super::LocalCluster;
 use crate::process;
 use crate::report::Figure;
+use crate::run::START_DELAY_US;
+use crate::scenario::{Phase, warm_up_us};
 
 pub(crate) struct CpuSnapshot {
     taken_at: Instant,
@@ -17,8 +23,20 @@ pub(crate) struct CpuSnapshot {
 }
 
 impl CpuSnapshot {
+    /// Runs `load`, which plays `phases`, and returns its result with snapshots from the end of the warm-up and from its own end.
+    /// If it ends during the warm-up, the first snapshot is from its start.
+    pub async fn around<T>(cluster: Option<&LocalCluster>, phases: &[Phase], load: impl Future<Output = T>) -> (T, Self, Self) {
+        let at_start = Self::take(cluster).await;
+        let mut load = pin!(load);
+        let (before, result) = tokio::select! {
+            result = &mut load => (at_start, result),
+            () = sleep(Duration::from_micros(START_DELAY_US + warm_up_us(phases))) => join(Self::take(cluster), load).await,
+        };
+        (result, before, Self::take(cluster).await)
+    }
+
     /// Without a cluster, the snapshot covers only the machine.
-    pub async fn take(cluster: Option<&LocalCluster>) -> Self {
+    async fn take(cluster: Option<&LocalCluster>) -> Self {
         let store_us = match cluster {
             // A database without `--cql-processes` reports 0.
             Some(cluster) => cluster.store_cpu_us().await.ok().filter(|us| *us > 0),
@@ -77,8 +95,6 @@ impl MachineTicks {
 
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use super::*;
 
     #[test]

@@ -157,9 +157,8 @@ async fn run_step(
     };
 
     let limit = cgroups.map(CpuCgroups::limit).transpose()?;
-    let before = CpuSnapshot::take(options.group.as_deref()).await;
-    let (loaded, nodes) = session.sample(ready(()), connected.load()).await;
-    let after = CpuSnapshot::take(options.group.as_deref()).await;
+    let load = session.sample(ready(()), connected.load());
+    let ((loaded, nodes), before, after) = CpuSnapshot::around(options.group.as_deref(), &scenario.phase, load).await;
     drop(limit);
     let machine_percent = after.machine_percent_since(&before);
     let loaded = loaded?;

@@ -1,12 +1,13 @@
 //! Pure. Aggregates the workers' per-second statistics into phases, totals and a timeline.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use super::job::{Outcome, SecondStats};
 use super::slices::Slices;
 use crate::measure::{ActionKind, Tally};
 use crate::report::{self, Generator, Integrity, Moment, NodeMoment, Offending, Slice};
-use crate::scenario::Scenario;
+use crate::scenario::{Scenario, warm_up_us};
 
 #[derive(Debug)]
 pub struct Collector {
@@ -20,7 +21,7 @@ pub struct Collector {
     stopped_s: Option<f64>,
     /// For each phase, the CPU time of the busiest worker and the number of seconds that it covers.
     busy_us: Vec<(u64, u64)>,
-    /// The CPU time of all workers during the phases.
+    /// The CPU time of all workers from the end of the warm-up to the end of the phases.
     workers_cpu_us: u64,
 }
 
@@ -46,7 +47,7 @@ impl Collector {
 
     /// Adds one worker's statistics for a second. Once all workers have reported it, returns its timeline sample and merged tally.
     pub fn add_second(&mut self, second: &SecondStats, nodes: impl FnOnce() -> Vec<NodeMoment>) -> Option<(Moment, Tally)> {
-        if !self.is_past(second.number) {
+        if self.seconds_after_warm_up().contains(&second.number) {
             self.workers_cpu_us += second.cpu_us;
         }
         let pending = self.seconds.entry(second.number).or_default();
@@ -171,9 +172,14 @@ impl Collector {
         percent(measured.fold((0, 0), |(busy, seconds), (_, more)| (busy + more.0, seconds + more.1)))
     }
 
-    /// The mean CPU use of all workers together over all phases, in cores.
+    /// The mean CPU use of all workers together after the warm-up, in cores.
     pub fn workers_cores(&self) -> f64 {
-        self.workers_cpu_us as f64 / 1e6 / self.duration_s().ceil().max(1.0)
+        self.workers_cpu_us as f64 / 1e6 / self.seconds_after_warm_up().len().max(1) as f64
+    }
+
+    fn seconds_after_warm_up(&self) -> Range<u32> {
+        let first = (warm_up_us(&self.scenario.phase) / 1_000_000) as u32;
+        first..self.duration_s().ceil() as u32
     }
 
     pub fn generator(&self, connections: u64) -> Generator {
@@ -247,6 +253,16 @@ mod tests {
         assert_eq!((moment.at_s, moment.connections, moment.actions["post"].count), (3.0, 10, 2));
         assert_eq!((moment.unanswered, tally.of(ActionKind::Post).done), (2, 2));
         assert_eq!(collector.cpu_percent(), 0.03);
+    }
+
+    #[test]
+    fn the_cpu_use_of_the_workers_excludes_the_warm_up_and_the_wait_for_responses() {
+        let mut collector = Collector::new(&scenario(), 2);
+        for (number, cpu_us) in (0..).zip([1_000, 1_000, 250_000, 250_000, 250_000, 1_000]) {
+            collector.add_second(&second(number, cpu_us), Vec::new);
+            collector.add_second(&second(number, cpu_us), Vec::new);
+        }
+        assert_eq!(collector.workers_cores(), 0.5);
     }
 
     #[test]

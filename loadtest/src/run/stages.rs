@@ -102,7 +102,7 @@ impl<'a> Connected<'a> {
 }
 
 impl<'a> Loaded<'a> {
-    /// The mean CPU use of all workers together, in cores.
+    /// The mean CPU use of all workers together after the warm-up, in cores.
     pub fn generator_cores(&self) -> f64 {
         self.results.collector.workers_cores()
     }

@@ -208,6 +208,11 @@ pub struct Phase {
     pub measured: bool,
 }
 
+/// The duration of the phases that precede the first measured one.
+pub(crate) fn warm_up_us(phases: &[Phase]) -> u64 {
+    phases.iter().take_while(|phase| !phase.measured).map(|phase| phase.lasts.us()).sum()
+}
+
 fn default_measured() -> bool {
     true
 }

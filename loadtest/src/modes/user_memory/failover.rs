@@ -9,7 +9,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures_util::future::{join_all, try_join_all};
+use futures_util::future::{join, join_all, try_join_all};
 use futures_util::stream::{self, FuturesUnordered, StreamExt};
 use schema::RoomId;
 use tokio::time::{Instant, sleep, timeout};
@@ -255,11 +255,14 @@ impl Run<'_> {
         connected: &mut Vec<Connected<'_>>,
         results: &mut Results,
     ) -> Result<()> {
-        let cpu_before = CpuSnapshot::take(self.cluster.group.as_deref()).await;
         let loads = join_all(connected.drain(..).map(|batch| batch.load_phases(phases.clone())));
-        let (loaded, (own, outcome)) = tokio::join!(loads, measurement);
+        let work = CpuSnapshot::around(self.cluster.group.as_deref(), &self.scenario.phase[phases.clone()], join(loads, measurement));
+        let ((loaded, (own, outcome)), before, after) = work.await;
         outcome.unwrap_or_else(|error| results.fail(format!("{name}: {error:#}")));
-        let usage = self.usage(&cpu_before, loaded.iter().flatten().map(|batch| batch.generator_cores()).sum()).await;
+        let mut usage = after.figures_since(&before);
+        let generator_cores: f64 = loaded.iter().flatten().map(|batch| batch.generator_cores()).sum();
+        usage.push(Figure::cost("generator CPU", generator_cores, "cores"));
+        usage.push(self.nodes_memory());
         let mut own = Vec::from_iter(own);
         own.extend(self.new_node_connections().await);
         let mut reports = Vec::new();
@@ -287,13 +290,9 @@ impl Run<'_> {
         self.cluster.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default()
     }
 
-    /// The CPU use since `before`, and the nodes' memory now.
-    async fn usage(&self, before: &CpuSnapshot, generator_cores: f64) -> Vec<Figure> {
-        let mut figures = CpuSnapshot::take(self.cluster.group.as_deref()).await.figures_since(before);
-        figures.push(Figure::cost("generators CPU", generator_cores, "cores"));
+    fn nodes_memory(&self) -> Figure {
         let bytes: u64 = self.nodes().iter().map(|node| process_resident_bytes(node.pid())).sum();
-        figures.push(Figure::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files"));
-        figures
+        Figure::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files")
     }
 
     /// `None` before the join.
