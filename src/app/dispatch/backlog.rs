@@ -14,9 +14,9 @@ pub const WAITING_MAX: usize = 8_192;
 const WAITING_MIN: usize = 64;
 const WAITING_MIN_WHILE_SHEDDING: usize = 6;
 const RETRY_MIN_MS: u64 = 1_000;
-/// Bounds of the longest retry delay.
+/// Bounds of the longest retry delay. Each refusal costs a TLS handshake, so a large backlog gets the longest delay that the SDKs accept.
 const SPREAD_MIN_MS: u64 = 5_000;
-const SPREAD_MAX_MS: u64 = 30_000;
+const SPREAD_MAX_MS: u64 = 60_000;
 
 #[derive(Debug, Default)]
 pub struct Backlog {
@@ -114,9 +114,9 @@ mod tests {
     #[test]
     fn retry_delays_grow_only_with_a_backlog_that_is_large_and_lasts() {
         let mut backlog = Backlog::default();
-        assert_eq!([0, 4_000, 12_000, 20_000].map(|now_ms| backlog.refuse(500, 1.0, now_ms)), [5_000, 13_000, 29_000, 30_000]);
-        assert_eq!(backlog.refuse(500, 0.0, 20_000), 1_000);
-        (0..1_000).for_each(|_| backlog.record_start(20_000));
-        assert_eq!(backlog.refuse(500, 1.0, 20_000), 5_000);
+        assert_eq!([0, 4_000, 12_000, 30_000].map(|now_ms| backlog.refuse(500, 1.0, now_ms)), [5_000, 13_000, 29_000, 60_000]);
+        assert_eq!(backlog.refuse(500, 0.0, 30_000), 1_000);
+        (0..1_000).for_each(|_| backlog.record_start(30_000));
+        assert_eq!(backlog.refuse(500, 1.0, 30_000), 5_000);
     }
 }

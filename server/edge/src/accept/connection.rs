@@ -2,6 +2,7 @@
 //! none of its request is retained.
 
 use std::convert::Infallible;
+use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::pin::pin;
 use std::sync::Arc;
@@ -27,6 +28,7 @@ use tokio::net::TcpStream;
 use super::{Listener, Secure};
 use crate::Peer;
 use crate::addresses::{AddressPermit, SocketKind};
+use crate::certificates::Certificates;
 use crate::handshake::{Handshake, Refused};
 use crate::keep_alive::{self, Watched};
 use crate::refuse::problem;
@@ -70,22 +72,25 @@ impl Listener {
         let Some(certificates) = &self.certificates else {
             return self.serve_http(socket, peer, false, address_permit).await;
         };
-        if !self.tls_accepts.lock().admit(self.workers.now_us()) {
-            return self.metrics.refused_tls_rate.increment(1);
-        }
         let timeout = Duration::from_millis(self.workers.limits().head_ms.into());
-        let handshake = async {
-            socket.readable().await?;
-            if !self.tls_turns.wait().await {
-                return Ok(None);
-            }
-            TlsStream::accept(certificates.config(), socket).await.map(Some)
-        };
-        match tokio::time::timeout(timeout, handshake).await {
+        let accepted = tokio::time::timeout(timeout, self.accept_tls(certificates, socket)).await;
+        match accepted {
             Ok(Ok(Some(stream))) => self.serve_http(stream, peer, true, address_permit).await,
             Ok(Ok(None)) => self.metrics.refused_tls_rate.increment(1),
             Ok(Err(_)) | Err(_) => self.metrics.refused_tls.increment(1),
         }
+    }
+
+    /// Returns `None` if handshakes arrive faster than the node may or can compute them.
+    async fn accept_tls(&self, certificates: &Certificates, socket: TcpStream) -> io::Result<Option<TlsStream>> {
+        if !self.tls_accepts.lock().admit(self.workers.now_us()) {
+            return Ok(None);
+        }
+        socket.readable().await?;
+        if !self.tls_turns.wait().await {
+            return Ok(None);
+        }
+        TlsStream::accept(certificates.config(), socket).await.map(Some)
     }
 
     /// Whether half of the connections that HTTP can have are in use.
