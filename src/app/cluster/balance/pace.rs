@@ -3,7 +3,7 @@
 //! That number is unknown and changes: a reconnect costs several times as much when its rooms must be loaded from the store. The limit
 //! therefore doubles while the moved clients arrive in time, and otherwise falls to the number that did.
 
-const LIMIT_INITIAL: u32 = 3_000;
+/// Also the first limit, because the clients of a round that is too large are refused and stay offline.
 const LIMIT_MIN: u32 = 500;
 /// So few missing clients are ordinary turnover.
 const MISSING_IGNORED: u32 = 20;
@@ -25,7 +25,7 @@ struct InFlight {
 
 impl Default for Pace {
     fn default() -> Self {
-        Self { limit: LIMIT_INITIAL, in_flight: None }
+        Self { limit: LIMIT_MIN, in_flight: None }
     }
 }
 

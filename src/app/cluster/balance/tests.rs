@@ -110,7 +110,8 @@ fn a_larger_or_restarted_cluster_is_even_within_two_minutes_and_then_moves_nobod
 #[test]
 fn a_large_node_moves_a_limited_number_per_round() {
     let mut simulation = Simulation::new(Route::RoundRobin, 0, &[500_000, 0]);
-    assert_eq!(simulation.run(3), 6_000);
+    simulation.run(4);
+    assert_eq!(simulation.run(2), 6_000);
 }
 
 /// Twelve full nodes and an empty one.
@@ -134,10 +135,10 @@ fn moves_do_not_outrun_the_reconnects() {
 }
 
 #[test]
-fn moves_speed_up_while_the_clients_arrive_in_time() {
+fn moves_start_slowly_and_speed_up_while_the_clients_arrive_in_time() {
     let mut simulation = joined(u32::MAX);
-    let moved = [(); 4].map(|()| simulation.run(1) / 1_000);
-    assert_eq!(moved, [0, 3, 6, 12]);
+    let moved = [(); 5].map(|()| simulation.run(1) / 500);
+    assert_eq!(moved, [0, 1, 2, 4, 8]);
 }
 
 #[test]
