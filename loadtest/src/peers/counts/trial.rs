@@ -6,7 +6,7 @@
 
 use std::path::{Path, PathBuf};
 use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::time::{Duration, Instant, SystemTime, UNIX_EPOCH};
 
 use anyhow::{Context, Error, ensure};
 
@@ -118,6 +118,9 @@ impl Trial<'_> {
             return measure();
         }
         sleep(delay_until_after_sample(started.elapsed()));
+        while is_near_full_minute(SystemTime::now().duration_since(UNIX_EPOCH)?) {
+            sleep(PLANNER_INTERVAL);
+        }
         let next_sample = Instant::now() + (PLANNER_INTERVAL - PLANNER_MARGIN);
         let counts = measure()?;
         if Instant::now() > next_sample {
@@ -191,6 +194,11 @@ fn delay_until_after_sample(uptime: Duration) -> Duration {
     (PLANNER_INTERVAL * samples + PLANNER_MARGIN).saturating_sub(uptime)
 }
 
+/// Whether a measurement that starts at `unix_time` could include the node's work at each full minute, which costs as much as a sample.
+fn is_near_full_minute(unix_time: Duration) -> bool {
+    !(2..60 - PLANNER_INTERVAL.as_secs()).contains(&(unix_time.as_secs() % 60))
+}
+
 /// Ignores the arrival times. Deliveries are read when the next burst is due, so that the harness does not interrupt the node.
 fn post_in_bursts(clients: &mut Clients, load: &[Arrival]) -> Result<(), Error> {
     let mut next_burst = Instant::now();
@@ -231,5 +239,10 @@ mod tests {
     fn a_measurement_starts_one_margin_after_a_sample() {
         let start_s = |uptime| uptime + delay_until_after_sample(Duration::from_secs(uptime)).as_secs();
         assert_eq!([3, 10, 11, 12, 20].map(start_s), [11, 11, 11, 21, 21]);
+    }
+
+    #[test]
+    fn a_measurement_does_not_start_around_a_full_minute() {
+        assert_eq!([49, 50, 61, 62].map(|seconds| is_near_full_minute(Duration::from_secs(seconds))), [false, true, true, false]);
     }
 }
