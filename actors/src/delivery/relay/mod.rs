@@ -4,6 +4,7 @@
 //! when it is sent. A receipt may be late but is never lost. Durable events do not pass through the relay, but reactions in large rooms
 //! wait for the same ticks (`subscribers/reaction_buffer.rs`).
 
+mod count_queue;
 mod online;
 mod pacing;
 mod receipts;
@@ -26,6 +27,7 @@ use tokio::time::Instant;
 use crate::delivery::Delivery;
 use crate::delivery::unsaved_receipts::UnsavedReceipts;
 use crate::routing::MessageBatches;
+use count_queue::CountQueue;
 use online::Online;
 pub(super) use receipts::MARKERS_MAX;
 use receipts::Receipts;
@@ -35,6 +37,8 @@ use typing::Typing;
 pub const TICK: Duration = Duration::from_millis(250);
 /// An online count of at least this size does not reveal any one member's presence.
 const ANONYMOUS_COUNT: u32 = 10;
+/// From this pressure on, the recovery window shrinks, so online counts must give way too.
+const LATE_PRESSURE: f32 = 0.5;
 /// Ticks between removals of old receipts.
 const PRUNE_INTERVAL_TICKS: usize = 8;
 /// How long the task may outlive its node.
@@ -202,8 +206,9 @@ impl Relay {
         let mut ticks = crate::tick::interval(TICK);
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         let mut last_tick = Instant::now();
+        let mut queue = CountQueue::default();
         loop {
-            if self.wait_for_work(&ctx).await {
+            if queue.is_empty() && self.wait_for_work(&ctx).await {
                 // The ticks keep their phase, so the first change after a pause waits as long as any other.
                 ticks.reset_after(TICK - Duration::from_nanos((last_tick.elapsed().as_nanos() % TICK.as_nanos()) as u64));
             }
@@ -216,10 +221,19 @@ impl Relay {
             self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers, &mut batches));
             for (room, event) in events {
                 match event {
-                    // A count is only valid for the current routing table, so it is not delayed.
-                    ServerEvent::Online(online) => self.send_online(&delivery, table, room, online.count, &mut batches),
+                    ServerEvent::Online(online) => match delivery.reader.owner(room) {
+                        None => queue.push(room),
+                        // The count may have been taken while this node owned the room, and then includes other nodes' users.
+                        Some(_) if delivery.ring.version() != table => self.schedule_count(room),
+                        // A share is only valid for the current routing table, so it is not delayed.
+                        Some(owner) => batches.add(owner, PeerMessage::Online { room, count: online.count }),
+                    },
                     event => others.push((room, event)),
                 }
+            }
+            let is_late = delivery.subscribers.local_pressure() >= LATE_PRESSURE;
+            for (room, count) in self.take_counts(&mut queue, is_late, &is_local) {
+                self.broadcast_online(&delivery, room, count, &mut batches);
             }
             batches.send(&delivery.peers);
             delivery.subscribers.tick();
@@ -235,21 +249,29 @@ impl Relay {
         }
     }
 
-    /// `table` is the version of the routing table when the count was taken.
-    fn send_online(&self, ctx: &Delivery, table: u64, room: RoomId, count: u32, batches: &mut MessageBatches) {
-        match ctx.reader.owner(room) {
-            None => {
-                let restrictions = ctx.reader.restrictions.get().filter(|_| count < ANONYMOUS_COUNT);
-                let Some(is_hidden) = restrictions.map_or(Some(false), |source| source.hides_online_count(room)) else {
-                    return self.schedule_count(room);
-                };
-                let count = if is_hidden { 0 } else { count };
-                ctx.subscribers.broadcast_count(room, ServerEvent::Online(schema::server::Online { room, count }), batches);
+    /// Returns the current totals of the rooms whose turn has come. A room that has moved, or whose users are moving, is scheduled again.
+    fn take_counts(&self, queue: &mut CountQueue, is_late: bool, is_local: &impl Fn(RoomId) -> bool) -> Vec<(RoomId, u32)> {
+        let mut counts = Vec::new();
+        queue.drain(is_late, |room| {
+            let Shard { online, tick, .. } = &mut *self.change(room);
+            if online.are_sessions_moving(*tick) || !is_local(room) {
+                online.schedule(room);
+                return 0;
             }
-            // The count may have been taken while this node owned the room, and then includes other nodes' users.
-            Some(_) if ctx.ring.version() != table => self.schedule_count(room),
-            Some(owner) => batches.add(owner, PeerMessage::Online { room, count }),
-        }
+            let count = online.total(&room);
+            counts.push((room, count));
+            count
+        });
+        counts
+    }
+
+    fn broadcast_online(&self, ctx: &Delivery, room: RoomId, count: u32, batches: &mut MessageBatches) {
+        let restrictions = ctx.reader.restrictions.get().filter(|_| count < ANONYMOUS_COUNT);
+        let Some(is_hidden) = restrictions.map_or(Some(false), |source| source.hides_online_count(room)) else {
+            return self.schedule_count(room);
+        };
+        let count = if is_hidden { 0 } else { count };
+        ctx.subscribers.broadcast_count(room, ServerEvent::Online(schema::server::Online { room, count }), batches);
     }
 
     fn viewer_counts(&self, table: u64, is_local: &impl Fn(RoomId) -> bool) -> impl Iterator<Item = Viewers> {

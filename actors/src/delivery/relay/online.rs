@@ -108,6 +108,9 @@ impl Online {
         });
     }
 
+    pub fn are_sessions_moving(&self, tick: usize) -> bool {
+        tick < self.settling.1
+    }
     /// Whether no count is scheduled or backing off, and no session has moved recently.
     pub fn is_settled(&self, tick: usize) -> bool {
         let has_moved_recently = self.settling.1 > 0 && tick < self.settling.1 + TICKS_PER_COUNT;
@@ -124,7 +127,7 @@ impl Online {
 
     /// `table` is the newest table version that this node knows.
     pub fn collect_due(&mut self, tick: usize, table: u64, is_local: &impl Fn(RoomId) -> bool, events: &mut TickEvents) {
-        let are_moving = tick < self.settling.1;
+        let are_moving = self.are_sessions_moving(tick);
         if !are_moving && std::mem::take(&mut self.needs_pruning) {
             self.release_rooms(table, &|room| !is_local(room));
         }

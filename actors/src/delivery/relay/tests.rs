@@ -155,3 +155,26 @@ fn a_tick_covers_the_rooms_of_every_shard() {
     assert!((1..100).all(|tick| run_tick(&relay, tick * 250).is_empty()) && relay.is_empty());
     assert_eq!(relay.recent_receipts.into_inner(), 0);
 }
+
+#[test]
+fn a_queued_count_is_read_when_it_is_sent_and_only_by_the_owner_of_settled_sessions() {
+    let relay = Relay::default();
+    let room = RoomId::default();
+    let mut queue = CountQueue::default();
+    let mut take = |is_local: bool| {
+        queue.push(room);
+        relay.take_counts(&mut queue, false, &|_| is_local)
+    };
+    let due_in = |ticks: u64| (0..ticks).flat_map(|tick| run_tick(&relay, tick * 250)).count();
+    relay.update_online(room, true);
+    assert_eq!(due_in(100), 1);
+    relay.update_online(room, true);
+    assert_eq!(take(true), [(room, 2)]);
+    assert_eq!(due_in(100), 1);
+
+    assert_eq!(take(false), []);
+    assert_eq!(due_in(100), 1, "the new owner needs this node's share");
+    relay.on_sessions_moved();
+    assert_eq!(take(true), []);
+    assert_eq!(due_in(100), 1, "the count follows once the sessions have settled");
+}
