@@ -41,6 +41,16 @@ struct State {
     next_report_ms: u64,
 }
 
+/// How much CPU time is left for work that is less urgent than recovery.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Headroom {
+    /// This node is late.
+    Exhausted,
+    /// Recovery work is waiting, or a peer is late.
+    Scarce,
+    Ample,
+}
+
 /// Must be held until the work ends.
 pub struct Permit<'a> {
     recovery: &'a Recovery,
@@ -98,6 +108,17 @@ impl Recovery {
     /// How long runnable tasks have lately been waiting for the runtime.
     pub fn delay_ms(&self) -> u64 {
         self.standing_ms.load(Relaxed)
+    }
+
+    pub fn headroom(&self) -> Headroom {
+        let state = self.state.lock();
+        if state.delay.latest_ms().max(state.delay.standing_ms()) >= LATE_MS {
+            Headroom::Exhausted
+        } else if state.window.has_waiting() || !state.late_peers.is_empty() {
+            Headroom::Scarce
+        } else {
+            Headroom::Ample
+        }
     }
 
     /// Whether this node's own delay can explain a recent timeout. Any thread may ask, also during the stall.

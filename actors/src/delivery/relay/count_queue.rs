@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::collections::hash_map::Entry;
 
+use cluster::recovery::Headroom;
 use schema::RoomId;
 use schema::hash::FastMap;
 
@@ -14,6 +15,8 @@ use crate::routing::directory::shrink_if_sparse;
 /// Recipients per tick.
 const RATE_START: i64 = 1_024;
 const RATE_MIN: i64 = 8;
+/// The longest that one large room delays the next.
+const PAUSE_TICKS_MAX: i64 = 40;
 
 pub struct CountQueue {
     order: VecDeque<RoomId>,
@@ -42,11 +45,11 @@ impl CountQueue {
     }
 
     /// Must be called once per tick. Calls `send`, which returns the number of recipients, for the rooms that have waited longest.
-    pub fn drain(&mut self, is_late: bool, mut send: impl FnMut(RoomId) -> u32) {
-        if is_late {
+    pub fn drain(&mut self, headroom: Headroom, mut send: impl FnMut(RoomId) -> u32) {
+        if headroom == Headroom::Exhausted {
             self.rate = (self.rate / 2).max(RATE_MIN);
         }
-        self.balance = self.balance.min(0) + self.rate;
+        self.balance = self.balance.clamp(-PAUSE_TICKS_MAX * self.rate, 0) + self.rate;
         while self.balance > 0
             && let Some(room) = self.order.pop_front()
         {
@@ -54,7 +57,7 @@ impl CountQueue {
             self.balance -= i64::from(send(room).max(1));
         }
         // Growth is slower than the decrease, because a node notices its delay only after several ticks.
-        if !is_late && !self.is_empty() {
+        if headroom == Headroom::Ample && (!self.is_empty() || self.rate < RATE_START) {
             self.rate += self.rate / 4;
         }
         shrink_if_sparse(&mut self.queued);
@@ -64,6 +67,8 @@ impl CountQueue {
 
 #[cfg(test)]
 mod tests {
+    use cluster::recovery::Headroom::{Ample, Exhausted, Scarce};
+
     use super::*;
 
     fn room(number: u32) -> RoomId {
@@ -76,10 +81,10 @@ mod tests {
         queue
     }
 
-    fn sent_in(queue: &mut CountQueue, ticks: usize, is_late: bool, members: u32) -> Vec<RoomId> {
+    fn sent_in(queue: &mut CountQueue, ticks: usize, headroom: Headroom, members: u32) -> Vec<RoomId> {
         let mut sent = Vec::new();
         for _ in 0..ticks {
-            queue.drain(is_late, |room| {
+            queue.drain(headroom, |room| {
                 sent.push(room);
                 members
             });
@@ -89,20 +94,28 @@ mod tests {
 
     #[test]
     fn a_few_counts_are_sent_in_the_same_tick() {
-        assert_eq!(sent_in(&mut queue_of(10), 1, false, 100).len(), 10);
-        assert_eq!(sent_in(&mut queue_of(1), 1, true, 100_000).len(), 1);
+        assert_eq!(sent_in(&mut queue_of(10), 1, Ample, 100).len(), 10);
+        assert_eq!(sent_in(&mut queue_of(1), 1, Exhausted, 100_000).len(), 1);
     }
 
     #[test]
     fn a_late_node_sends_few_counts_and_catches_up_afterwards() {
         let mut queue = queue_of(1_000);
-        let at_first = sent_in(&mut queue, 10, true, 100).len();
-        let in_a_minute = sent_in(&mut queue, 240, true, 100).len();
+        let at_first = sent_in(&mut queue, 10, Exhausted, 100).len();
+        let in_a_minute = sent_in(&mut queue, 240, Exhausted, 100).len();
         assert_eq!((at_first, in_a_minute), (11, 19));
-        let in_a_second = sent_in(&mut queue, 4, false, 100).len();
+        assert_eq!(sent_in(&mut queue, 100, Scarce, 100).len(), 8, "recovery has the first claim on spare time");
+        let in_a_second = sent_in(&mut queue, 4, Ample, 100).len();
         assert!(in_a_second <= 1, "{in_a_second} counts in the first second");
-        assert_eq!(sent_in(&mut queue, 36, false, 100).len(), 970 - in_a_second);
+        assert_eq!(sent_in(&mut queue, 36, Ample, 100).len(), 962 - in_a_second);
         assert!(queue.is_empty() && queue.order.capacity() + queue.queued.capacity() < 64);
+    }
+
+    #[test]
+    fn a_huge_room_delays_the_next_by_ten_seconds_at_most() {
+        let mut queue = queue_of(10);
+        sent_in(&mut queue, 10, Exhausted, 100_000);
+        assert_eq!(sent_in(&mut queue, 82, Exhausted, 100_000).len(), 2);
     }
 
     #[test]
@@ -111,7 +124,7 @@ mod tests {
         let mut sent = Vec::new();
         while sent.len() < 100 {
             (0..5).for_each(|number| queue.push(room(number)));
-            sent.extend(sent_in(&mut queue, 1, true, 100));
+            sent.extend(sent_in(&mut queue, 1, Exhausted, 100));
         }
         assert_eq!(sent, (0..100).map(room).collect::<Vec<_>>());
         assert_eq!(queue.order.len(), 5);

@@ -1,8 +1,8 @@
 //! Coalesces a room's ephemeral state: typing, receipts, and the counts of online members and viewers.
 //!
-//! A room of any size costs its members one frame per tick; the rest waits for the next tick and is coalesced further. A count is current
-//! when it is sent. A receipt may be late but is never lost. Durable events do not pass through the relay, but reactions in large rooms
-//! wait for the same ticks (`subscribers/reaction_buffer.rs`).
+//! A room of any size costs its members one frame per tick, besides a count that had to wait; the rest waits for the next tick and is
+//! coalesced further. A count is current when it is sent. A receipt may be late but is never lost. Durable events do not pass through the
+//! relay, but reactions in large rooms wait for the same ticks (`subscribers/reaction_buffer.rs`).
 
 mod count_queue;
 mod online;
@@ -16,6 +16,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
+use cluster::recovery::Headroom;
 use parking_lot::{Mutex, MutexGuard};
 use schema::peer::PeerMessage;
 use schema::viewer::Viewers;
@@ -37,8 +38,6 @@ use typing::Typing;
 pub const TICK: Duration = Duration::from_millis(250);
 /// An online count of at least this size does not reveal any one member's presence.
 const ANONYMOUS_COUNT: u32 = 10;
-/// From this pressure on, the recovery window shrinks, so online counts must give way too.
-const LATE_PRESSURE: f32 = 0.5;
 /// Ticks between removals of old receipts.
 const PRUNE_INTERVAL_TICKS: usize = 8;
 /// How long the task may outlive its node.
@@ -231,8 +230,7 @@ impl Relay {
                     event => others.push((room, event)),
                 }
             }
-            let is_late = delivery.subscribers.local_pressure() >= LATE_PRESSURE;
-            for (room, count) in self.take_counts(&mut queue, is_late, &is_local) {
+            for (room, count) in self.take_counts(&mut queue, delivery.subscribers.headroom(), &is_local) {
                 self.broadcast_online(&delivery, room, count, &mut batches);
             }
             batches.send(&delivery.peers);
@@ -250,15 +248,15 @@ impl Relay {
     }
 
     /// Returns the current totals of the rooms whose turn has come. A room that has moved, or whose users are moving, is scheduled again.
-    fn take_counts(&self, queue: &mut CountQueue, is_late: bool, is_local: &impl Fn(RoomId) -> bool) -> Vec<(RoomId, u32)> {
+    fn take_counts(&self, queue: &mut CountQueue, headroom: Headroom, is_local: &impl Fn(RoomId) -> bool) -> Vec<(RoomId, u32)> {
         let mut counts = Vec::new();
-        queue.drain(is_late, |room| {
+        queue.drain(headroom, |room| {
             let Shard { online, tick, .. } = &mut *self.change(room);
             if online.are_sessions_moving(*tick) || !is_local(room) {
                 online.schedule(room);
                 return 0;
             }
-            let count = online.total(&room);
+            let count = online.take_total(room);
             counts.push((room, count));
             count
         });

@@ -121,6 +121,13 @@ impl Online {
         let remote: u32 = self.remote.get(room).into_iter().flatten().map(|remote| remote.count).sum();
         self.local_count(room) + remote
     }
+    /// The total for a broadcast, which also covers the changes since the room was due.
+    pub fn take_total(&mut self, room: RoomId) -> u32 {
+        if let Some(schedule) = self.schedules.get_mut(&room) {
+            schedule.has_changed = false;
+        }
+        self.total(&room)
+    }
     fn local_count(&self, room: &RoomId) -> u32 {
         self.local.get(room).map_or(0, |count| (*count).max(0) as u32)
     }

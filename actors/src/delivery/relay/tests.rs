@@ -163,14 +163,14 @@ fn a_queued_count_is_read_when_it_is_sent_and_only_by_the_owner_of_settled_sessi
     let mut queue = CountQueue::default();
     let mut take = |is_local: bool| {
         queue.push(room);
-        relay.take_counts(&mut queue, false, &|_| is_local)
+        relay.take_counts(&mut queue, Headroom::Ample, &|_| is_local)
     };
     let due_in = |ticks: u64| (0..ticks).flat_map(|tick| run_tick(&relay, tick * 250)).count();
     relay.update_online(room, true);
     assert_eq!(due_in(100), 1);
     relay.update_online(room, true);
     assert_eq!(take(true), [(room, 2)]);
-    assert_eq!(due_in(100), 1);
+    assert_eq!(due_in(100), 0, "the broadcast included the change");
 
     assert_eq!(take(false), []);
     assert_eq!(due_in(100), 1, "the new owner needs this node's share");

@@ -7,6 +7,7 @@ use std::sync::{OnceLock, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
+use cluster::recovery::Headroom;
 use schema::RoomId;
 use schema::hash::FastMap;
 use schema::peer::{Audience, PeerMessage};
@@ -63,6 +64,11 @@ impl Subscribers {
 
     pub(crate) fn local_pressure(&self) -> f32 {
         self.local_pressure_at(self.peers.uptime.elapsed_ms()).max(self.runtime_pressure())
+    }
+
+    /// Like the runtime's, but I/O workers that are behind also leave none.
+    pub(crate) fn headroom(&self) -> Headroom {
+        if self.output_delay_ms() >= TARGET_DELAY_MS / 2 { Headroom::Exhausted } else { self.peers.recovery.headroom() }
     }
 
     /// It refuses no post: recovery work gives way instead, and posts that cause it also fill the commit queue.
