@@ -169,3 +169,35 @@ impl Drop for Permit<'_> {
         self.recovery.update(|state, now_ms| state.window.leave(self.ticket, now_ms));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn headroom_follows_waiting_work_late_peers_and_this_nodes_delay() {
+        let recovery = Recovery::default();
+        let next_tick = || Instant::now() + Duration::from_millis(100);
+        assert_eq!(recovery.headroom(), Headroom::Ample);
+
+        let mut permits = Vec::new();
+        while let Ok(permit) = timeout_at(next_tick(), recovery.admit(Work::Sync, 1)).await {
+            permits.push(permit);
+        }
+        let (_, while_waiting) = tokio::join!(timeout_at(next_tick(), recovery.admit(Work::Sync, 1)), async {
+            tokio::task::yield_now().await;
+            recovery.headroom()
+        });
+        assert_eq!((while_waiting, recovery.headroom()), (Headroom::Scarce, Headroom::Ample));
+
+        recovery.record_late_peer(NodeId(2));
+        assert_eq!(recovery.headroom(), Headroom::Scarce);
+
+        tokio::join!(recovery.sample(next_tick()), tokio::time::advance(Duration::from_secs(3)));
+        assert_eq!(recovery.headroom(), Headroom::Exhausted);
+        for _ in 0..10 {
+            recovery.sample(next_tick()).await;
+        }
+        assert_eq!(recovery.headroom(), Headroom::Ample);
+    }
+}
