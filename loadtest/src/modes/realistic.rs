@@ -14,6 +14,7 @@ use crate::scenario::Span;
 const DRAIN: Duration = Duration::from_secs(3);
 /// All cost trials share one set of access tokens, which expire after ten minutes.
 const SECONDS_MAX: u64 = 60;
+const STEP_SECONDS_MAX: u64 = 3_600;
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct Options {
@@ -32,8 +33,11 @@ pub struct Options {
     /// Maximum number of capacity trials; 0 measures only the costs
     #[arg(long, default_value_t = 6, value_name = "N")]
     steps: u32,
+    /// Number of users in the first capacity trial, rounded up to a multiple of 200 [default: estimated from the cost trials]
+    #[arg(long, value_name = "N", conflicts_with = "cql", value_parser = value_parser!(u32).range(200..=1_000_000))]
+    from: Option<u32>,
     /// Measured duration of each capacity trial
-    #[arg(long, default_value_t = 25, value_name = "SECONDS", value_parser = value_parser!(u64).range(1..=SECONDS_MAX))]
+    #[arg(long, default_value_t = 25, value_name = "SECONDS", value_parser = value_parser!(u64).range(1..=STEP_SECONDS_MAX))]
     step_seconds: u64,
     /// Skip further capacity trials that would make the whole run longer than this
     #[arg(long, default_value = "6m", value_name = "TIME")]
@@ -74,7 +78,7 @@ fn on_one_core(options: &Options) -> Result<(realistic::Report, Vec<String>)> {
         drain: DRAIN,
     };
     let clients = if options.released_clients { Clients::Released } else { Clients::Current };
-    let report = interruptible(realistic::run_with(&benchmark, clients))?;
+    let report = interruptible(realistic::run_from(&benchmark, clients, options.from))?;
     let writes = report.writes_per_delivery_max();
     let mut exceeded =
         Vec::from_iter((options.steps > 0 && report.users_per_core.is_none()).then(|| "no capacity trial passed".to_owned()));

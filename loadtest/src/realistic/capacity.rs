@@ -63,10 +63,14 @@ impl Step for Trial {
     }
 }
 
-/// The size of the next trial, or `None` if the search has ended. `probe` sizes the first trial.
-pub fn next_users(probe: &Trial, trials: &[Trial], users_max: u32) -> Option<u32> {
-    let scaled = |trial: &Trial| f64::from(trial.users) * (TARGET_CPU_PERCENT / trial.server_cpu_percent.max(1.0)).max(GROWTH_MIN);
-    search::next_users(trials, USERS_STEP, users_max, |passed| scaled(passed.unwrap_or(probe)))
+/// The number of users to try after a trial that passed.
+pub fn users_after(trial: &Trial) -> f64 {
+    f64::from(trial.users) * (TARGET_CPU_PERCENT / trial.server_cpu_percent.max(1.0)).max(GROWTH_MIN)
+}
+
+/// The size of the next trial, or `None` if the search has ended.
+pub fn next_users(first_users: f64, trials: &[Trial], users_max: u32) -> Option<u32> {
+    search::next_users(trials, USERS_STEP, users_max, |passed| passed.map_or(first_users, users_after))
 }
 
 pub fn limit(trials: &[Trial], users_max: u32) -> Limit {
@@ -85,23 +89,23 @@ mod tests {
 
     #[test]
     fn the_search_grows_by_cpu_use_and_then_bisects() {
-        let probe = trial(2_000, 17.0, 5.0);
-        assert_eq!(next_users(&probe, &[], 19_000), Some(10_000));
+        let first = users_after(&trial(2_000, 17.0, 5.0));
+        assert_eq!(next_users(first, &[], 19_000), Some(10_000));
         let mut trials = vec![trial(10_000, 80.0, 30.0)];
-        assert_eq!((next_users(&probe, &trials, 19_000), limit(&trials, 19_000)), (Some(11_600), Limit::Steps));
+        assert_eq!((next_users(first, &trials, 19_000), limit(&trials, 19_000)), (Some(11_600), Limit::Steps));
         trials.push(trial(11_600, 95.0, 80.0));
-        assert_eq!((next_users(&probe, &trials, 19_000), limit(&trials, 19_000)), (Some(10_800), Limit::Cpu));
+        assert_eq!((next_users(first, &trials, 19_000), limit(&trials, 19_000)), (Some(10_800), Limit::Cpu));
         trials.push(trial(10_200, 82.0, 50.0));
-        assert_eq!((next_users(&probe, &trials, 19_000), limit(&trials, 19_000)), (Some(10_200), Limit::Latency));
+        assert_eq!((next_users(first, &trials, 19_000), limit(&trials, 19_000)), (Some(10_200), Limit::Latency));
         assert_eq!(bounds(&trials).0.map(|trial| trial.users), Some(10_000));
     }
 
     #[test]
     fn the_search_stops_at_the_open_file_limit() {
-        let probe = trial(2_000, 2.0, 5.0);
-        assert_eq!(next_users(&probe, &[], 19_000), Some(19_000));
+        let first = users_after(&trial(2_000, 2.0, 5.0));
+        assert_eq!(next_users(first, &[], 19_000), Some(19_000));
         let trials = [trial(19_000, 40.0, 9.0)];
-        assert_eq!((next_users(&probe, &trials, 19_000), limit(&trials, 19_000)), (None, Limit::OpenFiles));
+        assert_eq!((next_users(first, &trials, 19_000), limit(&trials, 19_000)), (None, Limit::OpenFiles));
     }
 
     #[test]

@@ -19,7 +19,7 @@ use super::variant::{Evidence, Feature};
 use crate::client::{Api, Error, Target};
 use crate::process::Process;
 use crate::report::{RunReport, Verdict, screen};
-use crate::users::TestUser;
+use crate::users::{self, TestUser};
 
 const BLOCKED_PHRASE: &str = "free spins";
 const CONCURRENT_REQUESTS: usize = 32;
@@ -41,6 +41,12 @@ pub struct Features<'a> {
 impl Features<'_> {
     fn api(&self, user: &TestUser) -> Api {
         Api::signed_in(self.target, &user.tokens.access)
+    }
+
+    /// For requests after the load, which can outlast the dataset's access tokens.
+    async fn sign_in_again(&self, user: &TestUser) -> Result<Api> {
+        let signed_in = users::add_all(self.nodes[0], vec![user.name.clone()], true, &|_| {}).await?;
+        Ok(self.api(&signed_in[0]))
     }
 
     fn expected(&self) -> Evidence {
@@ -106,16 +112,17 @@ impl Features<'_> {
 
     /// Waits until the index is written and no feed consumer or job queue has a backlog.
     pub async fn wait_until_idle(&self) -> Result<()> {
+        let admin = self.sign_in_again(&self.dataset.admin).await?;
         let started = Instant::now();
-        while !self.is_idle().await? {
+        while !self.is_idle(&admin).await? {
             ensure!(started.elapsed() < WAIT_MAX, "background work did not finish within {} s", WAIT_MAX.as_secs());
             tokio::time::sleep(NODE_POLL_INTERVAL).await;
         }
         Ok(())
     }
 
-    async fn is_idle(&self) -> Result<bool> {
-        if self.search_status().await?.pending > 0 {
+    async fn is_idle(&self, admin: &Api) -> Result<bool> {
+        if search_status(admin).await?.pending > 0 {
             return Ok(false);
         }
         for node in &self.nodes {
@@ -136,19 +143,16 @@ impl Features<'_> {
             && node.metric_by_labels("hubbub_jobs_lag_seconds").await?.iter().all(|(_, lag)| *lag <= JOB_LAG_S_MAX))
     }
 
-    async fn search_status(&self) -> Result<SearchStatus> {
-        self.api(&self.dataset.admin).call(Method::GET, "/v1/admin/search", None).await.context("cannot read the search status")
-    }
-
     /// Checks the run and that exactly the enabled features worked. It follows the audit, because an accepted probe adds a message.
     pub async fn verify(&self, report: &RunReport) -> Result<Evidence> {
         ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(report));
         let posts = self.dataset.workload.posts;
         ensure!(report.integrity.acked == posts, "the server accepted {} of {posts} posts", report.integrity.acked);
         let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
-        let indexed = self.search_status().await?.documents.unwrap_or(0);
+        let admin = self.sign_in_again(&self.dataset.admin).await?;
+        let indexed = search_status(&admin).await?.documents.unwrap_or(0);
         let Dataset { workload, online, rooms, .. } = self.dataset;
-        let member = self.api(&online[workload.population.rooms[workload.first_room].members[0] as usize]);
+        let member = self.sign_in_again(&online[workload.population.rooms[workload.first_room].members[0] as usize]).await?;
         let (room, head) = rooms[workload.first_room];
 
         let page = member.page_after(room, head, 1).await.context("cannot read a posted message")?;
@@ -171,4 +175,8 @@ impl Features<'_> {
         let evidence = Evidence { indexed, search_hit, probe_blocked, pushes, webhooks };
         evidence.check(&self.expected()).map(|()| evidence)
     }
+}
+
+async fn search_status(admin: &Api) -> Result<SearchStatus> {
+    admin.call(Method::GET, "/v1/admin/search", None).await.context("cannot read the search status")
 }

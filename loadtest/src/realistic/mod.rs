@@ -71,13 +71,20 @@ pub async fn run(options: &Options) -> Result<Report> {
 
 /// Errors: a trial could not run, a delivery was wrong, or a feature did not do its work.
 pub async fn run_with(options: &Options, clients: Clients) -> Result<Report> {
+    run_from(options, clients, None).await
+}
+
+/// Without `first_users`, the cost trial with all features sizes the first capacity trial.
+pub(crate) async fn run_from(options: &Options, clients: Clients, first_users: Option<u32>) -> Result<Report> {
     let started = Instant::now();
     let files = u32::try_from(process::raise_open_files()).unwrap_or(u32::MAX);
     let users_max = files.saturating_sub(FILES_RESERVED) / capacity::USERS_STEP * capacity::USERS_STEP;
     ensure!(options.cost_users <= users_max, "the limit of {files} open files allows {users_max} users; raise it or lower --users");
+    ensure!(first_users <= Some(users_max), "the limit of {files} open files allows {users_max} users; raise it or lower --from");
 
     let costs = measure_costs(options, clients).await?;
-    let trials = measure_capacity(options, clients, &costs[costs.len() - 1], users_max, started + options.time_limit).await?;
+    let first_users = first_users.map_or_else(|| capacity::users_after(&costs[costs.len() - 1]), f64::from);
+    let trials = measure_capacity(options, clients, first_users, users_max, started + options.time_limit).await?;
     Ok(Report {
         clients,
         users_per_core: search::bounds(&trials).0.map(|trial| trial.users),
@@ -106,11 +113,11 @@ async fn measure_costs(options: &Options, clients: Clients) -> Result<Vec<Trial>
     Ok(trials)
 }
 
-/// Searches for the largest number of users that passes. `probe` is a trial with all features.
-async fn measure_capacity(options: &Options, clients: Clients, probe: &Trial, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
+/// Searches for the largest number of users that passes.
+async fn measure_capacity(options: &Options, clients: Clients, first_users: f64, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
     let (mut trials, mut last_took) = (Vec::<Trial>::new(), Duration::ZERO);
     for step in 1..=options.steps {
-        let Some(users) = capacity::next_users(probe, &trials, users_max) else { break };
+        let Some(users) = capacity::next_users(first_users, &trials, users_max) else { break };
         let growth = trials.last().map_or(1.0, |last| (f64::from(users) / f64::from(last.users)).max(1.0));
         let started = Instant::now();
         if step > 1 && started + last_took.mul_f64(growth) > deadline {
