@@ -1,5 +1,7 @@
 //! Pure. What the members of a benchmark sent and received.
 
+use std::collections::BTreeMap;
+
 use crate::measure::Latencies;
 
 #[derive(Default)]
@@ -7,8 +9,8 @@ pub struct Counts {
     pub offered: u64,
     pub accepted: u64,
     pub refused: u64,
-    /// Those of `refused` that have the code `busy`.
-    pub busy: u64,
+    /// `refused`, by error code.
+    pub refused_by_code: BTreeMap<&'static str, u64>,
     pub given_up: u64,
     /// Events that members received as they happened.
     pub live: u64,
@@ -36,7 +38,9 @@ impl Counts {
             sum.offered += part.offered;
             sum.accepted += part.accepted;
             sum.refused += part.refused;
-            sum.busy += part.busy;
+            for (code, count) in &part.refused_by_code {
+                *sum.refused_by_code.entry(code).or_default() += count;
+            }
             sum.given_up += part.given_up;
             sum.live += part.live;
             sum.paged += part.paged;

@@ -305,7 +305,7 @@ impl Ledger {
             Policy::Recover => self.members[member].outbox.defer(id, retry_at_us, is_uncertain).context("an error for no post")?,
         }
         self.counts.refused += 1;
-        self.counts.busy += u64::from(code == ErrorCode::Busy);
+        *self.counts.refused_by_code.entry(code.text()).or_default() += 1;
         Ok(())
     }
 }

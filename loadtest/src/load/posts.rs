@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use schema::RoomId;
+use schema::{ErrorCode, RoomId};
 
 use super::{Error, Measurement};
 use crate::counting::{Clients, Counts, Policy, STALL_TIMEOUT, WINDOW, now_us};
@@ -72,8 +72,9 @@ pub fn run(node: &Process, users: &[TestUser], rooms: &[RoomId], pace: Pace, sec
     }
     clients.wait_until("the last responses", |ledger| ledger.is_answered())?;
     let seconds = (now_us() - start_us) as f64 / 1e6;
-    let Counts { refused, busy, .. } = clients.ledger.counts;
-    ensure!(refused == if pace == Pace::Closed { busy } else { 0 }, "{refused} posts were refused, {busy} of them as `busy`");
+    let Counts { refused, ref refused_by_code, .. } = clients.ledger.counts;
+    let busy = refused_by_code.get(ErrorCode::Busy.text()).copied().unwrap_or(0);
+    ensure!(refused == if pace == Pace::Closed { busy } else { 0 }, "posts were refused: {refused_by_code:?}");
     let Counts { accepted, live, waits, .. } = clients.finish()?;
     ensure!(accepted > 0, "the node acknowledged no post");
     Ok(PostResults {

@@ -1,4 +1,4 @@
-//! Lets only a few TLS handshakes wait in the runtime's queue at a time. Each takes as long as dozens of posts, so a burst of them would
+//! Lets only a few TLS handshakes wait in the runtime's queue at a time. Each takes as long as several posts, so a burst of them would
 //! delay connected users by seconds on a node that is short of CPU time.
 
 use std::time::Duration;
