@@ -88,9 +88,9 @@ class Production(unittest.TestCase):
         return {room: json.loads(self.curl(f"/v1/rooms/{room}/messages?after=0", via=via))["events"] for room in self.posted}
 
     def expect_three_owners(self) -> None:
-        for machine in self.nodes:
-            metrics = self.monitor.run(f"curl -fsS {machine.address}:9090/metrics | grep ^hubbub_cluster_group_slots")
-            self.assertGreater(float(metrics.split()[-1]), 200, machine.name)
+        commands = [f"curl -fsS {machine.address}:9090/metrics | grep ^hubbub_cluster_group_slots" for machine in self.nodes]
+        slots = [float(self.monitor.run(command).split()[-1]) for command in commands]
+        self.assertGreater(min(slots), sum(slots) / 5, slots)
 
     def expect_query(self, query: str) -> None:
         """The query must return a series for each node."""
