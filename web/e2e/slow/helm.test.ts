@@ -50,10 +50,12 @@ test('Kubernetes creates the pods of a cluster, and upgrades each released chart
   expect(data['hubbub.toml'].split('\n')).toEqual(expect.arrayContaining(['ratio = 0.25', 'user_bytes_max = 21474836480']));
 
   for (const commit of RELEASES) {
-    await helm(['install', commit, releasedChart(commit)]);
+    // A Service's name must start with a letter.
+    const name = `release-${commit}`;
+    await helm(['install', name, releasedChart(commit)]);
     // With this flag, the defaults of newer values are absent.
-    await helm(['upgrade', commit, CHART, '--reuse-values', '--set', 'podLabels.team=upgraded']);
-    const [upgraded] = await list('statefulsets', '-l', `app.kubernetes.io/instance=${commit}`);
+    await helm(['upgrade', name, CHART, '--reuse-values', '--set', 'podLabels.team=upgraded']);
+    const [upgraded] = await list('statefulsets', '-l', `app.kubernetes.io/instance=${name}`);
     expect(upgraded.spec.template.metadata.labels.team).toBe('upgraded');
   }
 });
