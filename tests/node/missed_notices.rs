@@ -4,7 +4,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use actors::Node;
+use actors::peer::Peers;
+use actors::{ClusterContext, Node};
+use cluster::link::{Lane, LinkHandler, SenderInfo};
+use cluster::{NodeId, Ring, Table};
 use features::Host;
 use features::moderation::SERVER;
 use hubbub::auth::{Auth, Config};
@@ -148,4 +151,19 @@ async fn a_store_outage_causes_one_revalidation_once_it_is_over() {
     revalidations.mark_unchanged();
     auth.maintain().await.unwrap();
     assert!(!revalidations.has_changed().unwrap());
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_link_change_during_start_up_does_not_wait_for_the_periodic_reload() {
+    let (store, peers, config) = (Arc::new(SimStore::default()), Arc::<Peers>::default(), actors::Config::default());
+    let ring = Arc::new(Ring::new(NodeId(0), Table::single_node(NodeId(0), 1, config.slots)));
+    let cluster = ClusterContext { ring, peers: peers.clone() };
+    let node = Node::start_in_cluster(cluster, config, store.clone(), store, Vec::new()).await.unwrap();
+    let auth = auth_after_gap(&node, 0).await;
+    peers.gone(SenderInfo { node: NodeId(1), lane: Lane::Chat, session: 1 });
+    assert_eq!(*node.link_changes().borrow(), 1);
+
+    let mut revalidations = node.revalidations();
+    tokio::spawn(auth.run_maintenance());
+    tokio::time::timeout(Duration::from_secs(5), revalidations.changed()).await.expect("a revalidation starts").unwrap();
 }

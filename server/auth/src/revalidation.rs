@@ -28,6 +28,12 @@ impl Auth {
     /// Calls `maintain` periodically, and soon after a link has changed.
     pub(super) async fn keep_reloading(&self) {
         let mut links = self.host().map(Host::link_changes);
+        // Links begin while the node starts, and a new subscription reports only later changes.
+        if let Some(links) = &mut links
+            && *links.borrow() != self.0.checkpoint.lock().link_changes
+        {
+            links.mark_changed();
+        }
         let mut backoff = RELOAD_BACKOFF;
         let mut reload_at = actors::tick::next(RELOAD_INTERVAL);
         let mut link_reload_at = Instant::now();
