@@ -44,6 +44,8 @@ def attributes(cls: type) -> dict[str, bool]:
 def describe_export(name: str, value: Any) -> Api:
     if typing.get_origin(value):
         return {name: {"arguments": {type_name(each): True for each in typing.get_args(value)}}}
+    if not callable(value):
+        return {name: {"value": repr(value)}}
     if not inspect.isclass(value):
         return {name: signature(value)}
     bases = {base.__name__: True for base in value.__mro__[1:] if base.__module__ == "builtins"}
