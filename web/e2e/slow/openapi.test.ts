@@ -68,8 +68,6 @@ test('the integration routes accept the boundary values that the document allows
     // The document does not constrain a path's room type, and a pattern cannot list the emoji.
     '--exclude-operation-id=putRoomType',
     '--exclude-operation-id=sendFloatingReactions',
-    // `push_days` cannot be combined with `refresh`, which the document says only in words.
-    '--exclude-operation-id=issueToken',
     // Not every text is a file name.
     '--exclude-operation-id=serverUploadFile',
     // These take an opaque cursor, an image, or one of two optional fields.

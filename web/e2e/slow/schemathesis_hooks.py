@@ -1,6 +1,7 @@
-"""Skips two kinds of request that the document forbids but the server accepts.
+"""Skips the requests on which the document's schemas and the server differ.
 
 The server treats an unknown field that is null as omitted, and reads unsigned 64-bit integers where the document says `int64`.
+It refuses `push_days` together with `refresh`, which the document says only in words.
 """
 
 import json
@@ -31,10 +32,14 @@ def needs_unsigned_64_bits(value: object) -> bool:
     return re.fullmatch("[0-9]{19,20}", str(value)) is not None and 2**63 <= int(str(value)) < 2**64
 
 
+def combines_push_days_and_refresh(body: object) -> bool:
+    return isinstance(body, dict) and body.get("push_days") is not None and body.get("refresh") is True
+
+
 def filter_case(context: object, case: schemathesis.Case) -> bool:
     parts = [case.path_parameters, case.query, case.body]
     values = [item for _, value in fields(parts) for item in (value if isinstance(value, list) else [value])]
-    if any(map(needs_unsigned_64_bits, values)):
+    if any(map(needs_unsigned_64_bits, values)) or combines_push_days_and_refresh(case.body):
         return False
     return all(value is not None or name in KNOWN for name, value in fields(case.body))
 
