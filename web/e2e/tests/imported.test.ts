@@ -143,7 +143,6 @@ test('each date is found in an import whose authors joined along the way', async
     await one.page.getByRole('button', { name: 'Go', exact: true }).click();
     await one.list.locator('article.flash', { hasText: `entry ${(day - 1) * 50}.` }).waitFor();
   }
-  await one.page.getByRole('button', { name: '999+ Jump to first unread' }).waitFor();
   await one.close();
 });
 

@@ -103,6 +103,15 @@ test('a cold start reads one screen, a reload reads no more, and a second tab co
   await shows(read + 1, second);
 });
 
+test('the count of unread messages stops at 999+', async () => {
+  await start(100, 100);
+  await leave();
+  await write(1_000);
+  await visit('/20');
+  await shows(20);
+  await button('999+ Jump to first unread').waitFor();
+});
+
 test('progress on another device replaces the cached position', async () => {
   await start(300, 10);
   await leave();
