@@ -164,9 +164,26 @@ async fn a_scenario_verifies_viewers_who_arrive_resume_and_leave() {
     let report: RunReport = serde_json::from_value(report).unwrap();
     assert_eq!((report.generator.workers, report.integrity.receivers), (3, 32), "{text}");
     assert_eq!(report.thresholds.iter().map(|threshold| threshold.met).collect::<Vec<_>>(), [Some(true); 2], "{text}");
-    let done = |name: &str| report.action(name).map_or(0, |action| action.done);
-    assert!(done("viewer_resume") > 0 && done("viewer_replay") > 0, "{text}");
+    assert!(report.action("viewer_resume").is_some_and(|action| action.done > 0), "{text}");
     assert!(report.scenario.toml.contains("viewers = 15") && text.contains("removed 3 accounts"), "{text}");
+}
+
+#[tokio::test]
+async fn viewers_who_resume_get_the_messages_that_they_missed() {
+    let scenario = r#"
+        name = "event"
+        population.users = 2
+        rooms = [{ count = 1, members = 2, viewers = 4 }]
+        persona.host = { per_minute = 600, actions = { post = 1 } }
+        phase = [{ name = "show", duration = "6s" }]
+        fault = [{ do = "disconnect", at = "1s", share = 0.5, duration = "3s" }]
+    "#;
+    // Each worker rounds its share up, so only a worker with both users leaves one online to post.
+    let (text, report) = on_running_node(&["run", "event.toml", "--workers", "1"], scenario).await;
+    let report: RunReport = serde_json::from_value(report).unwrap();
+    let done = |name: &str| report.action(name).map_or(0, |action| action.done);
+    assert_eq!((done("resume"), done("viewer_resume")), (1, 2), "{text}");
+    assert!(done("viewer_replay") > 0, "{text}");
 }
 
 #[tokio::test]
