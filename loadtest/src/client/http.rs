@@ -133,9 +133,8 @@ impl Api {
             let connection = tokio::spawn(connection);
             let response = sender.send_request(self.request(method, path, body, key)?).await.map_err(Error::http)?;
             let status = response.status();
-            let data =
-                Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await.map_err(|error| Error::Http(error.to_string()))?;
-            let body = data.to_bytes();
+            let data = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect().await;
+            let body = data.map_err(Error::body)?.to_bytes();
             drop(sender);
             connection.abort();
             if status.is_success() {
@@ -183,6 +182,28 @@ mod tests {
         });
         let refused = Api::anonymous(target).page_after(RoomId::default(), 0, 1).await.unwrap_err();
         assert!(is_temporary(&refused), "{refused}");
+    }
+
+    #[tokio::test]
+    async fn connection_closed_before_the_end_of_the_response_is_a_temporary_error() {
+        let error_after = async |response: &'static str| {
+            let node = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+            let target = Target::new(node.local_addr().unwrap());
+            std::thread::spawn(move || {
+                let (mut socket, _) = node.accept().unwrap();
+                socket.peek(&mut [0]).unwrap();
+                socket.write_all(response.as_bytes()).unwrap();
+                socket.shutdown(std::net::Shutdown::Write).unwrap();
+                std::io::copy(&mut socket, &mut std::io::sink()).ok();
+            });
+            Api::anonymous(target).refresh("token").await.unwrap_err()
+        };
+        for response in ["", "HTTP/1.1 200", "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n{"] {
+            let closed = error_after(response).await;
+            assert!(is_temporary(&closed), "{response:?}: {closed}");
+        }
+        let malformed = error_after("SSH-2.0\r\n\r\n").await;
+        assert!(!is_temporary(&malformed), "{malformed}");
     }
 
     #[tokio::test]

@@ -85,11 +85,16 @@ impl Error {
     }
 
     fn http(error: hyper::Error) -> Self {
-        // The connection closed before the request was sent, which happens when a node is at its connection limit.
-        if error.is_canceled() {
-            return Self::Lost(io::Error::new(io::ErrorKind::ConnectionAborted, error));
+        if error.is_parse() || error.is_user() {
+            return Self::Http(error.to_string());
         }
-        Self::Http(error.to_string())
+        // The connection closed before the response was complete: the node stopped, or is at its connection limit.
+        Self::Lost(io::Error::new(io::ErrorKind::ConnectionAborted, error))
+    }
+
+    /// `error` is either the connection's or the size limit's.
+    fn body(error: Box<dyn std::error::Error + Send + Sync>) -> Self {
+        error.downcast().map_or_else(|too_large| Self::Http(too_large.to_string()), |error| Self::http(*error))
     }
 }
 
