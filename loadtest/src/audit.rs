@@ -2,14 +2,18 @@
 
 use std::time::Duration;
 
+use schema::rest::Page;
 use schema::{Event, RoomId};
+use tokio::time::{Instant, sleep};
 
 use crate::client::{Api, Error, is_temporary};
 use crate::history::{Clock, Entry, Recorder};
 
 pub use crate::compat::aliases::audit::*;
 
-const PAGE_SIZE: usize = 200;
+pub(crate) const PAGE_SIZE: usize = 200;
+/// A page request that still fails after this time fails the audit.
+pub(crate) const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// A room and an API client of one of its members.
 #[derive(Clone, Debug)]
@@ -22,13 +26,7 @@ pub struct AuditTarget {
 pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
     let mut events: Vec<Event> = Vec::new();
     loop {
-        let page = match target.reader.page_after(target.room, events.len() as u64, PAGE_SIZE).await {
-            Err(error) if is_temporary(&error) => {
-                tokio::time::sleep(Duration::from_millis(20)).await;
-                continue;
-            }
-            page => page?,
-        };
+        let page = fetch_page(target, events.len() as u64).await?;
         let head = page.head;
         for event in page.events {
             let expected = events.len() as u64 + 1;
@@ -47,6 +45,16 @@ pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
     }
 }
 
+async fn fetch_page(target: &AuditTarget, after: u64) -> Result<Page, Error> {
+    let started = Instant::now();
+    loop {
+        match target.reader.page_after(target.room, after, PAGE_SIZE).await {
+            Err(error) if is_temporary(&error) && started.elapsed() < RETRY_TIMEOUT => sleep(Duration::from_millis(20)).await,
+            page => return page,
+        }
+    }
+}
+
 /// Reads and records every room. Returns the rooms' heads.
 pub async fn write(rooms: &[AuditTarget], clock: Clock, recorder: &mut Recorder) -> Result<Vec<(RoomId, u64)>, Error> {
     let mut heads = Vec::with_capacity(rooms.len());
@@ -57,4 +65,21 @@ pub async fn write(rooms: &[AuditTarget], clock: Clock, recorder: &mut Recorder)
         recorder.write(clock.now_us(), &Entry::Final { room: target.room, base: 0, head, events });
     }
     Ok(heads)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::client::Target;
+
+    #[tokio::test(start_paused = true)]
+    async fn reading_from_a_node_that_stays_down_fails() {
+        // A socket that does not listen refuses connections, and keeps other tests off its port.
+        let node = tokio::net::TcpSocket::new_v4().unwrap();
+        node.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let reader = Api::anonymous(Target::new(node.local_addr().unwrap()));
+        let target = AuditTarget { room: RoomId::default(), reader };
+        let result = tokio::time::timeout(Duration::from_secs(120), read(&target)).await.expect("the audit never gave up");
+        assert!(matches!(result, Err(Error::Connect(_))), "{result:?}");
+    }
 }

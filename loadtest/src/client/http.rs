@@ -196,7 +196,7 @@ mod tests {
                 socket.shutdown(std::net::Shutdown::Write).unwrap();
                 std::io::copy(&mut socket, &mut std::io::sink()).ok();
             });
-            Api::anonymous(target).refresh("token").await.unwrap_err()
+            Api::anonymous(target).page_after(RoomId::default(), 0, 1).await.unwrap_err()
         };
         for response in ["", "HTTP/1.1 200", "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\n{"] {
             let closed = error_after(response).await;

@@ -88,7 +88,7 @@ impl Error {
         if error.is_parse() || error.is_user() {
             return Self::Http(error.to_string());
         }
-        // The connection closed before the response was complete: the node stopped, or is at its connection limit.
+        // The connection failed before the response was complete, usually because the node stopped or is at its connection limit.
         Self::Lost(io::Error::new(io::ErrorKind::ConnectionAborted, error))
     }
 
@@ -226,7 +226,7 @@ impl Client {
     }
 }
 
-/// Whether the request may be retried.
+/// Whether the request may succeed later. After [`Error::Lost`] the node may have executed it, so repeat only an idempotent request.
 pub fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Connect(_) | Error::Lost(_) => true,

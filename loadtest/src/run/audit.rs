@@ -12,15 +12,13 @@ use tokio::time::{Instant, timeout};
 
 use super::job::Job;
 use super::user::Shared;
+use crate::audit::{PAGE_SIZE, RETRY_TIMEOUT};
 use crate::client::{Error, Target, is_temporary};
 use crate::history::Entry;
 use crate::plan::{Population, Room};
 use crate::report::Offending;
 
-const PAGE_SIZE: usize = 200;
 const CONCURRENT_ROOMS: usize = 8;
-/// A page request that still fails after this time fails the run.
-const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 /// A checkpoint reads a sample, and slowly, because all users are still connected and further phases follow.
 const SAMPLE_ROOMS_MAX: usize = 1_000;
 const SAMPLE_CONCURRENT_ROOMS: usize = 2;
@@ -148,7 +146,7 @@ async fn fetch_page(room: u32, after: u64, limit: usize, account: u32, mut targe
             Err(Error::Problem(problem)) if problem.code == ErrorCode::TokenExpired.text() && started.elapsed() < RETRY_TIMEOUT => {
                 shared.accounts.renew(account, target).await?;
             }
-            // A read may also be repeated if its response was cut off.
+            // A read that timed out may also be repeated.
             Err(error) if (is_temporary(&error) || matches!(error, Error::Http(_))) && started.elapsed() < RETRY_TIMEOUT => {
                 target = shared.targets.next(target);
                 tokio::time::sleep(Duration::from_millis(50)).await;
