@@ -26,7 +26,8 @@ pub struct AuditTarget {
 pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
     let mut events: Vec<Event> = Vec::new();
     loop {
-        let page = fetch_page(target, events.len() as u64).await?;
+        let after = events.len() as u64;
+        let page = retry(|| target.reader.page_after(target.room, after, PAGE_SIZE)).await?;
         let head = page.head;
         for event in page.events {
             let expected = events.len() as u64 + 1;
@@ -45,10 +46,10 @@ pub async fn read(target: &AuditTarget) -> Result<Vec<Event>, Error> {
     }
 }
 
-async fn fetch_page(target: &AuditTarget, after: u64) -> Result<Page, Error> {
+async fn retry<F: Future<Output = Result<Page, Error>>>(request: impl Fn() -> F) -> Result<Page, Error> {
     let started = Instant::now();
     loop {
-        match target.reader.page_after(target.room, after, PAGE_SIZE).await {
+        match request().await {
             Err(error) if is_temporary(&error) && started.elapsed() < RETRY_TIMEOUT => sleep(Duration::from_millis(20)).await,
             page => return page,
         }
@@ -69,17 +70,16 @@ pub async fn write(rooms: &[AuditTarget], clock: Clock, recorder: &mut Recorder)
 
 #[cfg(test)]
 mod tests {
+    use std::io::ErrorKind;
+
     use super::*;
-    use crate::client::Target;
 
     #[tokio::test(start_paused = true)]
     async fn reading_from_a_node_that_stays_down_fails() {
-        // A socket that does not listen refuses connections, and keeps other tests off its port.
-        let node = tokio::net::TcpSocket::new_v4().unwrap();
-        node.bind("127.0.0.1:0".parse().unwrap()).unwrap();
-        let reader = Api::anonymous(Target::new(node.local_addr().unwrap()));
-        let target = AuditTarget { room: RoomId::default(), reader };
-        let result = tokio::time::timeout(Duration::from_secs(120), read(&target)).await.expect("the audit never gave up");
+        let started = Instant::now();
+        let refused = || async { Err(Error::Connect(ErrorKind::ConnectionRefused.into())) };
+        let result = tokio::time::timeout(2 * RETRY_TIMEOUT, retry(refused)).await.expect("the audit never gave up");
         assert!(matches!(result, Err(Error::Connect(_))), "{result:?}");
+        assert!(started.elapsed() >= RETRY_TIMEOUT);
     }
 }

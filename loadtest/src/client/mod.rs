@@ -226,7 +226,7 @@ impl Client {
     }
 }
 
-/// Whether the request may succeed later. After [`Error::Lost`] the node may have executed it, so repeat only an idempotent request.
+/// Whether the request may succeed later. The node may already have executed it, so a repeat must be safe.
 pub fn is_temporary(error: &Error) -> bool {
     match error {
         Error::Connect(_) | Error::Lost(_) => true,
