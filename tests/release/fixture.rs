@@ -22,7 +22,7 @@ use self::checks::{Check, Replayer, is_subset, totp};
 
 pub const BINARY: &str = env!("CARGO_BIN_EXE_hubbub");
 /// The directories in `tests/release`, oldest first.
-pub const RELEASES: &[&str] = &["f27fe53", "a2615025", "c6a075ac", "21e59790"];
+pub const RELEASES: &[&str] = &["f27fe53", "a2615025", "c6a075ac", "21e59790", "d0518bf8"];
 const PASSWORD: &str = "release fixture password";
 
 #[derive(Deserialize)]

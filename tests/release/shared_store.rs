@@ -1,4 +1,5 @@
-//! Nodes start on the data that a release left in a store process: a cluster of three, and a halted installation.
+//! Nodes start on the data that a release left in a store process: a cluster of three, and a halted installation. They
+//! also keep the release's record of which store they belong to.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -26,6 +27,11 @@ struct RecordedCluster {
 /// The first three releases have no such fixtures.
 fn releases() -> &'static [&'static str] {
     &RELEASES[3..]
+}
+
+/// From the fifth release on, a store and its nodes record each other.
+fn releases_with_store_identity() -> &'static [&'static str] {
+    &RELEASES[4..]
 }
 
 async fn start_node(fixture: &Fixture, name: &str, keys: Vec<Key<'static>>) -> Result<Process, process::Error> {
@@ -120,5 +126,44 @@ async fn a_released_halt_holds_until_the_store_is_resumed() {
         succeed(Command::new(BINARY).args(["store", "resume", "--config"]).arg(fixture.path("node1/hubbub.toml")));
         let node = start_node(&fixture, "node1", store.keys()).await.unwrap();
         fixture.replay(&node, "resumed").await;
+    }
+}
+
+/// The ID of the store, as the first node recorded it.
+fn known_store(fixture: &Fixture) -> String {
+    let known: Value = read_json(&fixture.path("node1/data/cluster/store.json"));
+    known["id"].as_str().unwrap().to_owned()
+}
+
+#[tokio::test]
+async fn a_released_node_refuses_the_store_of_another_installation() {
+    for release in releases_with_store_identity() {
+        let ours = Fixture::unpack(release, "halted");
+        let theirs = Fixture::unpack(release, "cluster");
+        let store = StoreProcess::start(&theirs.path("store/data"));
+        let refusal = start_node(&ours, "node1", store.keys()).await.unwrap_err().to_string();
+        assert!(refusal.contains(&format!("this node belongs to store {}", known_store(&ours))), "{refusal}");
+        assert!(refusal.contains(&format!("is store {} of cluster", known_store(&theirs))), "{refusal}");
+    }
+}
+
+/// The node compares the copy with its records of its last start and of the last offline command.
+#[tokio::test]
+async fn a_released_single_node_moves_to_a_copy_of_its_store() {
+    for release in releases_with_store_identity() {
+        let mut fixture = Fixture::unpack(release, "jobs");
+        assert!(fixture.path("data/offline-write.json").exists());
+        let store = StoreProcess::start(&fixture.path("store"));
+        let files = fixture.path("data/files").display().to_string();
+        let mut copy = Command::new(BINARY);
+        copy.args(["store", "copy", "--to", "remote"]).envs(fixture.environment());
+        copy.env("HUBBUB_NODE_DATA_DIR", fixture.path("data")).env("HUBBUB_FILES_DIR", &files);
+        copy.env("HUBBUB_STORE_BACKEND", "remote").env("HUBBUB_STORE_ADDRESS", store.address.to_string());
+        succeed(copy.env("HUBBUB_STORE_SECRET_FILE", store.secret()));
+
+        fixture.keys = store.keys();
+        fixture.keys.push(("files", "dir", format!("{files:?}")));
+        let node = fixture.start().await;
+        fixture.replay(&node, "jobs").await;
     }
 }

@@ -45,7 +45,7 @@ fn stored_kinds() -> BTreeSet<String> {
 
 #[test]
 fn a_stored_kind_that_the_previous_release_lacks_belongs_to_the_new_level() {
-    let released: BTreeSet<&str> = include_str!("21e59790/stored-kinds.txt").lines().collect();
+    let released: BTreeSet<&str> = include_str!("d0518bf8/stored-kinds.txt").lines().collect();
     let declared = Capability::CURRENT.stored_kinds();
     let kinds = stored_kinds();
     let added: Vec<&str> = kinds.iter().map(String::as_str).filter(|kind| !released.contains(kind)).collect();

@@ -1,4 +1,4 @@
-"""End-to-end encryption, drafts and statuses, which need a client. The script in web/e2e creates them with the release's web client."""
+"""End-to-end encryption, drafts, statuses and delivery receipts. The scripts in web/e2e create them with the release's browser code."""
 
 import json
 import os
@@ -9,14 +9,19 @@ from .checks import Checks
 from .session import LEVEL, PASSWORD, Session
 
 E2E = Path(__file__).resolve().parents[3] / "web/e2e"
+# The element runs on a page of another origin.
+ENVIRONMENT = {"HUBBUB_EDGE_ORIGINS": "*"}
 
 
-def populate(s: Session, output: Path) -> None:
-    """Writes the browser's cookies and storage to `output`."""
+def populate(s: Session, directory: Path) -> None:
+    """Writes the storage of the web client to `browser.json` in the directory, and that of the components to `components.json`."""
     s.create("ada", "group", "secret", ["ben"])
     room = s.create("ada", "group", "cached", ["ben"])
     document = s.call("ada", "POST", f"{room}/documents", {"title": "Minutes", "text": "Saved text."})["id"]
-    task = {"url": s.url, "password": PASSWORD, "rooms": s.rooms, "document": document, "output": str(output)}
+    s.sign_up("wendy")
+    s.create("ada", "group", "widget", ["ben", "wendy"])
+    s.call("ada", "PUT", f"{s.create('ada', 'group', 'stream', ['ben'])}/access", {"viewers": "anyone", "post": True})
+    task = {"url": s.url, "password": PASSWORD, "rooms": s.rooms, "document": document, "directory": str(directory)}
     env = os.environ | {"HUBBUB_RECORD": json.dumps(task)}
     subprocess.run(["npx", "vitest", "run", "--dir", "src/release"], cwd=E2E, env=env, check=True)
     s.saved["backup"] = s.get("ben", "/v1/keys/backup")["backup"]["version"]
@@ -33,6 +38,7 @@ def check(s: Session, c: Checks) -> None:
     c.get("ben", f"{s.room('secret')}/messages?level={LEVEL}", "encrypted_edit")
     c.get("ben", f"{s.room('secret')}/messages", '"erased"')
     c.request("ben", "POST", "/v1/keys/query", {"users": [s.users["ada"], s.users["ben"]]}, "self_signing")
+    c.get("ada", f"{s.room('cached')}/receipts", s.users["ada"])
     c.get("ben", "/v1/keys/backup", "auth_data")
     c.get("ben", f"/v1/keys/backup/{s.saved['backup']}/entries", "ciphertext")
     c.get("olga", f"/v1/keys/backup/{s.saved['long backup']}/entries", "entry 0")

@@ -18,6 +18,7 @@ from . import (
     chat,
     content,
     coverage,
+    history,
     imports,
     integrations,
     moderation,
@@ -67,11 +68,19 @@ def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cass
     # The responses come from a restart on the crashed state, which is saved first.
     subprocess.run(["cp", "-a", "data", "crashed"], cwd=work, check=True)
     if kind == "cql":
-        (work / "rows.json").write_text(json.dumps(dump_keyspace(cassandra)))
+        statements = dump_keyspace(cassandra)
+        coverage.require_kinds_in_keyspace(source, statements)
+        (work / "rows.json").write_text(json.dumps(statements))
+    elif kind == "embedded":
+        with preserving(work / "data"):
+            node.run("backup", "crashed-backup")
+        coverage.require_kinds_in_backup(source, work / "crashed-backup")
     with node.serve({}, crash=False) as s.url:
         node.run("backup", "backup")
         coverage.require_all_tables(source, work / "backup")
         coverage.require_all_events(source, s)
+        if kind == "embedded":
+            coverage.require_kinds_in_backup(source, work / "backup")
         manifest = observe(s) | {"environment": environment}
         if kind == "embedded":
             node.run("export", s.rooms["acme"], "--archive", str(output / "archive.zip"))
@@ -82,7 +91,7 @@ def record(binary: Path, source: Path, output: Path, work: Path, kind: str, cass
     if kind == "cql":
         pack(work, output / "cql.tar.gz", "data", "rows.json")
         return
-    pack(work, output / f"{kind}.tar.gz", "data", *(["browser.json"] if kind == "embedded" else []))
+    pack(work, output / f"{kind}.tar.gz", "data", *(["browser.json", "components.json"] if kind == "embedded" else []))
     pack(work, output / ("backup.tar.gz" if kind == "embedded" else f"{kind}-backup.tar.gz"), "backup")
 
 
@@ -90,7 +99,7 @@ def populate(node: Node, s: Session, mocks: Mocks) -> None:
     # The first sign-up becomes the administrator only while no JWT issuer is configured.
     with node.serve({"HUBBUB_JWT_ISSUER": "", "HUBBUB_JWT_SECRET": ""}, crash=False) as s.url:
         chat.populate(s)
-    with node.serve(mocks.environment, crash=False) as s.url:
+    with node.serve(mocks.environment | browser.ENVIRONMENT, crash=False) as s.url:
         accounts.populate(s, mocks)
         content.populate(s)
         moderation.populate(s)
@@ -99,7 +108,8 @@ def populate(node: Node, s: Session, mocks: Mocks) -> None:
         applications.populate(s, mocks)
         tenants.populate(s)
         imports.populate(s)
-        browser.populate(s, node.directory / "browser.json")
+        history.populate(s)
+        browser.populate(s, node.directory)
     with node.serve(mocks.environment | mocks.sign_on | push.configure(node.directory, mocks), crash=False) as s.url:
         room_types.populate(s)
         offboarding.populate(s)
@@ -123,7 +133,7 @@ def observe(s: Session) -> dict[str, Any]:
     # The first two wait for their pending jobs, which change the room list.
     for feature in [privacy, personal, chat, accounts, content, moderation, browser, applications, imports, integrations, tenants]:
         feature.check(s, checks)
-    for feature in [room_types, offboarding, recovery, push]:
+    for feature in [room_types, offboarding, recovery, push, history]:
         feature.check(s, checks)
     return {
         "users": s.users,
@@ -132,7 +142,9 @@ def observe(s: Session) -> dict[str, Any]:
         "api_keys": {name: secret for name, secret in s.bearers.items() if name not in s.users},
         "totp_secrets": {"tess": s.saved["totp"]},
         "webhook": s.saved["webhook"],
+        "batch_webhook": s.saved["batch webhook"],
         "push_tokens": push.TOKENS,
+        "data_only_token": push.DATA_ONLY_TOKEN,
         "responses": responses,
         "checks": {"features": checks.recorded},
     }

@@ -22,6 +22,7 @@ def populate(s: Session, mocks: Mocks) -> None:
     s.call("api-key", "PUT", "/v1/webhooks/before-send", {"url": f"{mocks.url}/before-send", "on_failure": "allow"})
     s.call("api-key", "POST", "/v1/server/messages", {"room": s.rooms["order"], "user": s.users["customer"], "text": "Where is my parcel?"})
     wait_for("a webhook delivery", lambda: s.get("api-key", deliveries(s))["deliveries"])
+    add_batch_webhook(s, mocks)
 
     room = s.create("ada", "channel", "bots", ["ben"])
     bot = s.users["bot"] = s.call("ada", "POST", "/v1/bots", {"name": "builder", "display": "Builder"})["id"]
@@ -34,8 +35,16 @@ def populate(s: Session, mocks: Mocks) -> None:
     wait_for("the assistant's answer", lambda: ANSWER in str(s.get("ben", f"{room}/messages")))
 
 
-def deliveries(s: Session) -> str:
-    return f"/v1/webhooks/{s.saved['webhook']['id']}/deliveries"
+def add_batch_webhook(s: Session, mocks: Mocks) -> None:
+    room = s.create("ada", "group", "batched", ["ben", "customer"])
+    created = s.call("api-key", "POST", "/v1/webhooks", {"url": f"{mocks.url}/batches", "rooms": [s.rooms["batched"]], "batch": True})
+    s.saved["batch webhook"] = {"id": created["webhook"]["id"], "secret": created["secret"]}
+    s.post("ada", room, "sent in a batch")
+    wait_for("a batch's delivery", lambda: "message.created" in str(s.get("api-key", deliveries(s, "batch webhook"))))
+
+
+def deliveries(s: Session, webhook: str = "webhook") -> str:
+    return f"/v1/webhooks/{s.saved[webhook]['id']}/deliveries"
 
 
 def check(s: Session, c: Checks) -> None:
@@ -48,6 +57,7 @@ def check(s: Session, c: Checks) -> None:
     c.request("api-key", "POST", "/v1/server/users", {"external_id": "customer-1"}, s.users["customer"])
     c.get("api-key", f"{order}/messages", "Where is my parcel?")
     c.get("api-key", "/v1/webhooks", "before-send", omit=("lag_ms", "failing_rooms"))
+    c.get("api-key", "/v1/webhooks", '"batch": true', omit=("lag_ms", "failing_rooms"))
     c.get("api-key", deliveries(s), "message.created")
     c.get("ada", "/v1/bots", s.users["bot"])
     c.get("ada", "/v1/admin/commands", "Show the forecast")

@@ -1,4 +1,4 @@
-"""FCM and APNs tokens, of a user who is never notified during the recording."""
+"""FCM and APNs tokens, of users who are never notified during the recording."""
 
 import json
 import subprocess
@@ -9,6 +9,7 @@ from .mocks import Mocks
 from .session import Session
 
 TOKENS = {"fcm": "fixture:registration-token", "apns": "0123456789abcdef" * 4}
+DATA_ONLY_TOKEN = "fixture:data-only-token"
 
 
 def generate_key(algorithm: str, option: str) -> str:
@@ -37,7 +38,11 @@ def populate(s: Session) -> None:
     s.create("pia", "direct", "pushed", ["ben"])
     for provider, token in TOKENS.items():
         s.call("pia", "POST", "/v1/push/subscriptions", {"provider": provider, "token": token})
+    s.sign_up("dana")
+    s.create("dana", "direct", "data_only", ["ben"])
+    s.call("dana", "POST", "/v1/push/subscriptions", {"provider": "fcm", "token": DATA_ONLY_TOKEN, "data_only": True})
 
 
 def check(s: Session, c: Checks) -> None:
     c.get("pia", "/v1/push/subscriptions", "apns")
+    c.get("dana", "/v1/push/subscriptions", '"data_only": true')

@@ -10,7 +10,7 @@ from typing import Any, TypeVar
 
 PASSWORD = "release fixture password"
 # The protocol level of the release. Below it, history shows newer event kinds as erased.
-LEVEL = 5
+LEVEL = 6
 T = TypeVar("T")
 
 

@@ -8,7 +8,7 @@ import { logIn } from '../src/identity/http';
 import { MobilePush, type Phone } from '../src/mobile-push';
 import type { HubbubNode } from '../src/node';
 import { until } from '../src/notified';
-import { fixturePath, PASSWORD, RELEASES, startOn, type Manifest } from '../src/release/fixture';
+import { fixturePath, LEVEL_3_RELEASES, PASSWORD, RELEASES, startOn, type Manifest } from '../src/release/fixture';
 import { needs } from '../src/tools';
 import { Actor, anonymous } from './support/actor';
 import { Mailbox } from './support/mailbox';
@@ -83,5 +83,34 @@ describe.each(RELEASES.filter((release) => existsSync(fixturePath(release, 'jobs
       fetch(`${node.url}/v1/auth/signup`, { method: 'POST', body, headers: { 'content-type': 'application/json', ...headers } });
     expect((await signUp({ 'x-forwarded-for': '192.0.2.1' })).status).toBe(403);
     expect((await signUp({})).ok).toBe(true);
+  });
+});
+
+describe.each(LEVEL_3_RELEASES)('release %s', (release) => {
+  async function startWithPushes(): Promise<[HubbubNode, Manifest, MobilePush]> {
+    needs('openssl');
+    const service = new MobilePush();
+    onTestFinished(() => service.stop());
+    const [node, manifest] = await startOn(release, 'embedded', await service.start());
+    onTestFinished(() => node.stop());
+    return [node, manifest, service];
+  }
+
+  test('a token with data_only still receives data messages', async () => {
+    const [node, { data_only_token, rooms }, service] = await startWithPushes();
+    const phone: Phone = { payloads: [], attempts: [], refusals: [] };
+    service.phones.set(data_only_token, phone);
+    const ben = await signIn(node, 'ben');
+    await ben.post(rooms.data_only, 'after the upgrade');
+    await until(() => expect(phone.payloads[0]).toHaveProperty('android.data.body', 'after the upgrade'));
+    expect(phone.payloads[0]).not.toHaveProperty('notification');
+  });
+
+  test('a claimed token leaves its owner when another user subscribes it', async () => {
+    const [node, { push_tokens }] = await startWithPushes();
+    const ben = await signIn(node, 'ben');
+    await ben.ask('POST /push/subscriptions', { provider: 'fcm', token: push_tokens.fcm });
+    const pia = await signIn(node, 'pia');
+    expect(await pia.ask('GET /push/subscriptions')).toMatchObject({ subscriptions: [{ provider: 'apns' }] });
   });
 });

@@ -8,7 +8,7 @@ import { runCommand } from '../src/command';
 import { HubbubNode } from '../src/node';
 import { until } from '../src/notified';
 import { Receiver } from '../src/receiver';
-import { fixturePath, RELEASES, startOn } from '../src/release/fixture';
+import { fixturePath, LEVEL_3_RELEASES, RELEASES, startOn } from '../src/release/fixture';
 
 describe.each(RELEASES)('release %s', (release) => {
   test.each(['embedded', 'encrypted'])('a webhook in the %s data continues with its secret, and repeats nothing', async (archive) => {
@@ -55,5 +55,20 @@ describe.each(RELEASES)('release %s', (release) => {
     const { url } = await get<{ url: string }>(`/v1/files/${attachments[0]!.id}`);
     const lines = Array.from({ length: 2_600 }, (_, number) => `line ${number} of the attachment\n`);
     expect(await (await fetch(node.url + url)).text()).toBe(lines.join(''));
+  });
+});
+
+describe.each(LEVEL_3_RELEASES)('release %s', (release) => {
+  test.each(['embedded', 'encrypted'])('a webhook in the %s data still sends batches, and repeats nothing', async (archive) => {
+    const [[node, { api_keys, batch_webhook, rooms, users }], receiver] = await Promise.all([
+      startOn(release, archive, LOOPBACK_WEBHOOKS),
+      Receiver.start(),
+    ]);
+    onTestFinished(() => node.stop().finally(() => receiver.stop()));
+    receiver.secret = batch_webhook.secret;
+    const server = new ServerClient({ base: node.url, apiKey: api_keys['api-key'] });
+    await server.webhooks.update(batch_webhook.id, { url: receiver.url });
+    const { seq } = await server.post({ room: rooms.batched, user: users.customer, text: 'after the upgrade' });
+    await until(() => expect(receiver.accepted).toMatchObject([{ type: 'batch', data: { events: [{ data: { seq } }] } }]));
   });
 });

@@ -1,10 +1,12 @@
-// The Kotlin SDK still has every released declaration, and accepts every released call.
+// The npm packages still have every released entry point. The Kotlin SDK still has every released declaration, and accepts every
+// released call.
 
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { fixturePath, RELEASES } from '../src/release/fixture';
-import { REPOSITORY } from './packages/cache';
+import { REPOSITORY, run } from './packages/cache';
+import { installNpm } from './packages/npm';
 import { kotlinDeclarations } from './reference/kotlin';
 
 const SOURCES = join(REPOSITORY, 'kotlin/library/src/main/kotlin');
@@ -51,6 +53,15 @@ function breakingChanges(released: string, current: string): string[] {
   const offered = signatures(current);
   return signatures(released).filter((signature) => !offered.some((candidate) => accepts(candidate, signature)));
 }
+
+test('every released entry point resolves in the installed npm packages', { timeout: 400_000 }, async () => {
+  const lists = RELEASES.map((release) => fixturePath(release, 'npm.txt')).filter((path) => existsSync(path));
+  const entryPoints = new Set(lists.flatMap((path) => readFileSync(path, 'utf8').trim().split('\n')));
+  expect(entryPoints).toContain('@hubbub/chat');
+  const program = `import { accessSync } from 'node:fs';
+    for (const name of process.argv.slice(1)) accessSync(new URL(import.meta.resolve(name)));`;
+  await run(process.execPath, ['--input-type=module', '-e', program, ...entryPoints], { cwd: await installNpm() });
+});
 
 test('no released Kotlin declaration is removed or changed', () => {
   expect(RECORDINGS).not.toEqual([]);

@@ -10,7 +10,7 @@ import { startKubernetes } from './kubernetes';
 
 const ROOT = resolve(import.meta.dirname, '../../..');
 const CHART = join(ROOT, 'deploy/helm/hubbub');
-const RELEASES = ['f27fe53', 'a2615025', 'c6a075ac', '21e59790'];
+const RELEASES = ['f27fe53', 'a2615025', 'c6a075ac', '21e59790', 'd0518bf8'];
 const VALUES = {
   config: { trace: { ratio: 0.25 }, files: { dir: '/files', user_bytes_max: 21_474_836_480 } },
   ingress: { enabled: true, className: 'haproxy', host: 'chat.example.org', tlsSecret: 'certificate' },

@@ -1,4 +1,4 @@
-// This build's client opens what a released client stored in the browser. The tests of one release build on each other.
+// This build's client and components open what a release stored in the browser. The tests of one release build on each other.
 
 import { readFileSync } from 'node:fs';
 import type { Browser } from 'playwright-core';
@@ -6,11 +6,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { button, confirm, field, sees } from '../src/controls';
 import type { HubbubNode } from '../src/node';
-import { PASSWORD, RELEASES, startOn, unpacked, type Manifest } from '../src/release/fixture';
+import { editField, ElementHost, UNSENT } from '../src/release/components';
+import { LEVEL_3_RELEASES, PASSWORD, RELEASES, startOn, unpacked, type Manifest } from '../src/release/fixture';
 import * as scenario from '../src/release/scenario';
-import { restoreStorage, storedRows } from '../src/release/storage';
+import { restoreStorage, storedRows, type SavedStorage } from '../src/release/storage';
 
-const { CACHED, DRAFT, ENCRYPTED, ENCRYPTED_FILE, QUEUED, SAVED_DOCUMENT, UNSAVED_EDIT, editor, reads } = scenario;
+const { CACHED, DRAFT, ENCRYPTED, ENCRYPTED_FILE, OFFLINE_DRAFT, QUEUED, SAVED_DOCUMENT, UNSAVED_EDIT, editor, reads } = scenario;
 
 describe.each(RELEASES)('the browser storage of %s', (release) => {
   let node: HubbubNode, manifest: Manifest, browser: Browser, fixture: scenario.BrowserFixture, ben: Tab;
@@ -38,6 +39,7 @@ describe.each(RELEASES)('the browser storage of %s', (release) => {
     await ben.page.goto(`${node.url}/r/${manifest.rooms.cached}`);
     await reads(ben, CACHED);
     await ben.message(QUEUED).waitFor();
+    if (fixture.hasOfflineDraft) await eventually(() => ben.composer.inputValue()).toBe(OFFLINE_DRAFT);
     await ben.enter(manifest.rooms.group);
     await reads(ben, 'a typo');
     expect(await ben.composer.inputValue()).toBe(DRAFT);
@@ -80,5 +82,42 @@ describe.each(RELEASES)('the browser storage of %s', (release) => {
     await sees(phone, 'your keys are backed up');
     await confirm(phone, 'Close');
     for (const text of Object.values(ENCRYPTED)) await reads(phone, text);
+  });
+});
+
+describe.each(LEVEL_3_RELEASES)("the components' storage of %s", (release) => {
+  let node: HubbubNode, manifest: Manifest, browser: Browser, host: ElementHost;
+
+  beforeAll(async () => {
+    [[node, manifest], browser] = await Promise.all([startOn(release, 'embedded', { HUBBUB_EDGE_ORIGINS: '*' }), openBrowser()]);
+    host = await ElementHost.open(browser, node.url, PASSWORD);
+    await restoreStorage(host.tab, unpacked<SavedStorage>(node, 'components.json'));
+  });
+  afterAll(async () => {
+    host?.close();
+    await browser?.close();
+    await node?.stop();
+  });
+
+  async function resumedEdit(): Promise<string> {
+    await host.widget.act(host.widget.rows.first(), 'Edit');
+    return editField(host.tab).inputValue();
+  }
+
+  test('a conversation delivers its outbox once, and has its draft and its edit', async () => {
+    const { stored, edit, queued, draft } = UNSENT.conversation;
+    await host.show('conversation', manifest.rooms.widget);
+    await eventually(() => storedRows(host.tab, 'hubbub-chat', 'outbox')).toBe('[]');
+    await eventually(() => host.widget.texts()).toEqual([stored, queued]);
+    await eventually(() => host.composer.inputValue()).toBe(draft);
+    expect(await resumedEdit()).toBe(edit);
+  });
+
+  test('a live chat has its pending message and its draft in the field, and its edit', async () => {
+    const { stored, edit, queued, draft } = UNSENT.live;
+    await host.show('live', manifest.rooms.stream);
+    await eventually(() => host.widget.texts()).toEqual([stored]);
+    await eventually(() => host.composer.inputValue()).toBe(`${queued}\n${draft}`);
+    expect(await resumedEdit()).toBe(edit);
   });
 });

@@ -27,6 +27,7 @@ const RELEASES: &[Release] = &[
     Release { version: "0.2", commit: "a2615025", feature_level: 1, codegen_units: 14 },
     Release { version: "0.3", commit: "c6a075ac", feature_level: 2, codegen_units: 13 },
     Release { version: "0.4", commit: "21e59790", feature_level: 2, codegen_units: 12 },
+    Release { version: "0.5", commit: "d0518bf8", feature_level: 3, codegen_units: 11 },
 ];
 
 pub fn run() -> Result<()> {

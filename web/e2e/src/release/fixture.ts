@@ -12,15 +12,20 @@ export const PASSWORD = 'release fixture password';
 export const RELEASES: string[] = readdirSync(FIXTURES).filter(
   (name) => name !== 'f27fe53' && existsSync(join(FIXTURES, name, 'embedded.tar.gz')),
 );
+/** The releases from 0.5.0 on. */
+export const LEVEL_3_RELEASES: string[] = RELEASES.filter((name) => !['a2615025', 'c6a075ac', '21e59790'].includes(name));
 
 export interface Manifest {
   users: Record<'ada' | 'ben' | 'customer', string>;
-  rooms: Record<'acme' | 'secret' | 'cached' | 'group' | 'order' | 'pushed', string>;
+  rooms: Record<'acme' | 'secret' | 'cached' | 'group' | 'order' | 'pushed' | 'data_only' | 'batched' | 'widget' | 'stream', string>;
   environment: Record<string, string>;
   api_keys: Record<'api-key', string>;
   /** Like the room `pushed`, from 0.4.0 on. */
   push_tokens: Record<'fcm' | 'apns', string>;
   webhook: { id: string; secret: string };
+  /** Like `batch_webhook` and the rooms `data_only`, `batched`, `widget` and `stream`, from 0.5.0 on. */
+  data_only_token: string;
+  batch_webhook: { id: string; secret: string };
 }
 
 export const fixturePath = (release: string, name: string): string => join(FIXTURES, release, name);

@@ -1,19 +1,33 @@
-// Records a browser's storage. tests/release/record.py runs it against a released node, which serves that release's web client.
+// Records a browser's storage. tests/release/record.py runs it against a released node, which serves that release's web client
+// and element.
 
 import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import type { Browser, WebSocketRoute } from 'playwright-core';
-import { onTestFinished, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { eventually, openBrowser, Tab } from '../browser';
 import { button, confirm, field, sees } from '../controls';
-import { CACHED, DRAFT, editor, ENCRYPTED, ENCRYPTED_FILE, QUEUED, reads, UNSAVED_EDIT, type BrowserFixture } from './scenario';
+import { editField, ElementHost, UNSENT } from './components';
+import {
+  CACHED,
+  DRAFT,
+  editor,
+  ENCRYPTED,
+  ENCRYPTED_FILE,
+  OFFLINE_DRAFT,
+  QUEUED,
+  reads,
+  UNSAVED_EDIT,
+  type BrowserFixture,
+} from './scenario';
 import { saveStorage, storedRows } from './storage';
 
 interface Task {
   url: string;
   password: string;
-  rooms: Record<'secret' | 'cached' | 'group', string>;
+  rooms: Record<'secret' | 'cached' | 'group' | 'widget' | 'stream', string>;
   document: string;
-  output: string;
+  directory: string;
 }
 
 /** Returns the tab, and a function that cuts its WebSocket for good. */
@@ -83,9 +97,39 @@ test.runIf(process.env.HUBBUB_RECORD)('record the browser', async () => {
   await ben.enter(rooms.cached);
   await ben.say(QUEUED);
   await eventually(() => storedRows(ben, 'hubbub', 'outbox')).toContain(QUEUED);
-  const fixture: BrowserFixture = { storage: await saveStorage(ben), document, recoveryKey };
-  writeFileSync(task.output, JSON.stringify(fixture));
+  await ben.composer.fill(OFFLINE_DRAFT);
+  const fixture: BrowserFixture = { storage: await saveStorage(ben), document, recoveryKey, hasOfflineDraft: true };
+  expect(JSON.stringify(fixture.storage.localStorage)).toContain(OFFLINE_DRAFT);
+  writeFileSync(join(task.directory, 'browser.json'), JSON.stringify(fixture));
 
   await ada.say(ENCRYPTED.missed);
   await reads(ada, ENCRYPTED.missed);
+});
+
+test.runIf(process.env.HUBBUB_RECORD)('record the components', async () => {
+  const { url, password, rooms, directory } = JSON.parse(process.env.HUBBUB_RECORD!) as Task;
+  const browser = await openBrowser();
+  onTestFinished(() => browser.close());
+  const host = await ElementHost.open(browser, url, password);
+  onTestFinished(() => host.close());
+  const { tab, widget } = host;
+
+  async function leaveUnsent(view: keyof typeof UNSENT, room: string): Promise<void> {
+    const texts = UNSENT[view];
+    await host.show(view, room);
+    await widget.post(texts.stored);
+    await widget.act(widget.rows.filter({ hasText: texts.stored }), 'Edit');
+    await editField(tab).fill(texts.edit);
+    await host.disconnect();
+    await widget.post(texts.queued);
+    await host.composer.fill(texts.draft);
+  }
+
+  await leaveUnsent('live', rooms.stream);
+  // The conversation is last, because a later connection would send its outbox.
+  await leaveUnsent('conversation', rooms.widget);
+  await eventually(() => storedRows(tab, 'hubbub-chat', 'outbox')).toContain(UNSENT.conversation.queued);
+  const saved = JSON.stringify(await saveStorage(tab));
+  for (const { edit, queued, draft } of Object.values(UNSENT)) for (const text of [edit, queued, draft]) expect(saved).toContain(text);
+  writeFileSync(join(directory, 'components.json'), saved);
 });

@@ -6,6 +6,7 @@ import type { SavedStorage } from './storage';
 
 export const CACHED = 'a cached message';
 export const DRAFT = 'a draft on the server';
+export const OFFLINE_DRAFT = 'a draft that the server lacks';
 export const QUEUED = 'a message queued offline';
 export const SAVED_DOCUMENT = 'Saved text.';
 export const UNSAVED_EDIT = ' Unsaved text.';
@@ -17,6 +18,8 @@ export interface BrowserFixture {
   storage: SavedStorage;
   document: string;
   recoveryKey: string;
+  /** Whether the room `cached` has `OFFLINE_DRAFT`, from 0.5.0 on. */
+  hasOfflineDraft?: boolean;
 }
 
 export const editor = (tab: Tab): Locator => tab.page.getByRole('textbox', { name: 'Document text' });
