@@ -23,7 +23,7 @@ pub struct ReplaceDraft {
 #[serde(transparent)]
 pub struct Precondition(pub Vec<u32>);
 
-/// `PeerMessage::Said` with one more field. A 0.4.0 node ignores that field, and so writes unconditionally.
+/// `PeerMessage::Said` with one more field.
 #[derive(Serialize)]
 #[serde(rename_all = "snake_case")]
 enum Outgoing<'a> {

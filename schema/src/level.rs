@@ -59,6 +59,8 @@ pub enum Capability {
     AccessRules,
     /// Nodes report their release to each other, and the data refuses every release that would ignore its access rules.
     ReleaseCheck,
+    /// What the release in development adds. Name it after its first format.
+    Unreleased,
 }
 
 struct Row {
@@ -67,49 +69,25 @@ struct Row {
     /// The version that the release advertises. It tells releases of one level apart.
     version: [u32; 3],
     /// The stored kinds that the release added, by their names in `tests/release/stored_kinds.rs`. The release fixtures list those up
-    /// to 0.4.0.
+    /// to 0.5.0.
     stores: &'static [&'static str],
 }
 
 /// One row per release, oldest first.
-const CAPABILITIES: [Row; 5] = [
+const CAPABILITIES: [Row; 6] = [
     Row { capability: Capability::Chat, level: 0, version: [0, 0, 0], stores: &[] },
     // Release 0.2.0 advertises the version 0.1.0.
     Row { capability: Capability::Workspaces, level: 1, version: [0, 1, 0], stores: &[] },
     Row { capability: Capability::Applications, level: 2, version: [0, 3, 0], stores: &[] },
     Row { capability: Capability::AccessRules, level: 2, version: [0, 4, 0], stores: &[] },
-    Row {
-        capability: Capability::ReleaseCheck,
-        level: 3,
-        version: [0, 5, 0],
-        stores: &[
-            // These two are written at any level, because 0.4.0 neither reads nor copies them.
-            "type DataCenter",
-            "type StoreIdentity",
-            "type ReceiptPosition",
-            "record receipt_position",
-            "type RoomSummary",
-            "record room_summary",
-            "type SharedCursor",
-            "record shared_cursor",
-            "type FeedHandover",
-            "record feed_handover",
-            "type PushClaim",
-            "record push_claim",
-            "type PushBackfill",
-            "record push_backfill",
-            // Written at any level, because 0.4.0 ignores the field and replaces the whole row with the room's next event.
-            "record room_head_extra",
-            "record notify_account_extra",
-            "record webhook_batch",
-        ],
-    },
+    Row { capability: Capability::ReleaseCheck, level: 3, version: [0, 5, 0], stores: &[] },
+    Row { capability: Capability::Unreleased, level: 4, version: [0, 6, 0], stores: &[] },
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].
 #[doc(hidden)]
-pub const OUTDATED_NODE: &str = "the cluster has a node of a release before 0.4.0, which this release cannot run beside; \
-    upgrade every node to 0.4.0 first, or stop all nodes and upgrade them together";
+pub const OUTDATED_NODE: &str = "the cluster has a node of a release before 0.5.0, which this release cannot run beside; \
+    upgrade every node to 0.5.0 first, or stop all nodes and upgrade them together";
 
 impl Capability {
     /// What this release adds.
@@ -142,7 +120,8 @@ mod tests {
 
     #[test]
     fn each_release_has_its_own_and_all_earlier_capabilities() {
-        let releases = ["0.1.0", "0.1.0+level.1", "0.3.0+level.2", "0.4.0+level.2", "0.5.0+level.3", "0.10.0-rc.1+level.3"];
+        let releases =
+            ["0.1.0", "0.1.0+level.1", "0.3.0+level.2", "0.4.0+level.2", "0.5.0+level.3", "0.6.0+level.4", "0.10.0-rc.1+level.4"];
         for (position, release) in releases.into_iter().enumerate() {
             for (index, row) in CAPABILITIES.iter().enumerate() {
                 assert_eq!(row.capability as usize, index);

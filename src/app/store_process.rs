@@ -64,8 +64,9 @@ pub async fn serve(config: &Config, options: Options) -> anyhow::Result<()> {
         features::task::spawn(async move { axum::serve(listener, port).await });
     }
     let listener = bind(options.listen, "--listen").await?;
-    store::remote::refuse_outdated_nodes(&data::store_dir(&options.data_dir), &listener, &acceptor).await?;
+    store::remote::check_before_opening(&data::store_dir(&options.data_dir), &listener, &acceptor).await?;
     let store = data::open_embedded(config, &options.data_dir).await?;
+    store::remote::check_after_opening(&*store, &listener, &acceptor).await?;
     store.schedule_scrubs(Duration::from_secs(config.store.scrub_interval_s))?;
     let secret = match &options.secret_file {
         Some(file) => Secret::read(file)?,

@@ -10,8 +10,8 @@ use store::encryption::keyring::{Fingerprints, MasterKey};
 use super::connection::{AdminConnection, DataPolicy};
 use super::invitations::execute;
 use super::output;
+use crate::admin::AdminCommand;
 use crate::admin::command::AddedCommand;
-use crate::admin::{AdminCommand, client};
 use crate::config::{Encryption, Loaded};
 
 #[derive(Subcommand)]
@@ -46,21 +46,13 @@ async fn add(connection: &AdminConnection, current: MasterKey, file: &Path, json
     let text = hubbub_credentials::read_text(file)?;
     let new = Encryption::parse_key(&text).with_context(|| file.display().to_string())?;
     connection.execute(AdminCommand::AddMasterKey { current, new }).await?;
-    // A node of 0.4.0 adds the key, but reports no fingerprints.
     let keys = execute::<Fingerprints>(connection, AddedCommand::MasterKeys { current: new }).await;
-    Ok(match keys.ok().map(|keys| keys.current) {
-        added if json => format!("{}\n", json!({ "added": added })),
-        Some(added) => format!("added    {added}\ndone\n"),
-        None => "done\n".to_owned(),
-    })
+    let added = keys.context("the key was added, but its fingerprint cannot be read")?.current;
+    Ok(if json { format!("{}\n", json!({ "added": added })) } else { format!("added    {added}\ndone\n") })
 }
 
 async fn remove_others(connection: &AdminConnection, current: MasterKey, remove_newer: bool, json: bool) -> anyhow::Result<String> {
-    let keys = execute(connection, AddedCommand::KeepOnlyMasterKey { current, remove_newer }).await;
-    let keys: Fingerprints = keys.map_err(|error| match error.downcast_ref() {
-        Some(client::Error::Broken(_)) => error.context("if the node runs an older release, upgrade it before you remove keys"),
-        _ => error,
-    })?;
+    let keys: Fingerprints = execute(connection, AddedCommand::KeepOnlyMasterKey { current, remove_newer }).await?;
     let removed = [keys.older, keys.newer].concat();
     if json {
         return Ok(format!("{}\n", json!({ "kept": keys.current, "removed": removed })));

@@ -72,8 +72,8 @@ impl Rollout {
     pub async fn upgrade_with_all_nodes_stopped(&self) -> Result<()> {
         let nodes = self.cluster.nodes();
         self.wait_for_load("all nodes run the release").await?;
-        // At the same level, the store needs no conversion.
-        if self.released_level < Capability::PREVIOUS.level() {
+        // A keyspace that has every table needs no migration, so only the node refuses.
+        if !self.uses_cql || self.released_level < FeatureLevel::SCALABLE_FEATURES {
             expect_refusal(self.upgrade_store().await)?;
             self.install(&self.released)?;
             self.start_store().await?;

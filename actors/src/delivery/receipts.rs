@@ -3,7 +3,6 @@
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use schema::level::Capability;
 use schema::peer::PeerMessage;
 use schema::rest::ReceiptEntry;
 use schema::server::{Read, ReadMark};
@@ -106,10 +105,7 @@ impl Delivery {
             }
             after = Some(*last);
             let rows = receipts.iter().map(|((room, user), seq)| stored_receipts::delivered_row(*room, *user, *seq));
-            // Below this level, every delivery receipt has passed through a session, which stores it.
-            let is_stored_here = self.ring.supports(Capability::ReleaseCheck);
-            let result = if is_stored_here { self.reader.records.put_max_many(rows.collect()).await } else { Ok(()) };
-            match result {
+            match self.reader.records.put_max_many(rows.collect()).await {
                 Ok(()) => self.relay.unsaved_receipts.lock().on_saved(&receipts),
                 Err(error) if std::mem::take(&mut is_saved) => tracing::warn!(%error, "failed to save delivery receipts; retrying"),
                 Err(_) => {}

@@ -3,10 +3,8 @@
 
 use std::collections::BTreeMap;
 
-use cluster::Ring;
-use schema::level::Capability;
 use schema::peer::ReadMarker;
-use schema::record::{Receipt, ReceiptPosition, Record};
+use schema::record::{Receipt, ReceiptPosition};
 use schema::rest::ReceiptEntry;
 use schema::{RoomId, UserId};
 use store::{Error, Range, Records, RecordsExt, Write};
@@ -33,23 +31,9 @@ pub fn delivered_row(room: RoomId, user: UserId, seq: u64) -> Write {
     Write::put(&ReceiptPosition { room, user, is_read: false, seq }, seq)
 }
 
-/// The rows that store a session's marker as a receipt. It reads the store only below feature level 3.
-pub async fn rows_of_marker(
-    records: &dyn Records,
-    ring: &Ring,
-    room: RoomId,
-    user: UserId,
-    marker: ReadMarker,
-) -> Result<Vec<Write>, Error> {
+/// The rows that store a session's marker as a receipt.
+pub fn rows_of_marker(room: RoomId, user: UserId, marker: ReadMarker) -> impl Iterator<Item = Write> {
     let ReadMarker { seq, delivered, .. } = marker;
-    if ring.supports(Capability::ReleaseCheck) {
-        let read = (seq > 0).then(|| Write::put(&ReceiptPosition { room, user, is_read: true, seq }, seq));
-        return Ok(read.into_iter().chain((delivered > seq).then(|| delivered_row(room, user, delivered))).collect());
-    }
-    let mut receipt = Receipt { room, user, seq, delivered };
-    if let Some((stored, _)) = records.fetch::<Receipt>(receipt.key()).await? {
-        receipt.seq = seq.max(stored.seq);
-        receipt.delivered = delivered.max(stored.delivered);
-    }
-    Ok(vec![Write::put(&receipt, receipt.seq + receipt.delivered)])
+    let read = (seq > 0).then(|| Write::put(&ReceiptPosition { room, user, is_read: true, seq }, seq));
+    read.into_iter().chain((delivered > seq).then(|| delivered_row(room, user, delivered)))
 }

@@ -1,12 +1,11 @@
 //! Reads a room that is not in memory with one store call, from its head and the summary beside it.
 //!
-//! Invariant: a stored summary reflects every projected event. The projector deletes it, at every feature level, before it writes the head
+//! Invariant: a stored summary reflects every projected event. The projector deletes it before it writes the head
 //! of an event that changes it. A reader that finds none reads the original rows and stores a copy, whose stamp loses to the deletion by
 //! any later event. A slow reader or a replaced owner therefore cannot bring an outdated summary back.
 
 use std::sync::Arc;
 
-use schema::level::Capability;
 use schema::record::{LastRemoval, RoomEncryption, RoomHead, RoomRow, RoomSize, RoomSummary, RoomTombstone, SettingsRow};
 use schema::{Event, EventBody, RoomId, RoomKind, SlotId};
 use store::records::decode;
@@ -98,11 +97,6 @@ pub(super) fn view_of(head: RoomHead, summary: RoomSummary) -> View {
 }
 
 impl Reader {
-    /// Release 0.4.0 would take a summary for a head, and would not delete it.
-    pub(super) fn stores_summaries(&self) -> bool {
-        self.ring.supports(Capability::ReleaseCheck)
-    }
-
     /// Returns `None` if the room has no head. An unreadable summary counts as missing, because the original rows replace it.
     pub(super) async fn head_and_summary(&self, room: RoomId) -> Result<Option<(RoomHead, Option<RoomSummary>)>, Error> {
         let slot = self.slot(room);
@@ -128,7 +122,7 @@ impl Reader {
             self.report_damage(room, &Error::Corrupt("the room has a head but no row".into()));
             return Ok(None);
         };
-        if is_storable && is_durable && self.stores_summaries() {
+        if is_storable && is_durable {
             self.store_in_background(&summary, head.head);
         }
         Ok(Some(view_of(head, summary)))

@@ -2,7 +2,6 @@
 
 use schema::client::{self, Signal};
 use schema::draft::{Precondition, ReplaceDraft};
-use schema::level::Capability;
 use schema::peer::{PeerMessage, ReadMarker, Topic, TopicChange};
 use schema::server::{Done, Refusal};
 use schema::wire::Format;
@@ -67,11 +66,7 @@ impl Node {
                     e.from.is_some_and(|from| self.services.subscribers.view(e.room).is_some_and(|view| from == 0 || from > view.head));
                 ClientEvent::Unread(e)
             }
-            ClientEvent::Delivered(e) if self.services.ring.supports(Capability::ReleaseCheck) => {
-                return self.services.delivery.handle_delivered(e.room, user, e.seq);
-            }
-            // A room's owner of the previous release stores no receipt, so the session has to.
-            ClientEvent::Delivered(e) if self.services.subscribers.head(e.room).is_some_and(|head| e.seq > head) => return,
+            ClientEvent::Delivered(e) => return self.services.delivery.handle_delivered(e.room, user, e.seq),
             // A client that does not know of encryption sends its drafts. An error would make it send them again.
             ClientEvent::Draft(e) if self.services.subscribers.view(e.room).is_some_and(|view| view.encrypted_since.is_some()) => {
                 ClientEvent::Draft(client::Draft { text: String::new(), ..e })
@@ -95,7 +90,7 @@ impl Node {
             return self.services.sessions.handle_client_event(user, connection, event, is_beyond_head, precondition);
         };
         let peers = &self.services.peers;
-        let mut can_wait = matches!(event, ClientEvent::Delivered(_));
+        let mut can_wait = false;
         if let ClientEvent::Read(e) = &event {
             // Without local subscribers the marker could not be validated, so it is not retained for resending.
             if !is_beyond_head && self.services.subscribers.audience(e.room) > 0 {
@@ -191,7 +186,7 @@ impl Node {
         let mut unsaved = Unsaved::default();
         let marker = ReadMarker { seq, ordinal, delivered: seq };
         unsaved.add_markers(vec![(room, marker)]);
-        unsaved.write(&*self.services.reader.records, &self.services.ring, user).await.map_err(code_of)?;
+        unsaved.write(&*self.services.reader.records, user).await.map_err(code_of)?;
         if self.services.sessions.send_marker(user, room, marker, false) { Ok(()) } else { Err(ErrorCode::Unavailable.into()) }
     }
 }

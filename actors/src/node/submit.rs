@@ -4,7 +4,6 @@ use std::time::Duration;
 
 use schema::client::{RequestHeader, RoomCommand};
 use schema::hash::FastMap;
-use schema::level::Capability;
 use schema::refusal::{Reason, RequestError};
 use schema::rest::Committed;
 use schema::{Cmid, RoomId, UserId};
@@ -72,14 +71,12 @@ impl Node {
     /// Returns the header for a request that its caller cannot retry, so that only this node resends it. Like a socket's request, it names
     /// a head above which any earlier attempt lies, and needs no stored key. Without a usable head, its cmid is a random key.
     #[doc(hidden)]
-    pub async fn unkeyed_header(&self, user: UserId, room: RoomId, act: &RoomCommand) -> RequestHeader {
+    pub async fn unkeyed_header(&self, room: RoomId, act: &RoomCommand) -> RequestHeader {
         let head = match act {
             // A room reads neither the head nor a stored key for these.
             RoomCommand::Create { .. } | RoomCommand::Join => Some(0),
             // The retry would come from a non-member, for whom the room searches only a short range.
             RoomCommand::Leave => None,
-            // An owner that runs 0.4.0 applies that limit to the system user too.
-            _ if user == UserId::SYSTEM && !self.services.ring.supports(Capability::ReleaseCheck) => None,
             _ => self.known_head(room).await,
         };
         let cmid = if head.is_some() { Uuid::now_v7() } else { Uuid::new_v8(rand::random()) };

@@ -28,7 +28,9 @@ impl PeerReceiver for Inbound {
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
         LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
-            Ok(PeerMessage::Begin { .. }) => resync::on_link_session_started(ctx, frame.from.node, Position::from_begin(&frame.body)),
+            Ok(PeerMessage::Begin { .. }) if let Some(position) = Position::from_begin(&frame.body) => {
+                resync::on_link_session_started(ctx, frame.from.node, position);
+            }
             message => {
                 let from = frame.from.node;
                 let bytes = frame.body.len();

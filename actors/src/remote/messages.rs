@@ -148,7 +148,7 @@ fn handle_outcomes(ctx: &Arc<Inbound>, from: NodeId, outcomes: Vec<(u64, Outcome
 }
 
 pub(super) fn handle_subscribe(ctx: Arc<Inbound>, (from, table): (NodeId, u64), room: RoomId, request: SubscribeRequest) {
-    // While the store is slow, older releases retry. Starting a read for each retry would keep all of them from finishing.
+    // While the store is slow, the subscriber retries. Starting a read for each retry would keep all of them from finishing.
     let Some(in_flight) = ctx.subscribes.try_start((room, from, request.ask)) else { return };
     tokio::spawn(async move {
         let _in_flight = in_flight;

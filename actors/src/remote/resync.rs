@@ -32,7 +32,7 @@ fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool
 }
 
 /// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost.
-pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, position: Option<Position>) {
+pub(super) fn on_link_session_started(ctx: &Arc<Inbound>, node: NodeId, position: Position) {
     ctx.delivery.topics.record_link_change();
     ctx.peers.tail_users.lock().forget_node(node);
     let links = ctx.link_changes.lock();

@@ -282,8 +282,8 @@ impl State {
         let write = Box::pin(async {
             let records = &*self.ctx.reader.records;
             match self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await {
-                Ok(()) => self.unsaved.write(records, &self.ctx.ring, self.user).await,
-                Err(error) => self.unsaved.write_markers(records, &self.ctx.ring, self.user).await.and(Err(error)),
+                Ok(()) => self.unsaved.write(records, self.user).await,
+                Err(error) => self.unsaved.write_markers(records, self.user).await.and(Err(error)),
             }
         });
         if let Err(error) = write.await {

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster::Ring;
 use schema::client::Status;
 use schema::record::{ChosenStatus, DraftRow, Key, Marker};
 use schema::timing::Backoff;
@@ -59,7 +58,7 @@ impl Unsaved {
     }
 
     /// Completed writes are not repeated after an error or cancellation.
-    pub async fn write(&mut self, records: &dyn Records, ring: &Ring, user: UserId) -> Result<(), store::Error> {
+    pub async fn write(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
         // `Online` is stored too, because the stamp of a deletion could not be read.
         let chosen = self.chosen.map(|(status, at_ms)| Write::put(&ChosenStatus { user, status }, at_ms));
         let drafts = self.drafts.iter().map(|(room, (DraftState { text, unread_from }, at_ms))| {
@@ -71,16 +70,16 @@ impl Unsaved {
             records.put_many(writes).await?;
             (self.chosen, self.drafts) = (None, HashMap::new());
         }
-        self.write_markers(records, ring, user).await
+        self.write_markers(records, user).await
     }
 
-    pub async fn write_markers(&mut self, records: &dyn Records, ring: &Ring, user: UserId) -> Result<(), store::Error> {
+    pub async fn write_markers(&mut self, records: &dyn Records, user: UserId) -> Result<(), store::Error> {
         while !self.markers.is_empty() {
             let markers: Vec<_> = self.markers.iter().take(MARKERS_PER_CALL).map(|(room, marker)| (*room, *marker)).collect();
             let mut writes = Vec::new();
             for &(room, marker) in &markers {
                 writes.push(Write::put(&Marker { user, room, seq: marker.seq, ordinal: marker.ordinal }, marker.seq));
-                writes.extend(stored_receipts::rows_of_marker(records, ring, room, user, marker).await?);
+                writes.extend(stored_receipts::rows_of_marker(room, user, marker));
             }
             records.put_max_many(writes).await?;
             markers.iter().for_each(|(room, _)| _ = self.markers.remove(room));
@@ -122,12 +121,11 @@ impl Sessions {
             return tracing::warn!(%user, "dropped unsaved read markers and drafts: the store is not accepting writes and the retry queue is full");
         };
         let (ctx, records, markers) = (Arc::downgrade(self), self.reader.records.clone(), unsaved.markers.clone());
-        let ring = self.ring.clone();
         tokio::spawn(async move {
             let _permit = permit;
             let mut backoff = BACKOFF;
             metrics().sessions_unsaved.increment(1.0);
-            while unsaved.write(&*records, &ring, user).await.is_err() {
+            while unsaved.write(&*records, user).await.is_err() {
                 tokio::time::sleep(backoff.next_delay()).await;
             }
             metrics().sessions_unsaved.decrement(1.0);

@@ -6,7 +6,6 @@ use std::time::Duration;
 use cluster::NodeId;
 use parking_lot::Mutex;
 use schema::client::{Delivered, Read, Typing, Unread};
-use schema::level::Capability;
 use schema::peer::PeerMessage;
 use schema::record::{Key, Receipt, Table};
 use schema::{ClientEvent, RoomId, ServerEvent, UserId};
@@ -189,24 +188,6 @@ async fn listed_receipt_is_the_highest_of_the_read_delivered_and_older_rows() {
     pass(UNTIL_STORED_S).await;
     let expected = [(2, 2, HEAD), (3, 3, 3), (4, 3, HEAD), (5, 3, HEAD), (6, 3, 3), (7, 2, 3)];
     assert_eq!(fixture.listed().await, expected.map(|(member, seq, delivered)| (user(member), seq, delivered)));
-}
-
-#[tokio::test(start_paused = true)]
-async fn beside_the_previous_release_sessions_store_receipts_in_its_format() {
-    let fixture = Fixture::new().await;
-    fixture.cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(Capability::PREVIOUS.level()));
-    let member = fixture.member_with_remote_session();
-    let key = Receipt::key_of(fixture.room, user(member));
-    let receipt = |seq, delivered| Receipt { room: fixture.room, user: user(member), seq, delivered };
-    fixture.cluster.store.raise(&receipt(0, 3), 3).await.unwrap();
-    fixture.read(member, 2);
-    pass(UNTIL_STORED_S).await;
-    assert_eq!(fixture.cluster.store.fetch(key.clone()).await.unwrap(), Some((receipt(2, 3), 5)));
-    fixture.deliver(member, HEAD);
-    pass(UNTIL_STORED_S).await;
-    assert_eq!(fixture.cluster.store.fetch(key.clone()).await.unwrap(), Some((receipt(2, HEAD), 2 + HEAD)));
-    assert!(fixture.has_author_seen(member, HEAD));
-    assert!(fixture.written.lock().iter().all(|written| written.table != Table::Receipts || *written == key));
 }
 
 #[tokio::test(start_paused = true)]

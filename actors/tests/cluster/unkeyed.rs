@@ -5,7 +5,6 @@ use std::time::Duration;
 use cluster::NodeId;
 use schema::UserId;
 use schema::client::RoomCommand;
-use schema::level::Capability;
 use schema::record::RequestKey;
 use store::Records;
 
@@ -24,7 +23,7 @@ async fn a_reply_that_is_lost_across_a_takeover_causes_no_duplicate() {
         if is_subscribed {
             cluster.node(1).attach(user(1), 1, Vec::new()).await;
         }
-        let header = cluster.node(1).node.unkeyed_header(user(1), room, &post("once")).await;
+        let header = cluster.node(1).node.unkeyed_header(room, &post("once")).await;
         cluster.net.cut(NodeId(2), NodeId(1));
         let mut response = cluster.node(1).submit(user(1), header, post("once"));
         tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time
@@ -44,18 +43,10 @@ async fn a_reply_that_is_lost_across_a_takeover_causes_no_duplicate() {
 
 #[tokio::test(start_paused = true)]
 async fn a_non_members_request_is_found_beyond_the_short_search_range() {
-    let cases = [
-        (UserId::SYSTEM, post("once"), false, false),
-        (UserId::SYSTEM, post("once"), true, true),
-        (user(2), RoomCommand::Leave, false, true),
-    ];
-    for (sender, act, is_upgrading, stores_key) in cases {
+    for (sender, act, stores_key) in [(UserId::SYSTEM, post("once"), false), (user(2), RoomCommand::Leave, true)] {
         let mut cluster = TestCluster::new(3).await;
-        if is_upgrading {
-            cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(Capability::PREVIOUS.level()));
-        }
         let room = cluster.create_group(2, 2, user(1), &[user(2)]).await;
-        let header = cluster.node(1).node.unkeyed_header(sender, room, &act).await;
+        let header = cluster.node(1).node.unkeyed_header(room, &act).await;
         let seq = cluster.node(1).execute(sender, header, act.clone()).await.unwrap().seq;
         for after in seq..seq + BEYOND_NON_MEMBER_SEARCH {
             cluster.node(2).post(user(1), room, after, "later").await.unwrap();
@@ -72,7 +63,7 @@ async fn a_non_members_request_is_found_beyond_the_short_search_range() {
 async fn a_join_stores_no_key_and_its_resend_adds_no_event() {
     let mut cluster = TestCluster::new(3).await;
     let room = cluster.create_group(2, 2, user(1), &[]).await;
-    let header = cluster.node(1).node.unkeyed_header(user(1), room, &RoomCommand::Join).await;
+    let header = cluster.node(1).node.unkeyed_header(room, &RoomCommand::Join).await;
     assert_eq!(cluster.node(1).execute(user(1), header, RoomCommand::Join).await.unwrap().seq, 2);
     cluster.node(2).node.flush().await.unwrap();
 
@@ -86,7 +77,7 @@ async fn a_request_during_a_failover_falls_back_to_a_stored_key() {
     let mut cluster = TestCluster::new(3).await;
     let room = cluster.create_group(2, 2, user(1), &[]).await;
     cluster.crash(2);
-    let header = cluster.node(1).node.unkeyed_header(user(1), room, &post("once")).await;
+    let header = cluster.node(1).node.unkeyed_header(room, &post("once")).await;
     let response = cluster.node(1).submit(user(1), header, post("once"));
     cluster.reassign_slots(3, 2);
     assert_eq!(response.await.unwrap().unwrap().seq, 2);

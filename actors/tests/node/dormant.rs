@@ -5,9 +5,7 @@ use std::time::Duration;
 use actors::View;
 use actors::history::project::Resumption;
 use actors::node::{InboxQuery, RepairRequest, RepairStatus};
-use cluster::{NodeId, Ring};
 use schema::client::RoomCommand;
-use schema::level::Capability;
 use schema::record::{BotRecord, MemberRow, RoomHead, RoomListEntry, RoomRow, RoomSize, RoomSummary, SettingsRow, Table};
 use schema::{ErrorCode, Role, RoomId, RoomKind, RoomSettings, SlotId, limits};
 use store::sim::SimCore;
@@ -147,23 +145,6 @@ async fn a_deleted_room_keeps_no_copy_of_its_name() {
     node.node.flush().await.unwrap();
     view(&node, room).await;
     assert!(!tables_with_text(&node.store, "secret").contains(&Table::RoomHeads));
-}
-
-/// A node can learn of the new level later than the node that stored the summary.
-#[tokio::test(start_paused = true)]
-async fn a_node_at_the_previous_level_deletes_summaries_and_stores_none() {
-    let (recording, rooms) = dormant_rooms().await;
-    let store = recording.replay(|_, _| true);
-    let ring = Ring::new(NodeId(1), cluster::Table::single_node(NodeId(1), store.grant(), 1));
-    ring.set_feature_level(Capability::PREVIOUS.level());
-    let node = TestNode::with_ring(ring, store).await;
-    commit(&node, user(1), rooms[0], rename("renamed")).await;
-    let created = node.create_group(user(1), &[]).await;
-    node.node.flush().await.unwrap();
-    for (room, name) in [(rooms[0], "renamed"), (created, "")] {
-        assert_eq!(view(&node, room).await.settings.name, name);
-        assert_eq!(summary(&node.store, room).await, None);
-    }
 }
 
 async fn repair(node: &TestNode, room: RoomId) -> u64 {

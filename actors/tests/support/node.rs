@@ -73,11 +73,6 @@ impl TestNode {
         Self::start(ClusterContext { ring, peers }, config, store).await
     }
 
-    pub async fn with_ring(ring: Ring, store: SimStore) -> Self {
-        let config = Config { slots: ring.slots(), ..Config::default() };
-        Self::start(ClusterContext { ring: Arc::new(ring), peers: Arc::default() }, config, store).await
-    }
-
     pub(super) async fn start(cluster: ClusterContext, config: Config, store: SimStore) -> Self {
         rlimit::increase_nofile_limit(u64::MAX).unwrap();
         let worker = Arc::new(FakeWorker::default());

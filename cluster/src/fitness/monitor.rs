@@ -26,7 +26,7 @@ pub enum StoreAccess {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Report {
     pub store: StoreAccess,
-    /// The nodes that this one cannot connect to on the cluster lane. A 0.4.0 node reports and judges only these.
+    /// The nodes that this one cannot connect to on the cluster lane.
     pub unreachable: Vec<NodeId>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub late: Vec<Lateness>,

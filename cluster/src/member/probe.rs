@@ -44,17 +44,10 @@ pub struct MembershipResponse {
     standing: MembershipStatus,
     /// Whether the responder is connected to a process with the querying node's ID.
     #[serde(default)]
-    is_running: Option<bool>,
-    /// The responder's release name.
+    is_running: bool,
+    /// The responder's release name. It is empty before release 0.5.0.
     #[serde(default)]
-    release: Option<String>,
-}
-
-impl MembershipResponse {
-    /// Release 0.4.0 does not name itself, but it is the first to send `is_running`.
-    fn release(&self) -> &str {
-        self.release.as_deref().unwrap_or(if self.is_running.is_some() { "0.4.0+level.2" } else { "" })
-    }
+    release: String,
 }
 
 impl MembershipQuery {
@@ -73,8 +66,8 @@ impl MembershipQuery {
         (self.cluster == identity.cluster).then(|| MembershipResponse {
             us: identity.node,
             standing: status(),
-            is_running: Some(membership.is_connected_to(self.node)),
-            release: Some(membership.release()),
+            is_running: membership.is_connected_to(self.node),
+            release: membership.release(),
         })
     }
 }
@@ -139,8 +132,8 @@ impl<T: Transport> MembershipProber<T> {
             let mut last_response = None;
             let mut outdated = None;
             let round = self.any_response(|response| {
-                outdated = self.membership.is_outdated(response.release()).then_some(response.us);
-                outdated.is_some() || *last_response.insert(response.is_running == Some(true))
+                outdated = self.membership.is_outdated(&response.release).then_some(response.us);
+                outdated.is_some() || *last_response.insert(response.is_running)
             });
             _ = timeout(START_ROUND_TIMEOUT, round).await;
             if let Some(node) = outdated {
@@ -187,7 +180,7 @@ impl<T: Transport> MembershipProber<T> {
             if response.us != local_node {
                 has_response_tx.send_replace(true);
             }
-            !Capability::CURRENT.is_in(response.release())
+            !Capability::CURRENT.is_in(&response.release)
         });
         // Counted from the first response, so that a slow name lookup does not pass for a stopped cluster.
         let deadline = async {

@@ -55,7 +55,7 @@ pub enum RequestBody {
     Vote(VoteRequest<u64>),
     Snapshot(InstallSnapshotRequest<TypeConfig>),
     Propose(Command),
-    /// Asks whether the node is silent. 0.4.0 responds with `Stranger`.
+    /// Asks whether the node is silent.
     Witness(NodeId),
 }
 

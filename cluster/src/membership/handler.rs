@@ -112,7 +112,11 @@ impl Membership {
             && self.is_leader()
             && (spec.feature_level() < self.state().feature_level() || self.is_outdated(&spec.release))
         {
-            tracing::warn!(address = spec.address, release = spec.release, "refused a node whose release is too old; upgrade it");
+            tracing::warn!(
+                address = spec.address,
+                release = spec.release,
+                "refused a node whose release is too old; install this release on it"
+            );
             return Response::Proposed(Outcome::Refused(Refusal::Stale));
         }
         if let Command::Remove { node } = &command

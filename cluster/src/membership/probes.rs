@@ -4,7 +4,6 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use bytes::Bytes;
-use schema::level::Capability;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
@@ -24,7 +23,7 @@ const WITNESSES: usize = 3;
 const WITNESS_WAIT_MS: u64 = 150;
 
 impl Membership {
-    /// Probes use this chat lane from now on. Without one they are empty and use the cluster lane, as they do for a 0.4.0 peer.
+    /// Probes use this chat lane from now on. Without one they are empty and use the cluster lane.
     #[doc(hidden)]
     pub fn probe_through(&self, chat: &Arc<Mesh>) {
         *self.inner.fitness.chat.lock() = Arc::downgrade(chat);
@@ -54,16 +53,14 @@ impl Membership {
         let links = self.inner.mesh.quiet_links();
         let has_stalled = links.has_stalled();
         let (due, late) = links.work(|work, now_ms| (work.check(&peers, has_stalled, now_ms), work.report(now_ms)));
-        for node in due {
-            let chat = Weak::upgrade(&self.inner.fitness.chat.lock());
-            self.probe(node, chat.filter(|_| Capability::ReleaseCheck.is_in(&state.nodes[&node].spec.release)));
-        }
+        due.into_iter().for_each(|node| self.probe(node));
         let unreachable = late.iter().filter(|peer| peer.unanswered_ms >= UNANSWERED_MS_MAX && !is_connected(peer.node));
         let unreachable = unreachable.map(|peer| peer.node).collect();
         (late, unreachable)
     }
 
-    fn probe(&self, node: NodeId, chat: Option<Arc<Mesh>>) {
+    fn probe(&self, node: NodeId) {
+        let chat = Weak::upgrade(&self.inner.fitness.chat.lock());
         let body = if chat.is_some() { Bytes::from_static(&PROBE) } else { Bytes::new() };
         let response = chat.as_ref().unwrap_or(&self.inner.mesh).request(node, body, Duration::from_millis(UNANSWERED_MS_MAX));
         let links = self.inner.mesh.quiet_links().clone();
@@ -91,21 +88,17 @@ impl Membership {
         let mut answers = JoinSet::new();
         for witness in witnesses.into_iter().take(WITNESSES) {
             let membership = self.clone();
-            answers.spawn(async move { (witness, membership.ask_node(witness, RequestBody::Witness(suspect)).await) });
+            answers.spawn(async move { membership.ask_node(witness, RequestBody::Witness(suspect)).await });
         }
-        let mut can_hear = false;
-        while let Some(Ok((witness, answer))) = answers.join_next().await {
-            match answer {
-                Some(Response::Witnessed { is_silent }) => return is_silent,
-                // 0.4.0 cannot testify, but its heartbeats show that this leader can hear.
-                Some(Response::Stranger) => can_hear |= is_heard(witness),
-                _ => {}
+        while let Some(Ok(answer)) = answers.join_next().await {
+            if let Some(Response::Witnessed { is_silent }) = answer {
+                return is_silent;
             }
         }
-        can_hear
+        false
     }
 
-    /// Every release answers an empty request, with `Stranger`.
+    /// A node answers an empty request, with `Stranger`.
     pub(super) async fn witness(&self, suspect: NodeId) -> Response {
         let wait = Duration::from_millis(WITNESS_WAIT_MS);
         let answer = timeout(wait, self.inner.mesh.request(suspect, Bytes::new(), wait)).await;

@@ -43,7 +43,7 @@ struct Server {
 }
 
 async fn start(cluster: &mut TestCluster, name: &str, sickness: &SharedSickness) -> Server {
-    let spec = Spec { release: FeatureLevel::CURRENT.advertise("0.5.0"), ..spec(name) };
+    let spec = Spec { release: FeatureLevel::CURRENT.advertise(env!("CARGO_PKG_VERSION")), ..spec(name) };
     let identity = match cluster.nodes.values().next() {
         Some(seed) => match seed.propose(Command::Join { spec: spec.clone() }).await.unwrap() {
             Outcome::Joined { node, cluster } => Identity { node, cluster },

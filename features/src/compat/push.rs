@@ -14,6 +14,6 @@ impl Notifier {
     pub async fn subscribe(&self, user: UserId, login: LoginId, request: CreatePushSubscription) -> Result<PushSubscriptionInfo, Error> {
         let CreatePushSubscription { provider, endpoint, keys, expiration_time, token } = request;
         let request = FullCreatePushSubscription { provider, endpoint, keys, expiration_time, token, data_only: None };
-        Ok(self.subscribe_login(user, login, request).await?.info)
+        Ok(self.add_subscription(user, login, request).await?.info)
     }
 }

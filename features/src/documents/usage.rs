@@ -92,9 +92,7 @@ impl Usage {
     /// The change is already durable, so a failure here must not fail it.
     async fn charge(&mut self, payers: &[UserId], item: FileId, bytes: usize) {
         self.checked.retain(|user, _| !payers.contains(user));
-        if self.host.may_charge_documents()
-            && let Err(error) = self.try_charge(payers, item, bytes).await
-        {
+        if let Err(error) = self.try_charge(payers, item, bytes).await {
             tracing::debug!(document = %self.id, code = error.code.text(), "storage usage was not updated");
         }
     }

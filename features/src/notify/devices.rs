@@ -5,7 +5,6 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use schema::record::{Attention, Login, NotifyAccount, PushDevice, StoredNotifyAccount};
-use schema::refusal::{Reason, RequestError};
 use schema::rest::{FullCreatePushSubscription, FullPushSubscriptionInfo, NotifyCapabilities, PushDelivery, PushProvider, PushStatus};
 use schema::{ErrorCode, LoginId, RoomId, UserId};
 use sha2::{Digest, Sha256};
@@ -47,19 +46,6 @@ impl Notifier {
 
     #[doc(hidden)]
     pub async fn add_subscription(
-        &self,
-        user: UserId,
-        login: LoginId,
-        request: FullCreatePushSubscription,
-    ) -> Result<FullPushSubscriptionInfo, RequestError> {
-        if request.data_only == Some(true) && !self.host.may_store_push_options() {
-            return Err(Reason::UpgradePending.into());
-        }
-        Ok(self.subscribe_login(user, login, request).await?)
-    }
-
-    /// The caller checks that the cluster can store the request's options.
-    pub(crate) async fn subscribe_login(
         &self,
         user: UserId,
         login: LoginId,

@@ -40,9 +40,6 @@ fn digest_of(device: &PushDevice) -> AddressDigest {
 impl Notifier {
     /// Takes the address from its owner. It must precede the storing of the subscription.
     pub(super) async fn claim_device(&self, user: UserId, device: &PushDevice) -> Result<(), Error> {
-        if !self.host.may_store_push_claims() {
-            return Ok(());
-        }
         let digest = digest_of(device);
         // The previous owner's node may have had a clock that was ahead.
         let at = self.claims(&digest).await?.iter().map(|claim| claim.at + 1).fold(now_ms(), u64::max);
@@ -52,11 +49,8 @@ impl Notifier {
 
     /// Must follow the storing of the subscription. It removes it again if another user has claimed the address meanwhile.
     pub(super) async fn confirm_device(&self, user: UserId, device: &PushDevice) -> Result<(), Error> {
-        if !self.host.may_store_push_claims() {
-            return Ok(());
-        }
         let digest = digest_of(device);
-        // Without a claim, the feature level has risen since `claim_device`, or a later owner has removed the claim.
+        // Without a claim, a later owner has come and gone since `claim_device`.
         if self.claims(&digest).await?.is_empty() {
             return self.claim_device(user, device).await;
         }
@@ -119,9 +113,6 @@ impl Notifier {
     /// Advances `after`, so that a retry repeats only the page that failed.
     async fn try_backfill(&self, after: &mut Key) -> Result<bool, Error> {
         let records = self.host.records();
-        if !self.host.may_store_push_claims() {
-            return Ok(false);
-        }
         if records.get(PushBackfill::key_of()).await?.is_some() {
             return Ok(true);
         }

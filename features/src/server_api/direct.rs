@@ -29,8 +29,5 @@ pub(super) async fn identify(host: &Host, limit: Option<RoomId>, request: &NewSe
     if limit.is_some() && (tenant != limit || exists && tenants.of_room(room).await? != limit) {
         return Err(Error::new(ErrorCode::NotFound, "field `members`: at least one of the users must belong to this workspace"));
     }
-    if !exists && !host.may_open_direct_rooms() {
-        return Err(Error::new(ErrorCode::Forbidden, "a backend can open a direct room once every node runs release 0.5.0 or later"));
-    }
     Ok((room, tenant))
 }

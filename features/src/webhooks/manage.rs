@@ -1,7 +1,6 @@
 //! Creates, changes and deletes webhooks.
 
 use schema::record::{BeforeSendRecord, FullWebhookRecord, WebhookExtra, WebhookRecord};
-use schema::refusal::Reason;
 use schema::rest::{
     FullCreateWebhook, FullCreatedWebhook, FullUpdateWebhook, FullWebhook, FullWebhooks, SigningSecret, Webhook, WebhookDelivery,
 };
@@ -34,7 +33,6 @@ impl Webhooks {
     #[doc(hidden)]
     pub async fn create_full(&self, request: FullCreateWebhook) -> Result<FullCreatedWebhook, Error> {
         let FullCreateWebhook { url, events, rooms, batch } = request;
-        self.check_batch(batch)?;
         self.outbound.check(&url).await?;
         validate::capacity("webhooks", self.registry.current().webhooks.len(), WEBHOOKS_MAX)?;
         let webhook = Webhook { id: IntegrationId(Uuid::now_v7()), url, events, rooms, paused: false, created_at: now_ms() };
@@ -49,7 +47,6 @@ impl Webhooks {
 
     #[doc(hidden)]
     pub async fn update_full(&self, id: IntegrationId, request: FullUpdateWebhook) -> Result<FullWebhook, Error> {
-        self.check_batch(request.batch == Some(true))?;
         if let Some(url) = &request.url {
             self.outbound.check(url).await?;
         }
@@ -100,10 +97,6 @@ impl Webhooks {
 
     pub(super) async fn stored(&self, id: IntegrationId) -> Result<Option<FullWebhookRecord>, Error> {
         rows::get(&self.registry.host, WebhookRecord::key_of(&id)).await
-    }
-
-    fn check_batch(&self, batch: bool) -> Result<(), Error> {
-        if batch && !self.registry.host.may_batch_webhooks() { Err(Reason::UpgradePending.into()) } else { Ok(()) }
     }
 
     fn check_filters(&self, webhook: &Webhook) -> Result<(), Error> {

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use cluster::Kind;
 use features::feed::{self, Consumer, Limits};
-use schema::level::FeatureLevel;
 use schema::record::{FeedCursor, FeedHandover, Installation, SharedCursor, Table};
 use schema::{Event, InstallationId, RoomId, SlotId};
 use store::{Expect, Range, RecordsExt, SimStore};
@@ -240,15 +239,4 @@ fn a_handover_from_before_a_restore_is_ignored() {
     world.cluster.assign([1; SLOTS]);
     world.cluster.settle("a");
     assert_eq!(received(&recorder, room), [1]);
-}
-
-#[test]
-fn beside_the_previous_release_every_consumer_stores_its_own_cursor() {
-    let world = World::start(1);
-    world.first().ring.set_feature_level(FeatureLevel::APPLICATIONS);
-    NAMES.iter().for_each(|name| world.run_on_first(Skipper(name), EAGER));
-    let room = world.cluster.create_room(1);
-    world.until_stored(&NAMES, room, 1);
-    world.first().runtime.block_on(feed::hand_over(&world.first().host));
-    assert_eq!((world.shared_cursors(room), world.handovers()), (vec![], vec![]));
 }

@@ -7,9 +7,8 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use features::notify::Notifier;
 use features::personal::PersonalData;
-use schema::level::FeatureLevel;
-use schema::record::{Login, PushBackfill, PushClaim, Table};
-use schema::refusal::Reason;
+use schema::record::{Login, NotifyAccount, PushBackfill, PushClaim, PushDevice, Table};
+use schema::rest::PushProvider;
 use schema::{DeviceId, ErrorCode, LoginId, UserId};
 use serde_json::json;
 use sha2::{Digest, Sha256};
@@ -23,6 +22,23 @@ use crate::fixture::{self, Cluster, until};
 
 const ADDRESS: &str = "http://127.0.0.1:9/phone";
 
+fn login_of(user: UserId) -> Login {
+    Login {
+        user,
+        id: LoginId(user.0),
+        device: DeviceId::default(),
+        label: String::new(),
+        address: String::new(),
+        created_at: 0,
+        last_used: 0,
+        expires_at: u64::MAX,
+        token_hash: [0; 32],
+        rotation: 0,
+        revoked: false,
+        previous: None,
+    }
+}
+
 /// Two nodes.
 struct World {
     _tasks: JoinSet<()>,
@@ -32,10 +48,12 @@ struct World {
 }
 
 impl World {
-    fn start(level: FeatureLevel) -> Self {
-        let store = Arc::new(SimStore::default());
+    fn start() -> Self {
+        Self::start_on(Arc::default())
+    }
+
+    fn start_on(store: Arc<SimStore>) -> Self {
         let cluster = Cluster::start(2, || fixture::store(store.clone()));
-        cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(level));
         let mut tasks = JoinSet::new();
         let notifiers = cluster.nodes.iter().map(|node| crate::notify::start(node, &mut tasks)).collect();
         Self { _tasks: tasks, notifiers, store, cluster }
@@ -54,20 +72,7 @@ impl World {
     }
 
     async fn try_subscribe(&self, address: &str, node: usize, user: UserId) -> Result<String, ErrorCode> {
-        let login = Login {
-            user,
-            id: LoginId(user.0),
-            device: DeviceId::default(),
-            label: String::new(),
-            address: String::new(),
-            created_at: 0,
-            last_used: 0,
-            expires_at: u64::MAX,
-            token_hash: [0; 32],
-            rotation: 0,
-            revoked: false,
-            previous: None,
-        };
+        let login = login_of(user);
         self.store.store(&login, Expect::Any).await.unwrap();
         let key = PrivateKey::generate(&ECDH_P256).unwrap().compute_public_key().unwrap();
         let point: &[u8] = key.as_ref();
@@ -88,7 +93,7 @@ impl World {
 
 #[test]
 fn subscribing_takes_the_address_from_its_owner_on_any_node() {
-    let world = World::start(FeatureLevel::CURRENT);
+    let world = World::start();
     for (node, number) in [(0, 2), (1, 1), (1, 1), (0, 2)] {
         world.run(world.subscribe(node, user(number)));
         assert_eq!(world.subscribers(), [user(number)]);
@@ -98,7 +103,7 @@ fn subscribing_takes_the_address_from_its_owner_on_any_node() {
 
 #[test]
 fn another_spelling_of_an_address_has_the_same_owner() {
-    let world = World::start(FeatureLevel::CURRENT);
+    let world = World::start();
     world.run(world.subscribe(0, user(1)));
     world.run(world.subscribe_to("HTTP://127.0.0.1:9/phone#again", 1, user(2)));
     assert_eq!(world.subscribers(), [user(2)]);
@@ -107,7 +112,7 @@ fn another_spelling_of_an_address_has_the_same_owner() {
 
 #[test]
 fn concurrent_subscribers_leave_one_owner() {
-    let world = World::start(FeatureLevel::CURRENT);
+    let world = World::start();
     world.run(futures_util::future::join_all((1..=8).map(|number| world.subscribe(usize::from(number % 2), user(number)))));
     assert_eq!(world.subscribers().len(), 1);
     assert_eq!(world.subscribers(), world.claimants());
@@ -115,7 +120,7 @@ fn concurrent_subscribers_leave_one_owner() {
 
 #[test]
 fn unsubscribing_and_erasure_remove_only_the_users_own_claim() {
-    let world = World::start(FeatureLevel::CURRENT);
+    let world = World::start();
     let id = world.run(world.subscribe(0, user(1)));
     world.run(world.notifiers[1].unsubscribe(user(1), &id)).unwrap();
     assert_eq!(world.claimants(), []);
@@ -129,7 +134,7 @@ fn unsubscribing_and_erasure_remove_only_the_users_own_claim() {
 
 #[test]
 fn a_refused_subscription_leaves_no_claim_of_its_own() {
-    let world = World::start(FeatureLevel::CURRENT);
+    let world = World::start();
     let refuse_accounts = |op: &Op| match op {
         Op::Put { key, .. } if key.table == Table::NotifyAccounts => Fault::ReadOnly,
         _ => Fault::None,
@@ -150,25 +155,27 @@ fn a_refused_subscription_leaves_no_claim_of_its_own() {
 }
 
 #[test]
-fn data_only_is_refused_while_a_node_may_drop_it() {
-    let world = World::start(FeatureLevel::APPLICATIONS);
-    let request = serde_json::from_value(json!({ "provider": "fcm", "token": "phone", "data_only": true })).unwrap();
-    let refused = world.run(world.notifiers[0].add_subscription(user(1), LoginId::default(), request)).unwrap_err();
-    assert_eq!(refused.reason, Some(Reason::UpgradePending));
-}
-
-#[test]
 fn an_address_of_an_earlier_release_goes_to_its_latest_subscriber() {
-    let world = World::start(FeatureLevel::APPLICATIONS);
-    for number in [3, 1, 2] {
-        world.run(world.subscribe(0, user(number)));
-        let subscribed_by = features::now_ms();
-        until("the clock moves on", || features::now_ms() > subscribed_by);
+    let store = Arc::<SimStore>::default();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    for (number, created_at) in [(3, 10), (1, 20), (2, 30)] {
+        let login = login_of(user(number));
+        let device = PushDevice {
+            id: "phone".into(),
+            provider: PushProvider::Web,
+            login: login.id,
+            label: String::new(),
+            address: ADDRESS.into(),
+            p256dh: Default::default(),
+            auth: Default::default(),
+            created_at,
+            expires_at: None,
+        };
+        let account = NotifyAccount { user: login.user, devices: vec![device], ..Default::default() };
+        runtime.block_on(store.store(&login, Expect::Any)).unwrap();
+        runtime.block_on(store.store(&account, Expect::Any)).unwrap();
     }
-    assert_eq!(world.subscribers().len(), 3);
-    assert_eq!(world.claimants(), [], "release 0.4.0 would not erase a claim");
-
-    world.cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(FeatureLevel::CURRENT));
+    let world = World::start_on(store);
     until("the addresses are claimed", || world.run(world.store.get(PushBackfill::key_of())).unwrap().is_some());
     assert_eq!(world.subscribers(), [user(2)]);
     world.run(world.subscribe(1, user(4)));

@@ -12,7 +12,6 @@ use features::outbound::{Outbound, Policy};
 use features::server_api::AppData;
 use features::webhooks::{AccountChange, Notices, Webhooks};
 use parking_lot::Mutex;
-use schema::level::FeatureLevel;
 use schema::record::{DisabledAccount, FeedCursor, WebhookLog, WebhookLogShard};
 use schema::rest::{DeadLetterPolicy, WebhookDelivery, WebhookEventType};
 use schema::{ErrorCode, IntegrationId, RoomId, UserId};
@@ -115,24 +114,17 @@ fn the_log_is_written_in_shards_and_read_with_the_row_of_release_0_2() {
 }
 
 #[test]
-fn batches_wait_for_the_upgrade_and_survive_other_changes() {
+fn the_batch_setting_survives_other_changes() {
     let shared = Arc::<SimStore>::default();
     let cluster = Cluster::start(1, || store(shared.clone()));
     let node = &cluster.nodes[0];
     let (webhooks, _) = service(node);
-    node.ring.set_feature_level(FeatureLevel::APPLICATIONS);
-    let batching = json!({ "url": endpoint().0, "batch": true });
-    let refused = node.runtime.block_on(webhooks.create_full(serde_json::from_value(batching).unwrap()));
-    assert_eq!(refused.unwrap_err().code, ErrorCode::Unavailable);
     let id = create(node, &webhooks, json!({ "url": endpoint().0 })).unwrap();
     let update = |request: Value| {
         let updated = node.runtime.block_on(webhooks.update_full(id, serde_json::from_value(request).unwrap()));
         updated.map(|webhook| webhook.batch).map_err(|error| error.code)
     };
-    assert_eq!(update(json!({ "batch": true })), Err(ErrorCode::Unavailable));
     assert_eq!(update(json!({ "batch": false })), Ok(false));
-
-    node.ring.set_feature_level(FeatureLevel::CURRENT);
     assert_eq!(update(json!({ "batch": true })), Ok(true));
     node.runtime.block_on(webhooks.rotate_secret(id)).unwrap();
     node.runtime.block_on(webhooks.set_dead_letter_policy(id, DeadLetterPolicy { after_attempts: Some(3) })).unwrap();
@@ -148,7 +140,6 @@ fn a_backlog_arrives_in_order_in_full_batches() {
     let room = cluster.create_room(1);
     let (url, bodies) = endpoint();
     let (webhooks, _) = service(node);
-    node.ring.set_feature_level(FeatureLevel::CURRENT);
     let request = json!({ "url": url, "events": ["message.created"], "batch": true });
     node.runtime.block_on(webhooks.create_full(serde_json::from_value(request).unwrap())).unwrap();
     let posted = Vec::from_iter((0..150).map(|_| cluster.post(room)));

@@ -1,6 +1,6 @@
 //! Recovers the [`Reason`] of an error that has no field for one.
 //!
-//! Those are the errors of 0.4.0 nodes, stored failures, and the released error types of every crate, which cannot gain a field.
+//! Those are stored failures, and the released error types of every crate, which cannot gain a field.
 //! [`Reason::of`] is the only function that reads their text.
 
 use serde::{Serialize, Serializer};

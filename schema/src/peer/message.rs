@@ -23,7 +23,7 @@ pub enum PeerMessage {
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         missed: bool,
     },
-    /// Ignored. Release 0.4.0 sends it on a clean shutdown.
+    /// Ignored, and not sent since release 0.5.0.
     End {},
     /// From an entry node to a room's owner: forwarded requests, in order.
     Requests {

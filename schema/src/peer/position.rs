@@ -45,7 +45,7 @@ pub enum TopicChange {
     Update(Topic),
 }
 
-/// Where the sender stands in its stream of one-way messages to the recipient. It travels in `Begin`, which 0.4.0 nodes send without it.
+/// Where the sender stands in its stream of one-way messages to the recipient. It travels in `Begin`.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Position {

@@ -151,7 +151,7 @@ impl Key {
         if self.is_given() {
             return RequestHeader { id: 0, room, cmid: self.cmid(user, room, after), after: after.unwrap_or(0), prev: None };
         }
-        let header = node.unkeyed_header(user, room, act).await;
+        let header = node.unkeyed_header(room, act).await;
         let cmid = if self.is_redaction { header.cmid.into_redaction() } else { header.cmid };
         // The room still refuses an `after` beyond its head.
         RequestHeader { cmid, after: header.after.max(after.unwrap_or(0)), ..header }

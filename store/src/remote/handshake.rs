@@ -3,6 +3,7 @@
 
 use std::io;
 
+use schema::level::OUTDATED_NODE;
 use schema::record::Record;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use uuid::Uuid;
@@ -102,7 +103,9 @@ pub async fn server_handshake(
     }
     let Some(version) = supported.negotiate(speaks) else {
         write_frame(stream, &Frame::Refused { why: Refusal::Version }).await?;
-        return Err(HandshakeError::Refused("the node's release is too old or too new for this store"));
+        let is_outdated = speaks.newest < VersionRange::SUPPORTED.oldest;
+        let why = if is_outdated { OUTDATED_NODE } else { "the node's release is too old or too new for this store" };
+        return Err(HandshakeError::Refused(why));
     };
     let nonces = Nonces { node: node_nonce, store: nonce()? };
     if nonces.node.len() != NONCE_BYTES {

@@ -47,4 +47,4 @@ pub use self::server::{Server, ServerConfig};
 pub use self::tls::{Acceptor, is_loopback};
 pub use crate::compat::aliases::remote::*;
 #[doc(hidden)]
-pub use crate::compat::outdated_nodes::refuse_outdated_nodes;
+pub use crate::compat::outdated_nodes::{check_after_opening, check_before_opening};

@@ -93,21 +93,42 @@ async fn only_the_previous_release_connects_and_only_until_the_feature_level_ris
         raw.receive().await
     };
     let refused = Some(Frame::Refused { why: Refusal::Version });
-    assert_eq!([hello(1).await, hello(2).await], [refused.clone(), refused.clone()]);
+    assert_eq!([hello(1).await, hello(3).await], [refused.clone(), refused.clone()]);
     crate::level::raise(&*store, Capability::PREVIOUS.level()).await.unwrap();
-    assert!(matches!(hello(3).await, Some(Frame::Challenge { version: 3, .. })));
+    assert!(matches!(hello(4).await, Some(Frame::Challenge { version: 4, .. })));
     crate::level::raise(&*store, Capability::CURRENT.level()).await.unwrap();
-    assert_eq!(hello(3).await, refused);
+    assert_eq!(hello(4).await, refused);
+}
+
+/// A listener with one waiting node, whose newest protocol version is `newest`.
+async fn listener_with_node(newest: u16) -> (TcpListener, TcpStream) {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+    write_frame(&mut stream, &Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await.unwrap();
+    (listener, stream)
+}
+
+#[tokio::test]
+async fn a_store_is_not_served_while_a_node_of_its_outdated_level_connects() {
+    let store = crate::SimStore::default();
+    let check = async |newest| {
+        let (listener, _node) = listener_with_node(newest).await;
+        super::check_after_opening(&store, &listener, &super::Acceptor::default()).await
+    };
+    crate::level::raise(&store, Capability::AccessRules.level()).await.unwrap();
+    assert_eq!(check(3).await, Err(crate::Error::Unusable(OUTDATED_NODE.into())));
+    assert_eq!(check(VersionRange::SUPPORTED.newest).await, Ok(()));
+    // One forgotten node must not stop the store of an upgraded cluster.
+    crate::level::raise(&store, Capability::PREVIOUS.level()).await.unwrap();
+    assert_eq!(check(3).await, Ok(()));
 }
 
 #[tokio::test]
 async fn old_data_is_not_converted_while_an_outdated_node_connects() {
     let folder = tempfile::tempdir().unwrap();
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let check = async |newest| {
-        let mut stream = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
-        write_frame(&mut stream, &Frame::Hello { speaks: VersionRange { oldest: 1, newest }, nonce: nonce().unwrap() }).await.unwrap();
-        super::refuse_outdated_nodes(folder.path(), &listener, &super::Acceptor::default()).await
+        let (listener, _node) = listener_with_node(newest).await;
+        super::check_before_opening(folder.path(), &listener, &super::Acceptor::default()).await
     };
     // A database without a journal log, as release 0.2.0 left it.
     std::fs::create_dir(folder.path().join("db")).unwrap();

@@ -183,7 +183,7 @@ impl PendingJoin<'_> {
             Ok(remote.progress.clone().notified_owned())
         });
         let timed_out = |_| {
-            // The next join asks again, because an owner of an older release drops requests silently.
+            // The next join asks again, because an owner that cannot serve a request does not answer it.
             self.with(|entry| entry.remote.get_or_insert_default().sent_request = 0);
             store::Error::Unknown("the node that owns the room is unreachable".into())
         };

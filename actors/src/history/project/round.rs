@@ -80,11 +80,10 @@ impl Projector {
     }
 
     fn summary_rows(&self, batches: &[Batch]) -> Vec<Write> {
-        let stores_summaries = self.reader.stores_summaries();
         let mut writes = Vec::new();
         for (slot, _, events) in batches {
             for event in events {
-                let first = summary::first(*slot, event).filter(|_| stores_summaries);
+                let first = summary::first(*slot, event);
                 writes.extend(first.map(|first| Write::put(&first, RoomSummary::stamp_at(event.seq))));
                 writes.extend(summary::deletion(*slot, event));
             }

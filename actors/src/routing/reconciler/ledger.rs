@@ -22,7 +22,8 @@ const LONG_OUTAGE_MS: u64 = 6_000;
 pub struct Ledger {
     /// This node's process.
     process: u64,
-    peer: Peer,
+    /// The peer's process, once it has begun a link.
+    peer: Option<u64>,
     sent: u64,
     /// The number of the last unacknowledged message with each change.
     log: FastMap<TopicChange, u64>,
@@ -37,15 +38,6 @@ pub struct Ledger {
     kept_since_ms: Option<u64>,
     /// What to renew once both links are up: this node for an `Update`, the peer for a `Request`.
     due: HashSet<TopicChange>,
-}
-
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum Peer {
-    #[default]
-    Unknown,
-    Process(u64),
-    /// A 0.4.0 node. It drops this node's subscriptions when a link ends, and renews all of its own on a new one.
-    WithoutPositions,
 }
 
 impl Ledger {
@@ -82,9 +74,6 @@ impl Ledger {
     }
 
     pub fn log(&mut self, change: TopicChange) {
-        if self.peer == Peer::WithoutPositions {
-            return;
-        }
         if self.log.len() >= CHANGES_MAX {
             self.log_everything();
         }
@@ -105,7 +94,7 @@ impl Ledger {
 
     /// Must be called once a second.
     pub fn take_acknowledgement(&mut self) -> Option<ExtraMessage> {
-        let Peer::Process(process) = self.peer else { return None };
+        let process = self.peer?;
         if !self.is_linked() || self.unacknowledged_bytes < ACKNOWLEDGE_BYTES {
             return None;
         }
@@ -132,9 +121,6 @@ impl Ledger {
 
     pub fn on_begin_sent(&mut self) {
         self.is_sending = true;
-        if self.peer == Peer::WithoutPositions {
-            self.due.insert(TopicChange::Update(Topic::Everything));
-        }
     }
 
     pub fn on_outbound_ended(&mut self, now_ms: u64) {
@@ -143,22 +129,19 @@ impl Ledger {
     }
 
     /// If the peer's subscriptions must be dropped before its next message is handled, returns when their link ended.
-    pub fn on_begin(&mut self, position: Option<Position>, now_ms: u64) -> Option<u64> {
+    pub fn on_begin(&mut self, position: Position, now_ms: u64) -> Option<u64> {
         self.is_receiving = true;
-        let peer = position.as_ref().map_or(Peer::WithoutPositions, |position| Peer::Process(position.process));
-        let is_resumed = std::mem::replace(&mut self.peer, peer) == peer && peer != Peer::WithoutPositions;
+        let is_resumed = self.peer.replace(position.process) == Some(position.process);
         if !is_resumed {
             self.received = 0;
             self.due.insert(TopicChange::Update(Topic::Everything));
         }
-        if let Some(position) = position {
-            let lost = position.changes.into_iter().filter(|(_, number)| *number > self.received);
-            self.due.extend(lost.map(|(change, _)| change));
-            self.received = position.sent;
-            // A node that was paused cannot tell for how long.
-            if position.outage_ms >= LONG_OUTAGE_MS {
-                self.long_outage_until_ms = now_ms + LONG_OUTAGE_MS;
-            }
+        let lost = position.changes.into_iter().filter(|(_, number)| *number > self.received);
+        self.due.extend(lost.map(|(change, _)| change));
+        self.received = position.sent;
+        // A node that was paused cannot tell for how long.
+        if position.outage_ms >= LONG_OUTAGE_MS {
+            self.long_outage_until_ms = now_ms + LONG_OUTAGE_MS;
         }
         let kept_since_ms = self.kept_since_ms.take()?;
         if is_resumed && !self.due.contains(&TopicChange::Request(Topic::Everything)) {
@@ -201,7 +184,6 @@ impl Ledger {
         for change in std::mem::take(&mut self.due) {
             match change {
                 TopicChange::Update(topic) => own.push(topic),
-                TopicChange::Request(_) if self.peer == Peer::WithoutPositions => {}
                 TopicChange::Request(topic) => peers.push(topic),
             }
         }

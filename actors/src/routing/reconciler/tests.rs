@@ -94,7 +94,7 @@ impl Process {
         }
         match message {
             Message::Begin(position) => {
-                self.ledger.on_begin(Some(position), now_ms).inspect(|_| self.followed.clear());
+                self.ledger.on_begin(position, now_ms).inspect(|_| self.followed.clear());
                 self.resync(now_ms);
             }
             Message::Follow(room) => {
@@ -231,28 +231,13 @@ fn too_many_changes_renew_everything_and_the_most_fit_in_a_frame() {
 }
 
 #[test]
-fn peer_without_positions_is_dropped_and_renewed_on_each_link_and_gets_no_new_message() {
-    let mut ledger = Ledger::new(1);
-    let everything = Some((vec![Topic::Everything], Vec::new()));
-    ledger.on_begin_sent();
-    assert_eq!((ledger.on_begin(None, 0), ledger.take_due(0)), (None, everything.clone()));
-    ledger.count_received(usize::MAX);
-    assert_eq!(ledger.take_acknowledgement(), None);
-    ledger.on_inbound_ended(10);
-    assert_eq!((ledger.on_begin(None, 20), ledger.take_due(20)), (Some(10), everything.clone()));
-    ledger.on_outbound_ended(30);
-    ledger.on_begin_sent();
-    assert_eq!(ledger.take_due(40), everything);
-}
-
-#[test]
 fn paused_node_learns_from_its_peer_that_the_outage_was_long() {
     let mut pair = Pair::new(1);
     [0, 1].into_iter().for_each(|from| pair.cut(from));
     let position = pair.processes[0].ledger.position(pair.now_ms + 10_000);
     let paused = &mut pair.processes[1].ledger;
     assert!(!paused.is_outage_long(pair.now_ms));
-    paused.on_begin(Some(position), pair.now_ms);
+    paused.on_begin(position, pair.now_ms);
     assert!(paused.is_outage_long(pair.now_ms));
 }
 

@@ -84,7 +84,7 @@ impl<C: Consumer> Feed<C> {
     /// Each row also covers the other consumers that have reached the same seq by skipping events, and saves them a write.
     async fn store_cursors(&self, cursors: &[Cursor]) -> Result<(), store::Error> {
         let name = self.consumer.cursor_name();
-        let shares = self.consumer.shares_cursors() && self.host.may_share_feed_rows();
+        let shares = self.consumer.shares_cursors();
         let _saving = if shares { Some(self.host.feeds.saving.lock().await) } else { None };
         let others = self.host.feeds.except(name).into_iter().filter(|other| shares && other.shares_cursors());
         let mut others: Vec<(Arc<dyn Member>, Vec<Cursor>)> = others.map(|other| (other, Vec::new())).collect();

@@ -47,7 +47,7 @@ pub(super) async fn load(host: &Host, slot: SlotId) -> Result<Option<FeedHandove
 async fn store_handovers(host: &Host, is_selected: impl Fn(SlotId) -> bool) {
     let slots = (0..host.slots()).map(SlotId).filter(|slot| is_selected(*slot));
     let blocks: Vec<(SlotId, u64)> = slots.filter_map(|slot| Some((slot, host.take_reported_block(slot)?))).collect();
-    if blocks.is_empty() || !host.may_share_feed_rows() {
+    if blocks.is_empty() {
         return;
     }
     if let Err(error) = write(host, &blocks).await {

@@ -2,7 +2,6 @@
 
 use std::sync::Weak;
 
-use schema::level::Capability;
 use schema::{RoomId, SlotId};
 use tokio::sync::futures::Notified;
 
@@ -57,35 +56,5 @@ impl Host {
     /// Completes when the slot table changes after this call.
     pub(crate) fn slots_moved(&self) -> Notified<'_> {
         self.node.table_changed()
-    }
-
-    /// False while a node may run that stores and erases push subscriptions without their claims.
-    pub(crate) fn may_store_push_claims(&self) -> bool {
-        self.node.feature_level() >= Capability::ReleaseCheck.level()
-    }
-
-    /// False while a node may run that would ignore a push subscription's options, and drop them.
-    pub(crate) fn may_store_push_options(&self) -> bool {
-        self.node.feature_level() >= Capability::ReleaseCheck.level()
-    }
-
-    /// False while a node may run that would delete a document without releasing its bytes.
-    pub(crate) fn may_charge_documents(&self) -> bool {
-        self.node.feature_level() >= Capability::ReleaseCheck.level()
-    }
-
-    /// False while a node may run that would send a batching webhook's events singly, or drop the setting.
-    pub(crate) fn may_batch_webhooks(&self) -> bool {
-        self.node.feature_level() >= Capability::ReleaseCheck.level()
-    }
-
-    /// False while a node may run that reads only each consumer's own cursors.
-    pub(crate) fn may_share_feed_rows(&self) -> bool {
-        self.node.feature_level() >= Capability::ReleaseCheck.level()
-    }
-
-    /// False while a node may run that would count the system user as a third member of the direct room that it creates.
-    pub(crate) fn may_open_direct_rooms(&self) -> bool {
-        self.node.feature_level() >= Capability::ReleaseCheck.level()
     }
 }

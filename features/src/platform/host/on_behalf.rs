@@ -42,7 +42,7 @@ impl Host {
         }
         let data = serde_json::to_string(&cmid).map_err(|_| ErrorCode::Internal)?;
         match self.node.rpc(RoomRpc { room, user, from_client: false, service: SLOW_MODE_SERVICE.to_owned(), data }).await {
-            // An owner that runs release 0.4.0, or has no moderation, lacks the service.
+            // An owner that has no moderation lacks the service.
             Err(refusal) if refusal.code != ErrorCode::NotFound => Err(Error::new(refusal.code, refusal.message)),
             _ => Ok(()),
         }
