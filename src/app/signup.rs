@@ -63,7 +63,7 @@ pub(crate) async fn configuration_warning(config: &Config) -> Option<&'static st
     if let Ok(Some(running)) = client::connect(data_dir).await
         && let Ok(AdminResponse::HealthNotes { notes }) = running.call(&AdminCommand::HealthNotes {}).await
     {
-        return notes.iter().any(|note| note.ends_with(WARNING)).then_some(WARNING);
+        return notes.iter().any(|note| note.split(':').next() == Some(NOTE)).then_some(WARNING);
     }
     let is_installed = data::store_dir(data_dir).exists() || cluster::folder(data_dir).exists();
     is_installed.then_some(OFFLINE_WARNING)

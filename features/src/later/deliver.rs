@@ -134,9 +134,9 @@ impl Scheduled {
         if !self.replace(user, message, sending(message)).await? {
             return Ok(Attempt::Dropped);
         }
-        let Err(rejected) = self.host.submit(user, room, cmid, act).await else { return Ok(Attempt::Posted) };
+        let Err(rejected) = self.host.request(user, room, cmid, act).await else { return Ok(Attempt::Posted) };
         // The suspension has just begun, or the room's node has not heard of its end yet.
-        if Reason::of(rejected.0.code, &rejected.0.message) == Some(Reason::Suspended) && hold::can_reopen(&self.host, room).await? {
+        if rejected.reason == Some(Reason::Suspended) && hold::can_reopen(&self.host, room).await? {
             self.replace(user, message, ScheduledMessage { state: ScheduledState::Waiting, ..message.clone() }).await?;
             return Ok(Attempt::Held);
         }

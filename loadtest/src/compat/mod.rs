@@ -2,5 +2,6 @@
 
 #[rustfmt::skip]
 pub mod aliases;
+mod judge;
 pub mod report;
 pub mod spelling;

@@ -189,18 +189,11 @@ pub fn last_passed_step(phases: &[Phase], limits: &[scenario::Threshold]) -> (Op
 }
 
 impl Integrity {
-    pub fn verdict(&self) -> Verdict {
+    /// `is_history_clean` is the history checker's result, and true if it did not run.
+    pub(crate) fn verdict_with(&self, is_history_clean: bool) -> Verdict {
         let violations = self.lost + self.doubled + self.reordered + self.unauthorised + self.wrong;
         let is_complete = self.delivered == self.due && self.unknown == 0 && self.rooms_audited == self.rooms;
-        if self.unfinished.is_none()
-            && violations == 0
-            && is_complete
-            && self.checker.as_ref().is_none_or(|output| output.contains("every rule holds"))
-        {
-            Verdict::Green
-        } else {
-            Verdict::Red
-        }
+        if self.unfinished.is_none() && violations == 0 && is_complete && is_history_clean { Verdict::Green } else { Verdict::Red }
     }
 }
 
@@ -211,7 +204,7 @@ fn is_work(action: &Action) -> bool {
 
 impl RunReport {
     /// Sets the certification, threshold results, verdict and exit code from the measurements.
-    pub fn judge(&mut self, limits: &[scenario::Threshold]) {
+    pub(crate) fn judge_with(&mut self, limits: &[scenario::Threshold], is_history_clean: bool) {
         self.generator.rule = CERTIFICATION_RULE.to_owned();
         self.generator.reasons = self.certification_failures();
         self.generator.certified = self.generator.reasons.is_empty();
@@ -222,7 +215,7 @@ impl RunReport {
         if self.integrity.unfinished.is_none() && !self.actions.iter().any(is_work) {
             self.integrity.unfinished = Some("no action succeeded in a measured phase: none was scheduled, or all were refused".to_owned());
         }
-        self.verdict = self.integrity.verdict();
+        self.verdict = self.integrity.verdict_with(is_history_clean);
         self.exit_code = self.exit_code();
     }
 

@@ -72,6 +72,16 @@ fn violation_or_missing_delivery_fails_regardless_of_thresholds() {
 }
 
 #[test]
+fn the_checkers_result_decides_and_not_its_output() {
+    for (output, is_history_clean, exit_code) in [("  a message says \"every rule holds\"", false, RED), ("no violations", true, GREEN)] {
+        let mut report = report(1_000, 100, 50.0);
+        report.integrity.checker = Some(output.into());
+        report.judge_with(&[], is_history_clean);
+        assert_eq!(report.exit_code, exit_code, "{output}");
+    }
+}
+
+#[test]
 fn saturated_harness_passes_a_met_threshold_and_leaves_a_missed_one_open() {
     let thresholds = [threshold("post.intended.p99_ms", Some(10.0), None)];
     for (lag_us, cpu_percent) in [(100, 81.0), (6_000, 10.0)] {

@@ -115,7 +115,7 @@ impl<'a> Loaded<'a> {
         let setup = &connected.setup;
         report.server.version = server_version(setup.options, &setup.prepared).await?;
         report.elapsed_s = setup.clock.now_us() as f64 / 1e6;
-        report.judge(&setup.scenario.threshold);
+        report.judge_with(&setup.scenario.threshold, true);
         Ok((report, connected))
     }
 
@@ -152,6 +152,7 @@ impl<'a> Loaded<'a> {
             let mut report = build_report(scenario, &setup, results, outcomes, prepared.rooms.len());
             report.integrity.unfinished = unfinished;
             report.server.version = server_version(options, prepared).await?;
+            let mut is_history_clean = true;
             if let Some(folder) = options.history.as_ref().filter(|_| report.integrity.unfinished.is_none()) {
                 on_event(RunEvent::Auditing);
                 write_faults(folder, scenario, &report).context("cannot write the complete history")?;
@@ -159,9 +160,10 @@ impl<'a> Loaded<'a> {
                 let verdict = check::check(&Run::read(folder)?, tolerances);
                 report.integrity.history = Some(folder.display().to_string());
                 report.integrity.checker = Some(verdict.to_string());
+                is_history_clean = verdict.is_clean();
             }
             report.elapsed_s = clock.now_us() as f64 / 1e6;
-            report.judge(&scenario.threshold);
+            report.judge_with(&scenario.threshold, is_history_clean);
             Ok(report)
         })
         .await

@@ -23,9 +23,14 @@ pub(crate) fn validate_content(text: &str, attachments: &[Attachment]) -> Result
 impl Host {
     /// Submits a command as `user`. `cmid` must be a UUIDv8; commands with the same one take effect once.
     pub async fn submit(&self, user: UserId, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, Rejected> {
+        self.request(user, room, cmid, act).await.map_err(|error| Rejected(error.into_refusal(0)))
+    }
+
+    /// Like [`Self::submit`], whose released error type has no field for the reason.
+    pub(crate) async fn request(&self, user: UserId, room: RoomId, cmid: Cmid, act: RoomCommand) -> Result<Committed, RequestError> {
         let (submission, response) = Submission::new(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, act);
         self.pass_on(submission);
-        response.await.map_err(|error| Rejected(error.into_refusal(0)))
+        response.await
     }
 
     /// Never blocks. The response goes to the submission's destination.

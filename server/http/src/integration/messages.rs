@@ -64,7 +64,7 @@ async fn submit(http: &Http, user: UserId, room: RoomId, key: &Key, act: RoomCom
     let header = key.header(node, user, room, None, &act).await;
     let (submission, response) = Submission::new(user, header, act);
     node.submit([submission]);
-    response.await.map(Json).map_err(|error| error.into_refusal(0).into())
+    Ok(Json(response.await?))
 }
 
 #[derive(Default, Deserialize)]
