@@ -1,5 +1,5 @@
-//! Pure. The rule for late work: a node gives way if its work with most of its peers is much later than theirs with each other, or if
-//! it is the worse end of a pair that cannot communicate. A complaint counts against both ends, because the observer may be the sick one.
+//! Pure. The rule for late work: a node is marked down if its work with most of its peers is much later than theirs with each other, or
+//! if it is the worse end of a pair that cannot communicate. A complaint counts against both ends, because the observer may be at fault.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,8 +8,8 @@ use super::UNANSWERED_MS_MAX;
 use crate::ring::NodeId;
 
 /// Late rounds, of 16, that count against a serving node, and that keep a node down.
-const LATE_ROUNDS_OUT: u32 = 6;
-const LATE_ROUNDS_HELD: u32 = 4;
+const LATE_ROUNDS_TO_MARK_DOWN: u32 = 6;
+const LATE_ROUNDS_TO_KEEP_DOWN: u32 = 4;
 const MUCH_WORSE_FACTOR: u64 = 3;
 /// An idle node has work with only this many peers.
 const SAMPLE_SIZE: usize = 4;
@@ -22,22 +22,22 @@ pub(super) struct Evidence {
     pub late_rounds: u32,
     pub unanswered_ms: u64,
     /// The cluster lane fails too, so load is not the cause.
-    pub is_severed: bool,
+    pub is_disconnected: bool,
 }
 
 impl Evidence {
     fn merge(&mut self, other: Self) {
         self.late_rounds = self.late_rounds.max(other.late_rounds);
         self.unanswered_ms = self.unanswered_ms.max(other.unanswered_ms);
-        self.is_severed |= other.is_severed;
+        self.is_disconnected |= other.is_disconnected;
     }
 
-    fn is_cut(&self) -> bool {
+    fn is_unresponsive(&self) -> bool {
         self.unanswered_ms >= UNANSWERED_MS_MAX
     }
 
     fn is_late(&self, rounds_min: u32) -> bool {
-        self.is_cut() || self.late_rounds >= rounds_min
+        self.is_unresponsive() || self.late_rounds >= rounds_min
     }
 
     fn weight(&self) -> u64 {
@@ -62,7 +62,7 @@ impl Comparison {
     pub fn add(&mut self, from: NodeId, to: NodeId, evidence: Evidence) {
         self.pairs.entry(from).or_default().entry(to).or_default().merge(evidence);
         self.pairs.entry(to).or_default().entry(from).or_default().merge(evidence);
-        if evidence.is_late(LATE_ROUNDS_HELD) {
+        if evidence.is_late(LATE_ROUNDS_TO_KEEP_DOWN) {
             self.complaints.insert((from, to));
         }
     }
@@ -71,7 +71,7 @@ impl Comparison {
     pub fn suspects<R: Ord>(&self, rank: impl Fn(NodeId) -> R) -> Vec<NodeId> {
         let mut suspects: Vec<_> = self.pairs.keys().copied().filter(|node| self.serving.contains(node)).collect();
         suspects.sort_by_cached_key(|node| {
-            // Pairs with nodes that are down count too, so that a node which loses its links one by one does not oust its peers.
+            // Pairs with nodes that are down count too, so that a node which loses its links one by one does not displace its peers.
             let pairs = &self.pairs[node];
             let total: u64 = pairs.iter().filter(|(peer, _)| !self.stopped.contains(*peer)).map(|(_, pair)| pair.weight()).sum();
             let complaints = pairs.keys().filter(|peer| self.complaints.contains(&(**peer, *node))).count();
@@ -81,28 +81,28 @@ impl Comparison {
     }
 
     /// Pairs with the `worse` suspects, which stay, are not held against the node.
-    pub fn must_give_way(&self, node: NodeId, worse: &[NodeId]) -> bool {
-        let late = self.pairs_of(node).filter(|(peer, pair)| !worse.contains(peer) && pair.is_late(LATE_ROUNDS_OUT));
+    pub fn should_mark_down(&self, node: NodeId, worse: &[NodeId]) -> bool {
+        let late = self.pairs_of(node).filter(|(peer, pair)| !worse.contains(peer) && pair.is_late(LATE_ROUNDS_TO_MARK_DOWN));
         let late: Vec<_> = late.map(|(_, pair)| pair).collect();
         let Some(weight) = late.iter().map(|pair| pair.weight()).max() else { return false };
         let peers = self.serving.len() - 1;
-        let is_late = late.iter().any(|pair| pair.is_cut()) || late.len() >= 2 && is_most(late.len(), peers);
-        let is_troubled = |peer: &&NodeId| **peer != node && (self.loaded.contains(*peer) || self.is_comparable(**peer, node, weight));
-        late.iter().any(|pair| pair.is_severed) || is_late && 2 * self.serving.iter().filter(is_troubled).count() < peers
+        let is_late = late.iter().any(|pair| pair.is_unresponsive()) || late.len() >= 2 && is_most(late.len(), peers);
+        let is_degraded = |peer: &&NodeId| **peer != node && (self.loaded.contains(*peer) || self.is_comparable(**peer, node, weight));
+        late.iter().any(|pair| pair.is_disconnected) || is_late && 2 * self.serving.iter().filter(is_degraded).count() < peers
     }
 
     /// The peers that keep a node down: their work with it is still late, although they work well with the others.
-    pub fn keepers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
-        let is_kept = move |(peer, pair): &(NodeId, Evidence)| {
-            pair.is_severed || pair.is_late(LATE_ROUNDS_HELD) && !self.is_comparable(*peer, node, pair.weight())
+    pub fn blocking_peers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
+        let is_blocking = move |(peer, pair): &(NodeId, Evidence)| {
+            pair.is_disconnected || pair.is_late(LATE_ROUNDS_TO_KEEP_DOWN) && !self.is_comparable(*peer, node, pair.weight())
         };
-        self.pairs_of(node).filter(is_kept).map(|(peer, _)| peer)
+        self.pairs_of(node).filter(is_blocking).map(|(peer, _)| peer)
     }
 
     /// A network fault also delays the node's own requests. Load does so only if it delays the node's runtime.
     pub fn may_be_load(&self, node: NodeId) -> bool {
         let is_explained = |peer| self.loaded.contains(&node) || !self.complaints.contains(&(node, peer));
-        self.pairs_of(node).all(|(peer, pair)| !pair.is_severed && pair.unanswered_ms < STUCK_MS && is_explained(peer))
+        self.pairs_of(node).all(|(peer, pair)| !pair.is_disconnected && pair.unanswered_ms < STUCK_MS && is_explained(peer))
     }
 
     /// Whether most of the peer's work with nodes other than `suspect` is not much better than `weight`.

@@ -14,8 +14,8 @@ use crate::state::{State, Status};
 const REPORT_LIFETIME_MS: u64 = 400;
 /// How long a node counts as just down. It also covers the time in which its rooms can overload their next owner.
 const JUST_DOWN_MS: u64 = 30_000;
-/// Once load has moved with the rooms, it is excused until it has been absent for this long.
-const EXCUSE_MS: u64 = 60_000;
+/// Once load has moved with the rooms, it marks no node down until it has been absent for this long.
+const LOAD_GRACE_MS: u64 = 60_000;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Findings {
@@ -27,12 +27,12 @@ pub struct Findings {
 
 #[derive(Debug, Default)]
 pub struct Judge {
-    heard: BTreeMap<NodeId, Heard>,
+    heard: BTreeMap<NodeId, LastHeartbeat>,
     /// When each node that was just down was first and last seen down.
-    absences: BTreeMap<NodeId, (u64, u64)>,
-    /// The last node that gave way for what may have been load.
+    recently_down: BTreeMap<NodeId, (u64, u64)>,
+    /// The last node that was marked down for what may have been load.
     overloaded: Option<NodeId>,
-    excused_until_ms: u64,
+    load_grace_until_ms: u64,
     /// The nodes that this one's cluster lane reaches.
     connected: Vec<NodeId>,
     /// Heartbeats are expected from this time on.
@@ -41,7 +41,7 @@ pub struct Judge {
 }
 
 #[derive(Debug)]
-struct Heard {
+struct LastHeartbeat {
     at_ms: u64,
     incarnation: u64,
     report: Option<Report>,
@@ -60,7 +60,7 @@ type Reporters<'a> = BTreeMap<NodeId, Reporter<'a>>;
 impl Judge {
     /// Records a heartbeat, also this node's own.
     pub fn on_heartbeat(&mut self, node: NodeId, incarnation: u64, report: Option<Report>, now_ms: u64) {
-        self.heard.insert(node, Heard { at_ms: now_ms, incarnation, report });
+        self.heard.insert(node, LastHeartbeat { at_ms: now_ms, incarnation, report });
     }
 
     pub fn has_heard(&self, node: NodeId, within_ms: u64, now_ms: u64) -> bool {
@@ -70,7 +70,7 @@ impl Judge {
     /// Call it for each new state, because a node can return between two checks.
     pub fn on_state(&mut self, state: &State, now_ms: u64) {
         for (id, _) in state.nodes.iter().filter(|(_, node)| node.status == Status::Down) {
-            self.absences.entry(*id).or_insert((now_ms, now_ms)).1 = now_ms;
+            self.recently_down.entry(*id).or_insert((now_ms, now_ms)).1 = now_ms;
         }
     }
 
@@ -79,7 +79,7 @@ impl Judge {
     }
 
     pub fn was_just_down(&self, node: NodeId) -> bool {
-        self.absences.contains_key(&node)
+        self.recently_down.contains_key(&node)
     }
 
     /// Call it regularly on every node. Returns `None` on a follower, and after a pause, when reports may have waited in a buffer.
@@ -88,7 +88,7 @@ impl Judge {
             self.leading_since_ms = now_ms;
         }
         self.on_state(state, now_ms);
-        self.absences.retain(|_, (_, last_ms)| now_ms - *last_ms < JUST_DOWN_MS);
+        self.recently_down.retain(|_, (_, last_ms)| now_ms - *last_ms < JUST_DOWN_MS);
         self.heard.retain(|node, _| state.nodes.contains_key(node));
         let leader = leading.filter(|_| self.pauses.running_ms() > REPORT_LIFETIME_MS)?;
         let mut findings = find_faults(state, &self.reporters(state, now_ms));
@@ -102,20 +102,20 @@ impl Judge {
         let running = state.nodes.len() - comparison.stopped.len();
         let mut worse = Vec::new();
         for node in comparison.suspects(|node| (node != leader, state.nodes[&node].incarnation)) {
-            let has_heir = || comparison.serving.iter().any(|other| *other != node && self.can_take_over(state, *other));
+            let has_successor = || comparison.serving.iter().any(|other| *other != node && self.can_take_over(state, *other));
             let is_minority = || {
                 // Nodes that are down only because of this one will return.
-                let down = self.absences.keys().filter(|down| state.has_status(**down, Status::Down) && !faults.contains_key(*down));
-                let returning = down.filter(|down| !comparison.stopped.contains(*down) && comparison.keepers(**down).eq([node]));
+                let down = self.recently_down.keys().filter(|down| state.has_status(**down, Status::Down) && !faults.contains_key(*down));
+                let returning = down.filter(|down| !comparison.stopped.contains(*down) && comparison.blocking_peers(**down).eq([node]));
                 let remaining = comparison.serving.len() - 1 + returning.count();
                 2 * remaining > running || running == 2 && remaining == 1
             };
             let may_be_load = comparison.may_be_load(node);
-            if !comparison.must_give_way(node, &worse) || !has_heir() || !is_minority() {
+            if !comparison.should_mark_down(node, &worse) || !has_successor() || !is_minority() {
                 worse.push(node);
-            } else if may_be_load && (self.follows_overloaded(state, node, now_ms) || now_ms < self.excused_until_ms) {
+            } else if may_be_load && (self.follows_overloaded(state, node, now_ms) || now_ms < self.load_grace_until_ms) {
                 // The load came with the rooms, and would go on to their next owner.
-                self.excused_until_ms = now_ms + EXCUSE_MS;
+                self.load_grace_until_ms = now_ms + LOAD_GRACE_MS;
                 worse.push(node);
             } else {
                 self.overloaded = may_be_load.then_some(node);
@@ -123,16 +123,18 @@ impl Judge {
                 faults.insert(node, Fault::Links);
             }
         }
-        for node in
-            self.absences.keys().filter(|node| state.has_status(**node, Status::Down) && comparison.keepers(**node).next().is_some())
+        for node in self
+            .recently_down
+            .keys()
+            .filter(|node| state.has_status(**node, Status::Down) && comparison.blocking_peers(**node).next().is_some())
         {
             faults.entry(*node).or_insert(Fault::Links);
         }
     }
 
-    /// Whether another node has just given way under load. That is assumed of a running node that an earlier leader marked down.
+    /// Whether another node was just marked down under load. That is assumed of a running node that an earlier leader marked down.
     fn follows_overloaded(&self, state: &State, node: NodeId, now_ms: u64) -> bool {
-        let mut recent = self.absences.iter().filter(|(other, (first_ms, _))| **other != node && now_ms - first_ms < JUST_DOWN_MS);
+        let mut recent = self.recently_down.iter().filter(|(other, (first_ms, _))| **other != node && now_ms - first_ms < JUST_DOWN_MS);
         recent.any(|(other, (first_ms, _))| {
             self.overloaded == Some(*other) || *first_ms <= self.leading_since_ms && self.is_running(state, *other, now_ms)
         })
@@ -147,7 +149,7 @@ impl Judge {
             // Heartbeats are work too. They are all that a leader with a closed port misses.
             let unanswered_ms = now_ms - self.heard.get(id).map_or(0, |heard| heard.at_ms).max(self.leading_since_ms);
             if unanswered_ms > UNANSWERED_MS_MAX / 3 && *id != leader {
-                let evidence = Evidence { late_rounds: 0, unanswered_ms, is_severed: unanswered_ms >= UNANSWERED_MS_MAX };
+                let evidence = Evidence { late_rounds: 0, unanswered_ms, is_disconnected: unanswered_ms >= UNANSWERED_MS_MAX };
                 comparison.add(leader, *id, evidence);
             }
         }
@@ -156,10 +158,10 @@ impl Judge {
             for late in &report.late {
                 let Some(node) = state.nodes.get(&late.node).filter(|_| late.node != from) else { continue };
                 let unanswered_ms = if late.incarnation == node.incarnation { late.unanswered_ms } else { 0 };
-                comparison.add(from, late.node, Evidence { late_rounds: late.late_rounds, unanswered_ms, is_severed: false });
+                comparison.add(from, late.node, Evidence { late_rounds: late.late_rounds, unanswered_ms, is_disconnected: false });
             }
             for to in report.unreachable.iter().filter(|to| **to != from && state.nodes.contains_key(*to)) {
-                comparison.add(from, *to, Evidence { late_rounds: 0, unanswered_ms: UNANSWERED_MS_MAX, is_severed: true });
+                comparison.add(from, *to, Evidence { late_rounds: 0, unanswered_ms: UNANSWERED_MS_MAX, is_disconnected: true });
             }
         }
         comparison.stopped.extend(state.nodes.keys().filter(|node| !self.is_running(state, **node, now_ms)));
@@ -174,7 +176,7 @@ impl Judge {
         }
     }
 
-    /// Goes by the last report, however old, because a sick leader receives none.
+    /// Goes by the last report, however old, because a faulty leader receives none.
     fn can_take_over(&self, state: &State, node: NodeId) -> bool {
         let report = self.heard.get(&node).and_then(|heard| heard.report.as_ref());
         state.has_status(node, Status::Active) && state.nodes[&node].spec.weight > 0 && !report.is_some_and(Report::has_lost_store)

@@ -1,4 +1,4 @@
-//! Makes a leader give way when it is unfit.
+//! Makes a leader step down when it is unfit.
 //!
 //! openraft cannot transfer leadership. The leader therefore stops sending appends until the other voters have held an election.
 

@@ -150,11 +150,11 @@ fn hot_room_costs_only_its_first_owner_and_hides_no_network_fault() {
     leader.clear();
     leader.run(61);
     leader.all_complain_about(3, LATE);
-    assert_eq!(leader.run(1), [3], "the excuse has expired");
+    assert_eq!(leader.run(1), [3], "the grace period has ended");
 }
 
 #[test]
-fn loaded_heir_of_a_hot_room_is_excused_although_its_own_requests_are_late() {
+fn loaded_next_owner_of_a_hot_room_stays_up_although_its_own_requests_are_late() {
     let mut leader = Leader::of(3);
     leader.all_complain_about(2, LATE);
     assert_eq!(leader.run(1), [2]);
@@ -167,7 +167,7 @@ fn loaded_heir_of_a_hot_room_is_excused_although_its_own_requests_are_late() {
 }
 
 #[test]
-fn brief_absence_is_remembered_but_excuses_no_other_node() {
+fn brief_absence_is_remembered_but_gives_no_other_node_a_grace_period() {
     let mut leader = Leader::of(3);
     leader.run(1);
     let incarnation = leader.state.nodes[&NodeId(2)].incarnation;

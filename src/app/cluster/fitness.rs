@@ -20,7 +20,7 @@ const CLOSE_WITHIN_MS: u32 = 500;
 const SPREAD_MS_PER_CONNECTION: usize = 1;
 const SPREAD_MS_MAX: usize = 5_000;
 /// A node that keeps stalling may also have lost its store.
-const EXCUSE_MAX: Duration = Duration::from_secs(30);
+const STALL_GRACE: Duration = Duration::from_secs(30);
 
 struct StoreCheck<F> {
     is_healthy: F,
@@ -33,8 +33,8 @@ impl<F: Fn() -> bool + Send + Sync + 'static> Environment for StoreCheck<F> {
     /// A failure does not count while this node's own delay can explain it. Expelling a late node would make the others later.
     fn reaches_store(&self) -> bool {
         let mut healthy_at = self.healthy_at.lock();
-        let is_excused = |at: &Instant| at.elapsed() < EXCUSE_MAX && self.recovery.has_stalled();
-        *healthy_at = if (self.is_healthy)() { Some(Instant::now()) } else { healthy_at.filter(is_excused) };
+        let is_in_grace = |at: &Instant| at.elapsed() < STALL_GRACE && self.recovery.has_stalled();
+        *healthy_at = if (self.is_healthy)() { Some(Instant::now()) } else { healthy_at.filter(is_in_grace) };
         healthy_at.is_some()
     }
 
