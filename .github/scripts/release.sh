@@ -35,7 +35,7 @@ check() {
         grep -qF -e "\"version\": \"$version\"" -e "version = \"$version\"" -e "<version>$version<" "$root/$file" ||
             fail "$file has another version; set it to $version"
     done
-    notes >/dev/null
+    notes "" >/dev/null
 
     newest=$({ git -C "$root" tag --list && echo "$tag"; } | sed -En "/^$stable\$/p" | sort --version-sort | tail -n 1)
     if is_prerelease; then prerelease=true; fi

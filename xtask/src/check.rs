@@ -20,6 +20,10 @@ pub fn check() -> Result<()> {
         Some(reason) => println!("skipped python-lints: {reason}"),
         None => record("python-lints", linters::python()),
     }
+    match doctor::missing(&["ShellCheck"]) {
+        Some(reason) => println!("skipped shell-lints: {reason}"),
+        None => record("shell-lints", linters::shell()),
+    }
     record("lints", lints());
     if failed.is_empty() {
         return Ok(());

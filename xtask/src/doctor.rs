@@ -63,6 +63,13 @@ pub const FOR_TESTS: &[Tool] = &[
         min_version: &[3, 11],
         hint: "run `apt-get install python3 python3-venv` (3.11 or newer)",
     },
+    Tool {
+        name: "ShellCheck",
+        programs: &["shellcheck"],
+        args: &["--version"],
+        min_version: &[],
+        hint: "run `apt-get install shellcheck`",
+    },
     Tool { name: "Go", programs: &["go"], args: &["version"], min_version: &[1, 19], hint: "run `apt-get install golang-go`" },
     Tool {
         name: "javac",

@@ -4,6 +4,7 @@ use std::process::Command;
 
 use anyhow::Result;
 
+use crate::repo::{self, Source};
 use crate::test::venv;
 use crate::{client, doctor, run};
 
@@ -19,6 +20,16 @@ pub fn python() -> Result<()> {
     let files = run::capture(python_tool("ruff")?.args(["check", "--show-files"]))?;
     let sources = files.lines().filter(|file| file.ends_with(".py") && !file.ends_with("_test.py"));
     lint.and(format).and(run::checked(python_tool("mypy")?.arg("--strict").args(sources)))
+}
+
+pub fn shell() -> Result<()> {
+    let scripts = repo::sources()?.into_iter().filter(is_shell_script);
+    run::checked(Command::new("shellcheck").args(scripts.map(|script| script.path)))
+}
+
+fn is_shell_script(source: &Source) -> bool {
+    let interpreter = source.text.lines().next().and_then(|line| line.strip_prefix("#!")).unwrap_or_default();
+    source.extension() == "sh" || interpreter.split([' ', '/']).any(|word| word == "sh" || word == "bash")
 }
 
 pub fn workflow() -> Result<()> {
@@ -40,4 +51,16 @@ fn python_tool(name: &str) -> Result<Command> {
     let mut command = Command::new(venv::python("xtask/requirements.txt")?);
     command.args(["-m", name]).env("RUFF_CACHE_DIR", target.join("ruff")).env("MYPY_CACHE_DIR", target.join("mypy"));
     Ok(command)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn shell_scripts_are_found_by_extension_or_interpreter() {
+        let is_script = |path: &str, text: &str| is_shell_script(&Source { path: path.into(), text: text.into() });
+        assert!(is_script("a.sh", "") && is_script(".ci/run", "#!/usr/bin/env bash\n") && is_script("postinst", "#!/bin/sh -e\n"));
+        assert!(!is_script("a.py", "#!/usr/bin/env python3\n") && !is_script("a.md", "run sh\n#!/bin/sh\n"));
+    }
 }

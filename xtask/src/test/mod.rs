@@ -44,7 +44,7 @@ pub struct Options {
     /// Check every feature on one node, and run the simulations; details go to a log
     #[arg(long, conflicts_with = "only")]
     quick: bool,
-    /// Run a sample of the other stages: a cluster with a kill, Cassandra, the release fixtures and a browser
+    /// Run the server's Rust tests, the release fixtures, and a sample of the rest: a cluster with a kill, Cassandra and a browser
     #[arg(long, conflicts_with = "only")]
     smoke: bool,
     /// Run the formatters, linters and repository checks instead of the default stages

@@ -108,7 +108,18 @@ impl Stage {
 pub const QUICK: &[&str] = &["rust/core", "api/quick", "web/unit", "docs/links"];
 
 /// `--smoke`: what `.ci/run` adds to `--quick` and `--lints`.
-pub const SMOKE: &[&str] = &["rust/release", "api/failover", "web/types", "docs/guides", "browser/smoke", "cassandra/one", "rules"];
+pub const SMOKE: &[&str] = &[
+    "rust/unit",
+    "rust/api",
+    "rust/system",
+    "rust/release",
+    "api/failover",
+    "web/types",
+    "docs/guides",
+    "browser/smoke",
+    "cassandra/one",
+    "rules",
+];
 
 const FAILOVER_FILES: &[&str] = &["webhook-failover"];
 const SMOKE_FILES: &[&str] = &["first-day", "release"];
@@ -121,6 +132,7 @@ pub const STAGES: &[Stage] = &[
     Lints.stage(Check, "licences", "dependency licences", &[], || one(licences::run())),
     Lints.stage(Check, "web-lints", "oxlint and oxfmt", &[], || one(linters::typescript())),
     Lints.stage(Check, "python-lints", "ruff and mypy", &["Python"], || one(linters::python())),
+    Lints.stage(Check, "shell-lints", "ShellCheck", &["ShellCheck"], || one(linters::shell())),
     Lints.stage(Check, "lints", "clippy", &["clippy"], || one(check::lints())),
     Browser.stage(Alone(NODE), "browser/smoke", "a first day, and each release's stored data, in Chromium", &["Chromium"], || {
         suites::browser(Only(SMOKE_FILES))
