@@ -1,4 +1,4 @@
-//! The public Rust interface must equal that of the last release: nothing breaks, and every addition is `#[doc(hidden)]`.
+//! The public Rust interface must equal the recorded one, which covers every release: nothing breaks, and every addition is `#[doc(hidden)]`.
 //!
 //! The check parses source instead of compiling it. `load` reads the crates into a `Workspace`, `paths` lists what callers can name,
 //! `describe` turns that into entries, and `compare` checks them against the recorded ones.
@@ -25,12 +25,12 @@ mod workspace;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 
 use self::entry::{Entry, Interface};
 use super::Finding;
 
-const RELEASE: &str = "tests/release/21e59790/rust-api.txt";
+const RELEASE: &str = "tests/release/rust-api.txt";
 /// The name and directory of each released crate. Other crates count only as far as these expose them.
 const CRATES: &[(&str, &str)] = &[
     ("actors", "actors"),
@@ -55,11 +55,11 @@ pub enum Command {
         #[arg(long, default_value = RELEASE)]
         release: PathBuf,
     },
-    /// Record the interface of a release
+    /// Add the interface of a release to the recorded one
     Record {
         /// The root of the release's source tree
         tree: PathBuf,
-        /// The file to write
+        /// The file to create or extend
         output: PathBuf,
     },
 }
@@ -76,14 +76,23 @@ pub fn check() -> Result<Vec<Finding>> {
 }
 
 fn check_tree(tree: &Path, crates: &[(&str, &str)], release_file: &Path) -> Result<Vec<Finding>> {
-    let text = std::fs::read_to_string(release_file).with_context(|| format!("cannot read {}", release_file.display()))?;
-    let release = entry::from_text(&text);
+    let release = read_recorded(release_file)?;
     Ok(compare::compare(&release, release_file, &read(tree, crates, &release)?))
 }
 
+/// Entries of earlier releases stay, also if only a hidden path leads to them now.
 fn record(tree: &Path, crates: &[(&str, &str)], output: &Path) -> Result<()> {
-    let text = entry::to_text(&read(tree, crates, &Interface::new())?);
-    std::fs::write(output, text).with_context(|| format!("cannot write {}", output.display()))
+    let earlier = if output.exists() { read_recorded(output)? } else { Interface::new() };
+    let entries = read(tree, crates, &earlier)?;
+    if let Some(key) = earlier.keys().find(|key| entries.get(*key).is_none_or(|entry| entry.signature != earlier[*key])) {
+        bail!("{} removes or changes `{key}`, which {} records; see `cargo xtask rust-api check`", tree.display(), output.display());
+    }
+    std::fs::write(output, entry::to_text(&entries)).with_context(|| format!("cannot write {}", output.display()))
+}
+
+fn read_recorded(file: &Path) -> Result<Interface> {
+    let text = std::fs::read_to_string(file).with_context(|| format!("cannot read {}", file.display()))?;
+    Ok(entry::from_text(&text))
 }
 
 fn read(tree: &Path, crates: &[(&str, &str)], release: &Interface) -> Result<BTreeMap<String, Entry>> {

@@ -225,3 +225,24 @@ fn type_without_a_path_is_checked_if_a_signature_exposes_it() {
     assert_allowed(source, &source.replace("Exposed", "Renamed"));
     assert_allowed(source, &format!("{source} #[doc(hidden)] pub use m::Exposed; #[doc(hidden)] pub fn g() -> m::Unused {{}}"));
 }
+
+#[test]
+fn recording_keeps_what_earlier_releases_had() {
+    let directory = tempfile::tempdir().unwrap();
+    let tree = directory.path();
+    write(tree, "Cargo.toml", MANIFEST);
+    write(tree, "server/inner/Cargo.toml", "");
+    write(tree, "server/inner/src/lib.rs", "");
+    let file = tree.join("rust-api.txt");
+    let record_source = |source| {
+        write(tree, "src/lib.rs", source);
+        record(tree, CRATES, &file)
+    };
+    record_source("pub fn first() {}").unwrap();
+    record_source("#[doc(hidden)] pub fn first() {} pub fn second() {}").unwrap();
+    for breaking in ["pub fn second() {}", "pub fn first(_: u8) {} pub fn second() {}"] {
+        assert!(record_source(breaking).unwrap_err().to_string().contains("first()"));
+    }
+    let recorded = std::fs::read_to_string(&file).unwrap();
+    assert!(recorded.contains("::first()") && recorded.contains("::second()"), "{recorded}");
+}
