@@ -53,12 +53,14 @@ async fn main() -> anyhow::Result<()> {
         submit(node.clone(), *room, RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() })
             .await;
     }
-    let (mut ticks, mut posts) = (tokio::time::interval(INTERVAL), JoinSet::new());
+    let mut ticks = tokio::time::interval(INTERVAL);
+    let mut posts = JoinSet::new();
     for room in rooms.iter().cycle().take(POSTS) {
         ticks.tick().await;
         posts.spawn(submit(node.clone(), *room, RoomCommand::Post { text: "x".repeat(128), reply: None, origin: None }));
     }
-    let (acks, mut lags) = (posts.join_all().await, Vec::new());
+    let acks = posts.join_all().await;
+    let mut lags = Vec::new();
     while lags.len() < POSTS {
         received.recv_many(&mut lags, POSTS).await;
     }

@@ -102,7 +102,9 @@ impl Engagement {
 
     pub async fn summary(&self) -> Result<EngagementSummary, Error> {
         self.save().await;
-        let (active, today, mut days) = (self.users.counts().await?, today(), Vec::new());
+        let active = self.users.counts().await?;
+        let today = today();
+        let mut days = Vec::new();
         for day in today.saturating_sub(DAYS - 1)..=today {
             let partition = EngagementRow { day, ..EngagementRow::default() }.key();
             let rows = self.host.records().list::<EngagementRow>(Range::all(partition, PROCESSES_PER_DAY_MAX)).await?;
@@ -134,7 +136,8 @@ impl CommitListener for Engagement {
 
 impl Engagement {
     fn count<'a>(&self, events: impl Iterator<Item = &'a Event>) {
-        let (mut messages, mut media) = (0, 0);
+        let mut messages = 0;
+        let mut media = 0;
         for event in events {
             if let EventBody::Message(message) = &event.body
                 && message.origin.is_none()
@@ -147,7 +150,8 @@ impl Engagement {
         if messages > 0 {
             self.messages.increment(messages);
             self.media.increment(media);
-            let (day, mut days) = (today(), self.days.lock());
+            let day = today();
+            let mut days = self.days.lock();
             let (row, _) = days.entry(day).or_insert((EngagementRow { day, process: self.process, messages: 0, media: 0 }, 0));
             row.messages += messages;
             row.media += media;

@@ -37,7 +37,8 @@ pub async fn page(host: &Host, cursor: Option<&str>, limit: usize) -> Result<Roo
             .ok_or_else(|| Error::new(ErrorCode::BadRequest, "`cursor` must be the value that the previous page returned"))?,
         None => (0, Vec::new()),
     };
-    let (limit, mut heads) = (limit.clamp(1, PAGE_MAX), Vec::new());
+    let limit = limit.clamp(1, PAGE_MAX);
+    let mut heads = Vec::new();
     // One room more than the page holds tells whether another page follows.
     for slot in first..host.slots() {
         let range = Range::all(RoomHead::key_of(SlotId(slot), RoomId::default()), limit + 1 - heads.len()).from(std::mem::take(&mut from));
@@ -62,7 +63,8 @@ async fn describe(host: &Host, heads: Vec<RoomHead>) -> Result<Vec<ListedRoom>, 
     let sizes = rows::get_all::<RoomSize>(host, heads.iter().map(|head| RoomSize::key_of(head.room)).collect()).await?;
     let settings = rows::get_all::<SettingsRow>(host, heads.iter().map(|head| SettingsRow::key_of(head.room)).collect()).await?;
     let rooms = heads.into_iter().zip(found).zip(sizes).zip(settings).filter_map(|(((head, row), size), settings)| {
-        let (settings, members) = (settings.map(|row| row.settings).unwrap_or_default(), size.map_or(0, |size| size.members));
+        let settings = settings.map(|row| row.settings).unwrap_or_default();
+        let members = size.map_or(0, |size| size.members);
         Some(ListedRoom { row: row?, settings, members, messages: head.ordinal, head: head.head, at: head.at })
     });
     Ok(rooms.collect())

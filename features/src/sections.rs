@@ -58,7 +58,8 @@ impl Sections {
 
 fn validate(sections: &[SidebarSection]) -> Result<(), Error> {
     require(sections.len() <= SECTIONS_MAX, "field `sections`: at most 100 sections")?;
-    let (mut ids, mut rooms) = (HashSet::new(), HashSet::new());
+    let mut ids = HashSet::new();
+    let mut rooms = HashSet::new();
     for section in sections {
         let name = &section.name;
         require(ids.insert(section.id), "field `id`: must be unique")?;

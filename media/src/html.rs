@@ -80,7 +80,8 @@ fn head_tags(html: &str) -> HashMap<String, String> {
     let mut emitter = DefaultEmitter::default();
     // Keeps tags inside scripts and titles as text.
     emitter.naively_switch_states(true);
-    let (mut tags, mut in_title) = (HashMap::new(), false);
+    let mut tags = HashMap::new();
+    let mut in_title = false;
     for Ok(token) in Tokenizer::new_with_emitter(html, emitter) {
         let entry = match &token {
             Token::String(text) if in_title => Some(("title".to_owned(), String::from_utf8_lossy(text).into_owned())),

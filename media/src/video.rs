@@ -64,7 +64,8 @@ impl Ffmpeg {
     /// Without an output, ffmpeg describes the streams and exits.
     async fn is_hdr(&self, input: &Path) -> io::Result<bool> {
         let mut child = tool::command(&self.0).args(INPUT_OPTIONS.split(' ')).arg(input).stderr(Stdio::piped()).spawn()?;
-        let (mut log, mut text) = (child.stderr.take().ok_or(io::ErrorKind::BrokenPipe)?.take(PROBE_BYTES_MAX), Vec::new());
+        let mut log = child.stderr.take().ok_or(io::ErrorKind::BrokenPipe)?.take(PROBE_BYTES_MAX);
+        let mut text = Vec::new();
         tokio::time::timeout(PROBE_TIME, log.read_to_end(&mut text)).await??;
         let text = String::from_utf8_lossy(&text);
         let stream = text.lines().find(|line| line.trim_start().starts_with("Stream #") && line.contains(": Video: "));

@@ -39,7 +39,8 @@ impl Mentions {
             | EventBody::HistoryDropped { .. }
             | EventBody::Erased => return None,
         };
-        let (users, channel) = (mentions(text, USERS_MAX), !is_imported && mentions_channel(text));
+        let users = mentions(text, USERS_MAX);
+        let channel = !is_imported && mentions_channel(text);
         (channel || !users.is_empty()).then_some(Self { seq, author: event.user, users, channel })
     }
 

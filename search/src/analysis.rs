@@ -37,7 +37,8 @@ pub struct Text<'a> {
 impl<'a> Text<'a> {
     pub fn new(source: &'a str) -> Self {
         // `index_terms` appends the derived terms.
-        let (mut normalized, mut ranges) = (String::with_capacity(source.len() * 3 / 2 + 32), Vec::with_capacity(source.len() / 4));
+        let mut normalized = String::with_capacity(source.len() * 3 / 2 + 32);
+        let mut ranges = Vec::with_capacity(source.len() / 4);
         normalized.push(' ');
         tokenize(source, |token, span| {
             ranges.push((normalized.len()..normalized.len() + token.len(), span));

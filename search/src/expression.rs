@@ -120,7 +120,8 @@ impl Expression {
     pub fn tiers(&self) -> Vec<Condition> {
         let words: Vec<String> =
             self.phrases.iter().filter(|phrase| phrase.prefix.is_none()).map(|phrase| phrase.tokens.join(" ")).collect();
-        let (phrase, each) = (Condition::term(&words.join(" ")), Condition::all(words.iter().map(|word| Condition::term(word))));
+        let phrase = Condition::term(&words.join(" "));
+        let each = Condition::all(words.iter().map(|word| Condition::term(word)));
         match words.len() {
             0 => vec![Condition::TRUE],
             1 => vec![phrase, each.negated()],
@@ -131,7 +132,8 @@ impl Expression {
 
 /// `OR` joins the terms on both sides of it. Anywhere else it is a word.
 fn clauses(input: &str, zone: &str, now_ms: u64, is_unfinished: bool) -> Vec<Clause> {
-    let (mut clauses, mut is_alternative) = (Vec::<Clause>::new(), false);
+    let mut clauses = Vec::<Clause>::new();
+    let mut is_alternative = false;
     let is_short = Text::new(input).count() <= SHORT_TOKENS_MAX;
     let offset = |part: &str| part.as_ptr().addr() - input.as_ptr().addr();
     // Beside words, a single punctuation mark is part of a sentence.

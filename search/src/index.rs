@@ -144,7 +144,8 @@ impl Index {
     /// The caller must hold `committing`.
     async fn write_buffer(&self) -> Result<()> {
         let batches = self.batches();
-        let (count, bytes) = (batches.len(), changes_in(&batches).into_iter().map(weight).sum::<usize>());
+        let count = batches.len();
+        let bytes = changes_in(&batches).into_iter().map(weight).sum::<usize>();
         match &self.backend {
             _ if bytes == 0 => {}
             // At normal priority, this burst of CPU time would delay deliveries on a busy core.
@@ -168,9 +169,12 @@ impl Index {
             Backend::OpenSearch(index) => index.find(lookup, condition).await,
             Backend::Embedded(index) => {
                 // The buffer first: a change that leaves it meanwhile is in the index by then.
-                let (batches, lookup, condition) = (self.batches(), lookup.clone(), condition.clone());
+                let batches = self.batches();
+                let lookup = lookup.clone();
+                let condition = condition.clone();
                 blocking(index, move |index| {
-                    let (mut page, accepts) = (BTreeSet::from_iter(index.find(&lookup, &condition)?), lookup.filter());
+                    let mut page = BTreeSet::from_iter(index.find(&lookup, &condition)?);
+                    let accepts = lookup.filter();
                     for change in changes_in(&batches).into_iter().rev() {
                         if let Change::Put(document) = change
                             && (page.len() < lookup.limit || page.first() < Some(&document.position))

@@ -42,7 +42,8 @@ impl Term {
 
     /// `None` if the term does not match.
     fn score(&self, haystack: &Haystack) -> Option<f32> {
-        let (count, length) = (self.occurrences(haystack).len() as f32, haystack.text.count() as f32);
+        let count = self.occurrences(haystack).len() as f32;
+        let length = haystack.text.count() as f32;
         // Each other term scores below 1.
         let bonus = if self.patterns.iter().any(Pattern::is_verbatim) { PARTS_MAX as f32 } else { 0.0 };
         ((count > 0.0) != self.is_negated).then(|| bonus + count / (count + K1 * (1.0 - B + B * length / AVERAGE_TOKENS)))
@@ -97,7 +98,8 @@ impl Expression {
         push(if start > 0 { "…" } else { "" }, false);
         let mut done = start;
         for span in spans {
-            let (from, to) = (span.start.clamp(done, end), span.end.clamp(done, end));
+            let from = span.start.clamp(done, end);
+            let to = span.end.clamp(done, end);
             push(&text[done..from], false);
             push(&text[from..to], true);
             done = to;

@@ -81,7 +81,8 @@ impl Pattern {
 
     /// These words with any symbols, or a single word in any form.
     pub fn loose(source: &str) -> Self {
-        let (text, mut pattern) = (Text::new(source), Self::exact(source));
+        let text = Text::new(source);
+        let mut pattern = Self::exact(source);
         if text.count() > 0 {
             pattern.gaps.clear();
         }
@@ -245,7 +246,8 @@ pub struct Haystack<'a> {
 impl<'a> Haystack<'a> {
     pub fn new(source: &'a str) -> Self {
         let text = Text::new(source);
-        let (languages, mut all) = (text.languages(), Vec::new());
+        let languages = text.languages();
+        let mut all = Vec::new();
         text.forms(languages, |form, span| all.push((form.to_owned(), span)));
         Self { text, languages, forms: all }
     }

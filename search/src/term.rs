@@ -43,7 +43,8 @@ impl Term {
     /// `None` if there is nothing to search for.
     pub(crate) fn of_text(part: &str, Context { is_negated, is_unfinished, is_short }: Context) -> Option<Self> {
         let is_padding = |c: char| c.is_whitespace() || QUOTES.contains(&c);
-        let (is_quoted, inner) = (part.starts_with(QUOTES), part.trim_matches(is_padding));
+        let is_quoted = part.starts_with(QUOTES);
+        let inner = part.trim_matches(is_padding);
         let bare = inner.trim_matches(|c| c == '*' || is_padding(c));
         // As in `"*ns*"` and `"select *"`.
         let has_literal_star = is_quoted && (inner.starts_with('*') || !inner.trim_end_matches('*').ends_with(is_word_end));

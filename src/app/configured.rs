@@ -28,7 +28,8 @@ pub fn check(config: &Config) -> anyhow::Result<()> {
 }
 
 pub fn certificates(config: &Config) -> anyhow::Result<Option<Arc<Certificates>>> {
-    let (chain, key) = (config.listen.tls_cert.clone(), config.listen.tls_key.clone());
+    let chain = config.listen.tls_cert.clone();
+    let key = config.listen.tls_key.clone();
     match (chain.as_os_str().is_empty(), key.as_os_str().is_empty()) {
         (true, true) => Ok(None),
         (false, false) => Ok(Some(Arc::new(Certificates::load(chain, key)?))),

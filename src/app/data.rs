@@ -61,7 +61,8 @@ impl Opened {
 
     fn with_keys(self, keys: Option<Arc<Keys>>) -> Self {
         let Some(keys) = keys else { return self };
-        let (journal, records) = (Encrypted::new(self.journal, keys.clone()), Encrypted::new(self.records, keys.clone()));
+        let journal = Encrypted::new(self.journal, keys.clone());
+        let records = Encrypted::new(self.records, keys.clone());
         Self { journal: Arc::new(journal), records: Arc::new(records), keys: Some(keys), ..self }
     }
 }
@@ -117,7 +118,9 @@ pub(crate) async fn open_serving(config: &Config, additions: &Additions, health:
 /// Measures the disk also while nothing is written, and returns the readiness check. The process stays ready below the reserve, because
 /// a load balancer would otherwise keep users from reading and from freeing space.
 pub(crate) fn watch_disk(store: &Arc<Embedded>, health: &Health) -> Check {
-    let (measured, noted, checked) = (Arc::downgrade(store), store.clone(), store.clone());
+    let measured = Arc::downgrade(store);
+    let noted = store.clone();
+    let checked = store.clone();
     features::task::spawn(async move {
         while let Some(store) = measured.upgrade() {
             store.check_disk().await;
@@ -171,7 +174,8 @@ pub async fn open_embedded(config: &Config, data_dir: &Path) -> anyhow::Result<A
     if restore_marker(data_dir).exists() {
         bail!("the restore into {} did not finish; restore again, or empty the directory", data_dir.display());
     }
-    let (folder, settings) = (store_dir(data_dir), embedded_settings(config));
+    let folder = store_dir(data_dir);
+    let settings = embedded_settings(config);
     make_private(&folder)?;
     // Only a repair needs the key here. A node reports an invalid one when it unlocks the data.
     let master = config.encryption.master_key().ok().flatten();
@@ -221,8 +225,11 @@ pub async fn from_embedded(store: Arc<Embedded>, config: &Config) -> anyhow::Res
     boxed(async move {
         binding::ensure_complete(identity_of(&store).await?.as_ref(), &config.node.data_dir.display().to_string())?;
         let keys = unlock(&*store, config).await?;
-        let (data, backup, check) = (installation(&*store, config, SLOTS).await?, backup_of(&store), check_of(&store));
-        let (installation, slots) = (data.id, data.slots);
+        let data = installation(&*store, config, SLOTS).await?;
+        let backup = backup_of(&store);
+        let check = check_of(&store);
+        let installation = data.id;
+        let slots = data.slots;
         Ok(Opened {
             journal: store.clone(),
             records: store,
@@ -270,7 +277,8 @@ async fn cql(config: &Config, new_slots: u16, health: Option<&Health>) -> anyhow
     let findings = store.findings().to_vec();
     findings.iter().for_each(|finding| tracing::warn!("{finding}"));
     let keys = unlock(&*store, config).await?;
-    let (data, source) = (installation(&*store, config, new_slots).await?, store.clone());
+    let data = installation(&*store, config, new_slots).await?;
+    let source = store.clone();
     let slots = data.slots;
     let backup: Backup = Arc::new(move |to| {
         let source = source.clone();

@@ -58,7 +58,8 @@ pub(crate) async fn lost_archives(backup: &Path, storage: &Storage) -> anyhow::R
 /// Only the operator may delete them, because a live installation may share the storage.
 pub async fn list_unreferenced(backup: &Path, config: &Config) -> anyhow::Result<Option<PathBuf>> {
     let Some(storage) = existing_storage(config)? else { return Ok(None) };
-    let (stored, recorded) = (storage.files().await?, recorded_files(backup).await?);
+    let stored = storage.files().await?;
+    let recorded = recorded_files(backup).await?;
     let ids: Vec<String> = stored.difference(&recorded).map(Uuid::to_string).collect();
     if ids.is_empty() {
         return Ok(None);
@@ -88,7 +89,8 @@ pub async fn copy(
     target: &Config,
     target_key: Option<[u8; 32]>,
 ) -> anyhow::Result<()> {
-    let (local, storage) = (source_data_dir.join(DIRECTORY), bulk_storage(target)?);
+    let local = source_data_dir.join(DIRECTORY);
+    let storage = bulk_storage(target)?;
     let source = match &storage {
         _ if local.try_exists()? && !open_directory(&local, 0)?.files().await?.is_empty() => open_directory(&local, 0)?,
         Some(storage) if target_key.is_some() => {

@@ -90,7 +90,8 @@ pub async fn offline_handler_with(config: &Config, opened: Opened) -> anyhow::Re
     if stored < level {
         store::level::raise(&*records, level).await?;
     }
-    let (local_id, grant) = (NodeId(1), data::highest_grant(&*journal, slots).await? + 1);
+    let local_id = NodeId(1);
+    let grant = data::highest_grant(&*journal, slots).await? + 1;
     let ring = Arc::new(Ring::new(local_id, Table::single_node(local_id, grant, slots)));
     ring.set_feature_level(level);
     let cx = ClusterContext { ring, peers: Arc::default() };

@@ -26,7 +26,8 @@ pub fn router(
     services: Services,
     work: WorkLimits,
 ) -> Router {
-    let (active, counted) = (active.clone(), workers.clone());
+    let active = active.clone();
+    let counted = workers.clone();
     let admit = Box::new(move |user| counted.users().admit(user, None, counted.now_ms()).inspect(|()| active.record([user])));
     let settings = http::Config {
         origins: config.edge.origins.clone(),

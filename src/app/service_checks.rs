@@ -121,7 +121,8 @@ impl<'a> ServiceChecks<'a> {
         let providers = OidcProviders::new(&config.oidc, outbound.trusted(), &[])?;
         let providers = Arc::new(providers.with_discovery_urls(additions.oidc.discovery_urls(&config.oidc)));
         for (index, provider) in providers.list().iter().enumerate() {
-            let (providers, redirect_uri) = (providers.clone(), redirect_uri.clone());
+            let providers = providers.clone();
+            let redirect_uri = redirect_uri.clone();
             self.add(&format!("sign-in ({})", provider.name), "", async move { providers.all()[index].probe(&redirect_uri).await });
         }
         for issuer in config.jwt.all().into_iter().filter(|issuer| !issuer.jwks_url.is_empty()) {

@@ -58,7 +58,9 @@ struct Actors {
 
 /// Starts a node and returns once it is serving.
 pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow::Result<Running> {
-    let (config, health, observer) = (&config.effective(), Health::default(), ObserverCell::default());
+    let config = &config.effective();
+    let health = Health::default();
+    let observer = ObserverCell::default();
     if config.is_trial() {
         let description = "this is a trial copy; webhooks, notifications, e-mail and other outside services are off";
         tracing::warn!("{description}");
@@ -71,12 +73,14 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     features::outbound::describe_proxies().iter().for_each(|line| tracing::info!("{line}"));
     let admin = operators::open_port(config, &health, &observer).await?;
     let budget = connection_budget(config);
-    let (certificates, origins) = (certificates(config)?, origins(config)?);
+    let certificates = certificates(config)?;
+    let origins = origins(config)?;
     let socket = reserve(config.listen.http, "listen.http")?;
     let http = socket.local_addr()?;
 
     let (store, records) = open_store(config, additions, &health).await?;
-    let (memory, peers) = (watch_memory(config, &health), Arc::<Peers>::default());
+    let memory = watch_memory(config, &health);
+    let peers = Arc::<Peers>::default();
     // Boxed, so that a caller's future stays within the compiler's nesting limit.
     let cluster = Box::pin(join_cluster(config, &health, &store, peers.clone())).await?;
     let ephemeral = data::ephemeral(config, store.installation, &health)?;
@@ -103,7 +107,8 @@ pub(crate) async fn start_with(config: &Config, additions: &Additions) -> anyhow
     let membership = startup.cluster.member.membership().clone();
     features::task::spawn(fitness::redirect_clients(membership, node.clone(), Arc::downgrade(&listener), Arc::downgrade(&workers)));
     startup.start_balancing(&node, budget, &workers, additions);
-    let (serving, socket) = (listener.clone(), listen(socket, config.listen.http, "listen.http")?);
+    let serving = listener.clone();
+    let socket = listen(socket, config.listen.http, "listen.http")?;
     features::task::spawn(async move { serving.serve(socket).await });
     startup.cluster.member.membership().accept_slots().await;
     // The canary registers under the incarnation, which accepting slots changes.
@@ -145,7 +150,8 @@ fn watch_memory(config: &Config, health: &Health) -> Memory {
 async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: Arc<Peers>) -> anyhow::Result<ClusterHandle> {
     let recovery = peers.recovery.clone();
     let level = store::level::read(&*store.records).await?;
-    let (standalone, invites) = (standalone_reason(config), Invites { records: store.records.clone(), installation: store.installation });
+    let standalone = standalone_reason(config);
+    let invites = Invites { records: store.records.clone(), installation: store.installation };
     let highest_grant = data::until_writable(|| data::highest_grant(&*store.journal, store.slots)).await?;
     let member = Arc::new(cluster::rejoin::start(config, standalone, (store.slots, highest_grant), &invites, peers).await?);
     binding::record_store(&member, &*store.records, config).await?;
@@ -174,7 +180,8 @@ impl Startup<'_> {
         let (tail_events_max, tail_bytes_max) = config.rooms.tail_limits(has_barrier);
         let settings =
             actors::Config { cache, tail_events_max, tail_bytes_max, ..configured::actors(config, store.installation, store.slots) };
-        let (context, initial_table) = (placement::cluster_context(member, peers, *alone), member.ring().table());
+        let context = placement::cluster_context(member, peers, *alone);
+        let initial_table = member.ring().table();
         let node = Node::spawn_in_cluster(context, settings, store.journal.clone(), self.records.clone(), queues).await?;
         node.reader().set_edit_history(additions.privacy.edit_history);
         if config.store.backend == Backend::Cql {
@@ -185,10 +192,12 @@ impl Startup<'_> {
         let active = ActiveUserTracker::new(member.derive_secret("hubbub active users")?, self.records.clone());
         // Other nodes forward posts as soon as the first slot is served.
         let tenants = features::tenants::Tenants::with_policy(host.clone(), config.user_policy());
-        let (moderation, engagement) = (Moderation::start_with(&host, tenants), Engagement::new(host, active.clone()));
+        let moderation = Moderation::start_with(&host, tenants);
+        let engagement = Engagement::new(host, active.clone());
         placement::watch_tables(member.clone(), node.clone(), initial_table);
         node.wait_until_serving().await?;
-        let (projecting, trimming) = (node.clone(), node.clone());
+        let projecting = node.clone();
+        let trimming = node.clone();
         self.health.note_while("projection", move || projecting.check_projection());
         self.health.note_while("trim", move || trimming.check_trim());
         let loaded = node.clone();
@@ -268,7 +277,8 @@ impl Startup<'_> {
 
     fn start_canary(&self, auth: &Auth, workers: &Arc<IoWorkers>) {
         let Some(interval) = self.config.canary.every() else { return };
-        let (member, installation) = (self.cluster.member.clone(), self.store.installation);
+        let member = self.cluster.member.clone();
+        let installation = self.store.installation;
         features::task::spawn(Canary { auth: auth.clone(), workers: Arc::downgrade(workers), member, installation, interval }.run());
     }
 }

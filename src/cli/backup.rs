@@ -56,7 +56,8 @@ pub async fn run(args: BackupArgs, config: &Config, json: bool) -> anyhow::Resul
         (Some(to), None) => Location::parse(&to)?,
         _ => bail!("expected either `hubbub backup DIR` or `hubbub backup verify BACKUP`"),
     };
-    let (is_stream, previous) = (matches!(to, Location::Stream(_)), args.incremental.as_deref().map(Location::parse).transpose()?);
+    let is_stream = matches!(to, Location::Stream(_));
+    let previous = args.incremental.as_deref().map(Location::parse).transpose()?;
     ensure!(!is_stream || !std::io::stdout().is_terminal(), "`-` writes a tar archive; redirect it to a file or a pipe");
     let request = Request { previous, allow_missing: args.allow_missing, s3: config.backup.clone(), ..Request::new(to.clone()) };
     let connection = AdminConnection::open(config, DataPolicy::MustExist).await?;
@@ -98,7 +99,8 @@ async fn stream(connection: &AdminConnection, request: Request, config: &Config)
     // The node's user must be able to connect if this command runs as root.
     std::fs::set_permissions(listener.path(), Permissions::from_mode(0o666))?;
     let copy = async {
-        let (mut archive, mut buffer) = (listener.as_file().accept().await?.0, vec![0; 1 << 20]);
+        let mut archive = listener.as_file().accept().await?.0;
+        let mut buffer = vec![0; 1 << 20];
         while let length @ 1.. = archive.read(&mut buffer).await? {
             std::io::stdout().write_all(&buffer[..length]).context("cannot write the archive")?;
         }

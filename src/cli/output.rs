@@ -48,7 +48,8 @@ fn as_text(response: &AdminResponse, generated_password: Option<&str>) -> String
         AdminResponse::CreatedApiKey(created) => format!("{}\n", created.secret),
         AdminResponse::ApiKeys { keys } => lines(keys.iter().map(super::api_keys::line).collect()),
         AdminResponse::Invited(created) => {
-            let (uses, until) = (created.invite.uses_max, date(created.invite.expires_at));
+            let uses = created.invite.uses_max;
+            let until = date(created.invite.expires_at);
             format!("code     {}\nlink     /?invite={}\nvalid for {uses} sign-ups until {until} UTC\n", created.code, created.code)
         }
         AdminResponse::Rooms { rooms } | AdminResponse::RoomPage { rooms, .. } => lines(rooms.iter().map(room_line).collect()),

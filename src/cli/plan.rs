@@ -90,7 +90,8 @@ async fn load_measurements(runs: &[PathBuf], config: &Config) -> anyhow::Result<
     let mut runs = runs.iter().map(|file| read(file, true));
     let Some(first) = runs.next() else {
         return from_node.with_context(|| {
-            let (dir, measure) = (data_dir.display(), plan::MEASURE_COMMAND);
+            let dir = data_dir.display();
+            let measure = plan::MEASURE_COMMAND;
             format!(
                 "no node is running on {dir}, so there are no measurements; use a node with traffic, or run `{measure}` and add \
              `--run run.json`"

@@ -14,7 +14,8 @@ pub async fn run(command: UserCommand, loaded: &Loaded, json: bool) -> anyhow::R
     let (UserCommand::Password { name, revoke_api_keys, .. } | UserCommand::Disable { name, revoke_api_keys }) = &command else {
         bail!("this command does not recover an account")
     };
-    let (name, revokes) = (name.clone(), *revoke_api_keys);
+    let name = name.clone();
+    let revokes = *revoke_api_keys;
     let (command, generated_password) = secret::generate_if_missing(args::user_admin_command(command)?)?;
     let connection = super::connect_quietly(loaded, DataPolicy::MustExist).await?;
     let recover = async {

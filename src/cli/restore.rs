@@ -42,7 +42,8 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     let mut config = if args.trial { configured.isolated() } else { configured.clone() };
     let staging = if args.to_store { Some(Box::pin(stage(&mut config)).await?) } else { None };
     let config = &config;
-    let (data_dir, to) = (&config.node.data_dir, data::store_dir(&config.node.data_dir));
+    let data_dir = &config.node.data_dir;
+    let to = data::store_dir(&config.node.data_dir);
     check_target(config, args.trial).await?;
     let source = Source::open(&Location::parse(&args.from)?, configured).await?;
     std::fs::create_dir_all(data_dir).with_context(|| format!("cannot create the data directory {}", client::display_path(data_dir)))?;
@@ -58,7 +59,8 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
     if !args.allow_missing {
         require_all(&report.missing).context("the store was not restored")?;
     }
-    let (mut identity, mut dropped) = (None, source.deleted_files());
+    let mut identity = None;
+    let mut dropped = source.deleted_files();
     if !dropped.is_empty() {
         report.warnings.push(format!("files that were deleted during the backup, and stay deleted: {}", dropped.len()));
     }
@@ -66,7 +68,8 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
         identity = Some(storage.mark().await.context("cannot write to the file storage")?);
         dropped.extend(file_transfer::lost_archives(&source.directory, storage).await?);
     }
-    let (from, store_dir) = (source.directory.clone(), to.clone());
+    let from = source.directory.clone();
+    let store_dir = to.clone();
     let id = tokio::task::spawn_blocking(move || store::embedded::restore_with_storage(&from, &store_dir, identity)).await??;
     if let Some(storage) = used {
         storage.claim(id.0).await.context("cannot write to the file storage; empty the data directory and restore again")?;
@@ -91,7 +94,8 @@ pub async fn run(args: RestoreArgs, configured: &Config, json: bool) -> anyhow::
         Ok(Some(list)) => eprintln!("hubbub: erasure cannot reach the stored files that this backup does not know; see {}", list.display()),
         Err(error) => eprintln!("hubbub: cannot check the file storage for files that this backup does not know: {error:#}"),
     }
-    let (note, kind) = (erasure::restore_note(erasures), if args.trial { " a trial copy" } else { "" });
+    let note = erasure::restore_note(erasures);
+    let kind = if args.trial { " a trial copy" } else { "" };
     let line =
         serde_json::json!({ "installation": id, "into": into, "erasures": erasures, "files": report.files, "missing": report.missing });
     output::print(&match json {
@@ -125,7 +129,8 @@ async fn drop_records(files: Vec<Uuid>, config: &Config) -> anyhow::Result<()> {
 }
 
 async fn check_target(config: &Config, is_trial: bool) -> anyhow::Result<()> {
-    let (data_dir, shown) = (&config.node.data_dir, client::display_path(&config.node.data_dir));
+    let data_dir = &config.node.data_dir;
+    let shown = client::display_path(&config.node.data_dir);
     let is_running = client::connect(data_dir).await.is_ok_and(|running| running.is_some());
     ensure!(!is_running, "a node is running on {shown}; stop it, or restore into another node.data_dir");
     let is_used = |path: PathBuf| std::fs::read_dir(path).is_ok_and(|mut entries| entries.next().is_some());

@@ -9,7 +9,8 @@ use crate::admin::{AdminCommand, AdminResponse};
 /// The JSON form is one object, `{"rooms":[…]}`, on one line.
 pub async fn list(connection: &AdminConnection, json: bool) -> anyhow::Result<()> {
     let mut response = connection.execute(AdminCommand::ListRoomsPage { cursor: None }).await?;
-    let (mut text, mut separator) = (String::from(if json { r#"{"rooms":["# } else { "" }), "");
+    let mut text = String::from(if json { r#"{"rooms":["# } else { "" });
+    let mut separator = "";
     loop {
         let AdminResponse::RoomPage { rooms, next } = response else {
             anyhow::bail!("unexpected response; the node may run a different version")

@@ -46,7 +46,9 @@ async fn search(connection: &AdminConnection, words: &[String], config: &Config,
     crate::app::file_transfer::add_remaining(config, backup).await?;
     // Whatever the backend: `hubbub store copy` leaves the old directory behind.
     let store = Some(data::store_dir(&config.node.data_dir)).filter(|store| store.is_dir());
-    let (words, backup, master) = (words.to_vec(), backup.to_owned(), config.encryption.master_key()?);
+    let words = words.to_vec();
+    let backup = backup.to_owned();
+    let master = config.encryption.master_key()?;
     Ok(tokio::task::spawn_blocking(move || scan_words(&words, &backup, store.as_deref(), master.as_ref())).await??)
 }
 

@@ -64,7 +64,8 @@ async fn verify_deep(settings: cql::CqlConfig, json: bool) -> anyhow::Result<()>
     let findings = cql::verify(&settings).await?;
     eprintln!("creating a scratch keyspace; the checks take a few minutes");
     let checks = tokio::task::spawn_blocking(move || cql::verify_deep(&settings, print_check)).await??;
-    let (total, failed) = (checks.len(), checks.iter().filter(|check| check.failure.is_some()).count());
+    let total = checks.len();
+    let failed = checks.iter().filter(|check| check.failure.is_some()).count();
     if json {
         output::print(&format!("{}\n", serde_json::json!({ "findings": findings, "checks": checks })));
     } else {

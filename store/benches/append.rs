@@ -62,16 +62,20 @@ async fn serve_remote(store: Arc<Embedded>) -> (Server, Remote) {
 
 async fn measure(store: Arc<impl Journal + Records>, load: Load) {
     let block = Bytes::from((0..load.events * EVENT_BYTES).map(|at| (at * 31 % 251) as u8).collect::<Vec<_>>());
-    let (started, cpu) = (Instant::now(), cpu_seconds());
+    let started = Instant::now();
+    let cpu = cpu_seconds();
     let slots: Vec<_> = (0..SLOTS).map(|slot| tokio::spawn(append_for(store.clone(), SlotId(slot), block.clone(), load))).collect();
     let mut latencies = Vec::new();
     for slot in slots {
         latencies.extend(slot.await.expect("the slot task finishes"));
     }
-    let (wall, cpu, appends) = (started.elapsed().as_secs_f64(), cpu_seconds() - cpu, latencies.len() as f64);
+    let wall = started.elapsed().as_secs_f64();
+    let cpu = cpu_seconds() - cpu;
+    let appends = latencies.len() as f64;
     latencies.sort_unstable();
     let percentile_ms = |fraction: f64| latencies[((latencies.len() - 1) as f64 * fraction) as usize].as_secs_f64() * 1e3;
-    let (rate, bytes) = (appends / wall, block.len() as f64);
+    let rate = appends / wall;
+    let bytes = block.len() as f64;
     println!(
         "{:>8} {:>6} {:>5} {rate:>10.0} {:>10.0} {:>8.1} {:>9.2} {:>9.2} {:>14.1}",
         if load.is_remote { "remote" } else { "embedded" },
@@ -88,7 +92,9 @@ async fn measure(store: Arc<impl Journal + Records>, load: Load) {
 /// Returns the latency of each append. Rows are written concurrently with later appends, one batch at a time.
 async fn append_for(store: Arc<impl Journal + Records>, slot: SlotId, block: Bytes, load: Load) -> Vec<Duration> {
     store.fence(slot, 1 << 16).await.expect("the fence succeeds");
-    let (started, mut latencies, mut rows) = (Instant::now(), Vec::new(), None::<tokio::task::JoinHandle<()>>);
+    let started = Instant::now();
+    let mut latencies = Vec::new();
+    let mut rows = None::<tokio::task::JoinHandle<()>>;
     while started.elapsed() < load.duration {
         let head = latencies.len() as u64;
         let append = Append { slot, epoch: 1 << 16, head, batch: Uuid::from_u128(u128::from(head) + 1), block: block.clone() };

@@ -95,7 +95,8 @@ impl Range {
         Self { partition, from: Bytes::new(), to: Bytes::new(), limit, newest_first: false }
     }
     pub fn one(key: Key) -> Self {
-        let (from, to) = (key.sort.clone(), [&key.sort[..], &[0]].concat().into());
+        let from = key.sort.clone();
+        let to = [&key.sort[..], &[0]].concat().into();
         Self { partition: key, from, to, limit: 1, newest_first: false }
     }
     pub fn from(mut self, sort: impl Into<Bytes>) -> Self {
@@ -171,11 +172,13 @@ pub trait RecordsExt: Records {
         async move { self.scan(range).await?.iter().map(|row| Ok((decode(row)?, row.stamp))).collect() }
     }
     fn store<R: Record>(&self, record: &R, expect: Expect) -> impl Future<Output = Result<Put, Error>> + Send {
-        let (key, value) = (record.key(), record.encode_row());
+        let key = record.key();
+        let value = record.encode_row();
         async move { self.put(key, value, expect).await }
     }
     fn raise<R: Record>(&self, record: &R, stamp: u64) -> impl Future<Output = Result<(), Error>> + Send {
-        let (key, value) = (record.key(), record.encode_row());
+        let key = record.key();
+        let value = record.encode_row();
         async move { self.put_max(key, value, stamp).await }
     }
 }

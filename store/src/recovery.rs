@@ -67,7 +67,8 @@ impl Position {
     /// order, and must not be empty.
     pub fn replace_next(self, later: &[Event], users: &[UserId], lost: &mut Vec<LostEvents>) -> Event {
         let next = &later[0];
-        let (room, seq) = (next.room, self.seq + 1);
+        let room = next.room;
+        let seq = self.seq + 1;
         match lost.last_mut() {
             Some(range) if range.room == room && range.last == self.seq => range.last = seq,
             _ => lost.push(LostEvents { room, first: seq, last: seq }),

@@ -28,7 +28,8 @@ pub fn run() -> Result<()> {
     doctor::require(&doctor::REQUIRED[..5])?;
     let compiler = Compiler::find()?;
     let target = std::path::absolute(run::target_folder()?)?;
-    let (raw, merged) = (target.join("profile/raw"), target.join("profile/hubbub.profdata"));
+    let raw = target.join("profile/raw");
+    let merged = target.join("profile/hubbub.profdata");
 
     println!("1/4 Building the load harness");
     // A separate build keeps the features of its dependencies out of the server.
@@ -45,7 +46,8 @@ pub fn run() -> Result<()> {
     println!("4/4 Building the optimised server");
     let server = compiler.build_server(&target, &format!("-Cprofile-use={}", merged.display()))?;
     // Cargo may have left a hard link into its cache here, which copying onto it would overwrite.
-    let (copy, published) = (target.join("profile/hubbub"), target.join("dist/hubbub"));
+    let copy = target.join("profile/hubbub");
+    let published = target.join("dist/hubbub");
     fs::copy(server, &copy)?;
     fs::rename(copy, &published)?;
     println!("Built {} and hubbub-bench beside it", published.display());

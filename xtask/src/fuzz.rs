@@ -82,7 +82,8 @@ fn build(work_dir: &Path) -> Result<PathBuf> {
 
 /// Fuzzes one target and returns whether it passed. Prints the failing input otherwise.
 fn fuzz_target(program: &Path, work_dir: &Path, name: &str, seconds: u32) -> Result<bool> {
-    let (corpus, artifacts) = (work_dir.join("corpus").join(name), work_dir.join("found"));
+    let corpus = work_dir.join("corpus").join(name);
+    let artifacts = work_dir.join("found");
     std::fs::create_dir_all(&corpus)?;
     std::fs::create_dir_all(&artifacts)?;
     let mut fuzzer = Command::new(program);

@@ -325,8 +325,9 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
-    let (grant, generation, snapshot) =
-        (ctx.router.session_grant(user), ctx.sessions.asleep.generation_for(user), ctx.sessions.cached_snapshot(user));
+    let grant = ctx.router.session_grant(user);
+    let generation = ctx.sessions.asleep.generation_for(user);
+    let snapshot = ctx.sessions.cached_snapshot(user);
     let is_fully_cached = snapshot.as_ref().is_some_and(|snapshot| snapshot.told.is_some());
     let loaded = if again { load_rooms(&ctx.sessions, user, snapshot).await } else { load(&ctx.sessions, user, snapshot).await };
     let loaded = loaded.map_err(code_of)?;
@@ -368,7 +369,8 @@ fn attach_if_active(ctx: &Connector, user: UserId, attachment: Attachment, again
 async fn missed_events(reader: &Reader, rooms: &[RoomState], resume: Vec<Resume>) -> Result<Vec<EncodedEvent>, store::Error> {
     let heads: HashMap<RoomId, u64> = rooms.iter().map(|room| (room.room, room.head)).collect();
     let mut missed = Vec::new();
-    let (mut events_left, mut bytes_left) = (limits::RESUME_EVENTS_MAX as u64, limits::RESUME_BYTES_MAX);
+    let mut events_left = limits::RESUME_EVENTS_MAX as u64;
+    let mut bytes_left = limits::RESUME_BYTES_MAX;
     for Resume { room, seq } in resume {
         let Some(head) = heads.get(&room).copied() else { continue };
         if head < seq && reader.head(room, Confirmation::Now).await? > head {

@@ -64,7 +64,8 @@ impl UnavailableSlots {
 
     async fn wait_until_unavailable(&self, ctx: &Connector, room: RoomId, is_refused: bool) {
         loop {
-            let (slot, owner) = (ctx.reader.slot(room), ctx.reader.owner(room));
+            let slot = ctx.reader.slot(room);
+            let owner = ctx.reader.owner(room);
             let is_owner_lost = owner.is_some_and(|owner| ctx.peers.unreachable_seconds(owner) >= STALL_SECONDS);
             if is_owner_lost || (self.0.lock().contains(&(slot, owner)) && may_defer(ctx, room)) {
                 return;
@@ -98,7 +99,8 @@ fn may_defer(ctx: &Connector, room: RoomId) -> bool {
 
 /// The room as this node last saw it, or else as the store has it. The view is blank unless that state is the user's to see.
 pub(super) async fn last_known_view(ctx: &Connector, user: UserId, session_room: &SessionRoom) -> Result<View, store::Error> {
-    let (room, since) = (session_room.room, session_room.since);
+    let room = session_room.room;
+    let since = session_room.since;
     let is_visible = |view: &View| since > view.head || view.is_still_member(since);
     if let Some(view) = ctx.subscribers.view(room).filter(is_visible) {
         return Ok(view);

@@ -142,7 +142,8 @@ impl Delivery {
         self.if_member(room, user, move |ctx| ctx.relay.typing(room, user, on, ctx.router.elapsed_ms()));
     }
     pub(crate) fn signal(self: &Arc<Self>, signal: schema::server::Signal, from: ConnectionId) {
-        let (room, user) = (signal.room, signal.user);
+        let room = signal.room;
+        let user = signal.user;
         self.if_member(room, user, move |ctx| ctx.subscribers.broadcast_ephemeral(room, ServerEvent::Signal(signal), Some(from)));
     }
     /// Runs `then` if the user may signal in the room. Does nothing if the room has no subscribers.

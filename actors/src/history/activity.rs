@@ -39,7 +39,8 @@ impl Reader {
         for (index, room) in rooms.iter().enumerate() {
             by_owner.entry(self.owner(*room)).or_default().push(index);
         }
-        let (mut batches, mut lookups) = (Vec::new(), Vec::new());
+        let mut batches = Vec::new();
+        let mut lookups = Vec::new();
         for (owner, indices) in &by_owner {
             for batch in indices.chunks(ROOMS_PER_RPC) {
                 batches.push(batch);
@@ -80,7 +81,8 @@ impl Reader {
 
     /// Returns the activity of each room, or `None` for a room that this node does not serve.
     pub(crate) async fn local_activity(&self, rooms: &[RoomId]) -> Result<Vec<Option<Activity>>, Error> {
-        let (mut found, mut to_load) = (Vec::with_capacity(rooms.len()), Vec::new());
+        let mut found = Vec::with_capacity(rooms.len());
+        let mut to_load = Vec::new();
         for (index, room) in rooms.iter().copied().enumerate() {
             let slot = self.slot(room);
             let grant = self.ring.placement(slot).grant;

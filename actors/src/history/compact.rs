@@ -62,13 +62,16 @@ impl Reader {
         older: usize,
         newer: usize,
     ) -> Result<rest::Page, Error> {
-        let (tail, expired) = (self.tail_outline(room).await?, self.expired_ranges(room).await?);
+        let tail = self.tail_outline(room).await?;
+        let expired = self.expired_ranges(room).await?;
         let (mut events, below) = self.scan(room, &expired, 1..=pivot, Direction::Older, older, in_timeline).await?;
         let (later, above) = self.scan(room, &expired, pivot + 1..=view.head, Direction::Newer, newer, in_timeline).await?;
         events.reverse();
         events.extend(later);
-        let (from, to) = (below.end() + 1, above.start() - 1);
-        let (mut marks, mut next) = (Vec::new(), from);
+        let from = below.end() + 1;
+        let to = above.start() - 1;
+        let mut marks = Vec::new();
+        let mut next = from;
         for range in &expired {
             marks.extend(self.all_annotations(room, next, to.min(range.after), &tail).await?);
             next = next.max(range.seq + 1);
@@ -102,7 +105,9 @@ impl Reader {
     /// The seq of the first message at or after `at`, or `head`. Only messages are compared: other events carry the time of the import.
     pub(super) async fn first_at(&self, room: RoomId, head: u64, at: u64) -> Result<u64, Error> {
         let expired = self.expired_ranges(room).await?;
-        let (mut low, mut high, mut first) = (1, head, head);
+        let mut low = 1;
+        let mut high = head;
+        let mut first = head;
         while low <= high {
             let middle = low.midpoint(high);
             match self.scan(room, &expired, middle..=high, Direction::Newer, 1, only_messages).await?.0.first() {
@@ -126,8 +131,11 @@ impl Reader {
     ) -> Result<(Vec<Event>, RangeInclusive<u64>), Error> {
         boxed(async move {
             let (mut low, mut high) = range.into_inner();
-            let (mut found, mut bytes, mut size) = (Vec::new(), 0, limit as u64);
-            let (mut counted, mut optional) = (0, 0);
+            let mut found = Vec::new();
+            let mut bytes = 0;
+            let mut size = limit as u64;
+            let mut counted = 0;
+            let mut optional = 0;
             for _ in 0..CHUNKS_MAX {
                 if low > high || limit == 0 {
                     break;

@@ -35,7 +35,8 @@ impl Reader {
 
     /// The kept events and placeholders for `from..=to`, which must not exceed the floor.
     pub(super) async fn dropped_events(&self, room: RoomId, from: u64, to: u64, tail: &[Arc<Event>]) -> Result<Vec<Arc<Event>>, Error> {
-        let (mut events, mut kept) = (Vec::new(), Vec::new());
+        let mut events = Vec::new();
+        let mut kept = Vec::new();
         for chunk in self.dropped_chunks(room, from, to).await? {
             for (seq, placeholder) in chunk.placeholders().filter(|(seq, _)| (from..=to).contains(seq)) {
                 match placeholder.map(Arc::new).or_else(|| tail.iter().find(|event| event.seq == seq).cloned()) {
@@ -72,7 +73,8 @@ impl Reader {
 
     /// A deletion for each message in `from..=to` that lies below the floor, so that a client that does not know floors drops its copy.
     pub(super) async fn floor_marks(&self, floor: RoomFloor, from: u64, to: u64) -> Result<Vec<Event>, Error> {
-        let (RoomFloor { room, seq, at, ordinal, .. }, to) = (floor, to.min(floor.through));
+        let RoomFloor { room, seq, at, ordinal, .. } = floor;
+        let to = to.min(floor.through);
         if from > to {
             return Ok(Vec::new());
         }

@@ -40,7 +40,8 @@ impl Reader {
     /// Returns a local room's head. It is read once and cached, because no other node appends to the room.
     async fn local_head(&self, room: RoomId) -> Result<u64, store::Error> {
         let slot = self.slot(room);
-        let (grant, tail) = (self.ring.placement(slot).grant, self.slot_tail(slot));
+        let grant = self.ring.placement(slot).grant;
+        let tail = self.slot_tail(slot);
         let (cached, generation) = tail.head(room, grant);
         if let Some(head) = cached {
             return Ok(head);

@@ -69,7 +69,8 @@ impl Reader {
     }
 
     async fn unread_mentions(&self, user: UserId, session_room: &SessionRoom, head: u64, latest: u64) -> Result<Vec<u64>, Error> {
-        let (room, read) = (session_room.room, session_room.mark.seq);
+        let room = session_room.room;
+        let read = session_room.mark.seq;
         if read >= head || (session_room.mentions.is_empty() && latest <= read) {
             return Ok(Vec::new());
         }
@@ -100,7 +101,8 @@ impl Reader {
     async fn latest_mention(&self, room: RoomId, head: u64) -> Result<(u64, Vec<ExpiredRange>), Error> {
         let read = async {
             let tail = self.outline_through(room, head).await?;
-            let (mut stored, mut expired) = (0, Vec::new());
+            let mut stored = 0;
+            let mut expired = Vec::new();
             for row in self.records.scan(Range::all(MentionRow::latest_key(room), 2)).await? {
                 match row.key.sort.is_empty() {
                     true => stored = decode::<MentionRow>(&row)?.seq,

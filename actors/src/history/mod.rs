@@ -108,7 +108,8 @@ pub struct Reader {
 
 impl Reader {
     pub fn new(records: Arc<dyn Records>, ring: Arc<Ring>) -> Self {
-        let (memberships, tail_budget) = (Arc::<Memberships>::default(), Arc::<TailBudget>::default());
+        let memberships = Arc::<Memberships>::default();
+        let tail_budget = Arc::<TailBudget>::default();
         let tails = (0..ring.slots()).map(|slot| Arc::new(Tail::new(SlotId(slot), memberships.clone(), tail_budget.clone()))).collect();
         let cache = Arc::new(PageCache::new(PAGES_BYTES_MAX, None));
         Self {
@@ -262,7 +263,8 @@ impl Reader {
 
     /// Removes the text that an unprojected deletion or redaction targets, and the edits of messages below the floor.
     fn erase_removed(&self, events: Vec<Arc<Event>>, tail: &[Arc<Event>], floor: u64) -> Vec<Arc<Event>> {
-        let (mut deleted, mut redactions) = (HashSet::new(), Vec::new());
+        let mut deleted = HashSet::new();
+        let mut redactions = Vec::new();
         for event in tail {
             match event.body {
                 EventBody::Delete { target, .. } => _ = deleted.insert(target),

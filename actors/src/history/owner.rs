@@ -235,7 +235,8 @@ impl Reader {
         if let Some(result) = cached_result() {
             return Ok(result);
         }
-        let (grant, requested_at) = (self.ring.placement(slot).grant, Instant::now());
+        let grant = self.ring.placement(slot).grant;
+        let requested_at = Instant::now();
         match journal.fence(slot, PROBE_EPOCH).await {
             Ok(Fenced::Stale { epoch }) if epoch >> 16 > grant => {
                 tail.mark_superseded(grant);

@@ -126,7 +126,8 @@ impl Reader {
     }
 
     async fn decide(&self, user: UserId, room: RoomId, view: &View, context: Context, action: Action) -> Result<(), RequestError> {
-        let (principal, peer) = (Principal::of(user), view.peer(user).and_then(|other| authz::peer(user, other)));
+        let principal = Principal::of(user);
+        let peer = view.peer(user).and_then(|other| authz::peer(user, other));
         let workspace = if view.kind == RoomKind::Workspace { Some(room) } else { view.settings.workspace };
         let subject = Subject { user, room, workspace, action, peer, added: &[], cmid: None };
         let source = self.restrictions.get();

@@ -55,7 +55,8 @@ impl Reader {
 
     /// Edits above the floor repeat the text of dropped messages. Only the annotations lead to them, so they are erased first, durably.
     async fn erase_later_edits(&self, room: RoomId, parts: &[(u64, u64)]) -> Result<(), Error> {
-        let (floor, mut writes) = (self.floor(room).await?, Vec::new());
+        let floor = self.floor(room).await?;
+        let mut writes = Vec::new();
         for &(from, to) in parts {
             for row in self.rows_between(Annotation::partition(room, from), from, to).await? {
                 let Annotation(event) = decode(&row)?;

@@ -17,10 +17,12 @@ const CHUNK: usize = 32;
 impl Reader {
     /// The undeleted messages among `seqs`, in that order, and their latest edits, reactions and pins.
     pub async fn messages_at(&self, room: RoomId, seqs: &[u64]) -> Result<(Vec<Event>, Vec<Event>), store::Error> {
-        let (from, to) = (seqs.iter().copied().min().unwrap_or(u64::MAX), seqs.iter().copied().max().unwrap_or(0));
+        let from = seqs.iter().copied().min().unwrap_or(u64::MAX);
+        let to = seqs.iter().copied().max().unwrap_or(0);
         let tail = self.tail_excerpt(room, from, to).await?;
         let floor = self.floor_for(room, from, &tail).await?;
-        let (mut messages, mut annotations) = (Vec::new(), Vec::new());
+        let mut messages = Vec::new();
+        let mut annotations = Vec::new();
         for chunk in seqs.chunks(CHUNK) {
             let ranges: Vec<Range> = chunk.iter().map(|seq| Range::one(HistoryRow::key_of(room, *seq))).collect();
             let stored = scan_readable(&*self.records, ranges).await?;

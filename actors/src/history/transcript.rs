@@ -82,7 +82,8 @@ impl Reader {
             return Ok((self.all_annotations(room, oldest.seq, newest, &tail).await?, messages.len()));
         }
         // A single scan could be cut short by one message's reactions, and lose those of the next.
-        let (mut annotations, mut annotated) = (Vec::new(), 0);
+        let mut annotations = Vec::new();
+        let mut annotated = 0;
         for batch in messages.chunks(CONCURRENT_MESSAGES) {
             let reads: Vec<_> = batch.iter().map(|message| self.all_annotations(room, message.seq, message.seq, &tail)).collect();
             let found = try_join_all(reads).await?;

@@ -76,8 +76,11 @@ impl View {
     fn created(event: &Event) -> Option<Self> {
         let EventBody::Created { kind, settings, members } = &event.body else { return None };
         let pair = (*kind == RoomKind::Direct).then(|| (members[0].user, members[members.len() - 1].user));
-        let (head, ordinal, at) = (event.seq, event.ordinal, event.at);
-        let (settings, members) = (Arc::new(settings.clone()), members.len() as u32);
+        let head = event.seq;
+        let ordinal = event.ordinal;
+        let at = event.at;
+        let settings = Arc::new(settings.clone());
+        let members = members.len() as u32;
         Some(Self { kind: *kind, pair, settings, members, head, ordinal, at, removed: Some(0), online: 0, encrypted_since: None })
     }
 }

@@ -39,7 +39,10 @@ impl RoomTail {
 
     /// The events in order, without the plain messages outside `messages`. The first and the last event are always included.
     pub fn excerpt(&self, messages: &Range<u64>) -> Vec<Arc<Event>> {
-        let (events, notable, start, end) = (&self.events, &self.notable, messages.start, messages.end.max(messages.start));
+        let events = &self.events;
+        let notable = &self.notable;
+        let start = messages.start;
+        let end = messages.end.max(messages.start);
         let parts = [
             &notable[..position(notable, start)],
             &events[position(events, start)..position(events, end)],

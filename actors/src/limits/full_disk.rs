@@ -24,7 +24,8 @@ pub struct FullDisk {
 impl FullDisk {
     /// Starts a pause. It doubles while the store keeps refusing.
     pub fn record_refusal(&self) {
-        let (now, mut pause) = (Instant::now(), self.pause.lock());
+        let now = Instant::now();
+        let mut pause = self.pause.lock();
         let length = match *pause {
             Some((end, _)) if now < end => return,
             Some((end, length)) if now < end + length => PAUSES.after(length),

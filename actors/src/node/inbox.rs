@@ -125,14 +125,17 @@ impl Node {
         let activity = self.reader().activity_of(&ids).await.map_err(code_of)?;
         let mut candidates: Vec<Candidate<'_>> = Vec::new();
         for (entry, (head, ordinal, at)) in listed.iter().zip(activity) {
-            let (position, may_be_unread) = ((at, entry.room), ordinal > entry.mark.ordinal || entry.unread_from.is_some());
+            let position = (at, entry.room);
+            let may_be_unread = ordinal > entry.mark.ordinal || entry.unread_from.is_some();
             let is_admitted = selection.is_none_or(|selection| selection.admits(entry.room, ordinal));
             if is_admitted && query.after.is_none_or(|after| position < after) && (may_be_unread || query.unread == UnreadFilter::Any) {
                 candidates.push(Candidate { position, head, entry });
             }
         }
         candidates.sort_unstable_by_key(|candidate| Reverse(candidate.position));
-        let (mut page, mut examined, end) = (Vec::new(), 0, candidates.len().min(EXAMINED_MAX));
+        let mut page = Vec::new();
+        let mut examined = 0;
+        let end = candidates.len().min(EXAMINED_MAX);
         while page.len() < query.limit && examined < end {
             let batch = &candidates[examined..end.min(examined + (query.limit - page.len()).clamp(BATCH_MIN, BATCH_MAX))];
             let rooms: Vec<RoomId> = batch.iter().map(|candidate| candidate.entry.room).collect();

@@ -25,7 +25,8 @@ pub struct Load {
 
 impl Node {
     pub fn load(&self) -> Load {
-        let (admission, reader) = (&self.services.rooms.admission, &self.services.reader);
+        let admission = &self.services.rooms.admission;
+        let reader = &self.services.reader;
         Load {
             waiting_bytes: admission.node_bytes(),
             waiting_slot_bytes: admission.largest_slot_bytes(),
@@ -38,7 +39,8 @@ impl Node {
 
     /// Publishes the load as metrics. Must be called every few seconds.
     pub fn measure(&self) {
-        let (load, metrics) = (self.load(), metrics());
+        let load = self.load();
+        let metrics = metrics();
         metrics.waiting_bytes.set(load.waiting_bytes as f64);
         metrics.waiting_slot_bytes.set(load.waiting_slot_bytes as f64);
         metrics.tail_bytes.set(load.tail_bytes as f64);

@@ -103,7 +103,8 @@ impl Node {
         spawned.map_err(|error| Error::Slot { slot: 0, why: error.to_string() })?;
         let router = services.router.clone();
         let projected = Box::new(move |slot: SlotId, block| drop(router.slot(slot).cast(SlotMessage::Projected(block))));
-        let (reader, projector_wakeup) = (services.reader.clone(), services.slot_context.bell.clone());
+        let reader = services.reader.clone();
+        let projector_wakeup = services.slot_context.bell.clone();
         let projector = Arc::new(Projector { reader, journal, bell: projector_wakeup, config: Config::clone(&services.config), projected });
         tokio::spawn(projector.clone().run());
         let reader = services.reader.clone();
@@ -119,7 +120,8 @@ impl Node {
 
     /// Waits until each slot that this node owns now is served or has moved away. Errors: a slot cannot be served.
     pub async fn wait_until_serving(&self) -> Result<(), Error> {
-        let (ring, table) = (&self.services.ring, self.services.ring.table());
+        let ring = &self.services.ring;
+        let table = self.services.ring.table();
         for slot in (0..ring.slots()).map(SlotId).filter(|slot| table.slots[usize::from(slot.0)].owner == ring.node()) {
             let (sender, receiver) = oneshot::channel();
             let _ = self.services.router.slot(slot).cast(SlotMessage::WhenServing(sender));

@@ -66,7 +66,8 @@ impl Node {
     }
 
     async fn read_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        let (reader, subscribers) = (&self.services.reader, &self.services.subscribers);
+        let reader = &self.services.reader;
+        let subscribers = &self.services.subscribers;
         let broadcast_view = match reader.owner(room) {
             None if reader.ensure_ownership_confirmed(reader.slot(room)).await? => subscribers.view(room),
             None => None,
@@ -196,7 +197,8 @@ impl Node {
             *receipt = (receipt.0.max(seq), receipt.1.max(delivered));
         }
         // On a full page a concealed member keeps an empty entry, because a short page would end the list.
-        let (members, is_full): (Vec<UserId>, _) = (receipts.keys().copied().take(limit).collect(), receipts.len() >= limit);
+        let members: Vec<UserId> = receipts.keys().copied().take(limit).collect();
+        let is_full = receipts.len() >= limit;
         let concealed = join_all(members.iter().map(|member| self.reader().is_concealed_in(*member, room)).collect::<Vec<_>>()).await;
         for (member, _) in members.into_iter().zip(concealed).filter(|(member, is_concealed)| *is_concealed && *member != user) {
             _ = if is_full { receipts.insert(member, (0, 0)) } else { receipts.remove(&member) };

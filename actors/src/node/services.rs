@@ -70,7 +70,9 @@ impl Services {
         };
         let tracer = Tracer::new(config.trace);
         let subscribers = Arc::new(Subscribers::new(worker_queues, peers.clone()).with_slots(slots).with_tracer(tracer));
-        let (presence, relay, hot) = (Arc::<Presence>::default(), Arc::<Relay>::default(), Arc::<Mutex<HotRooms>>::default());
+        let presence = Arc::<Presence>::default();
+        let relay = Arc::<Relay>::default();
+        let hot = Arc::<Mutex<HotRooms>>::default();
         let router = Arc::new(Router { ring: ring.clone(), peers: peers.clone(), slots: Default::default() });
         let delivery = Arc::new(Delivery {
             ring: ring.clone(),

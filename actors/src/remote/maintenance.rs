@@ -57,7 +57,8 @@ async fn measure_delay(ctx: Weak<Inbound>) {
 }
 
 fn tick(ctx: &Arc<Inbound>) {
-    let (peers, subscribers) = (&ctx.peers, &ctx.subscribers);
+    let peers = &ctx.peers;
+    let subscribers = &ctx.subscribers;
     subscribers.evict_idle(Instant::now());
     ctx.sessions.asleep.expire(Instant::now());
     peers.handovers.lock().expire(Instant::now());

@@ -113,7 +113,8 @@ pub(crate) async fn serve_excerpt(
 
 fn serve_memberships(ctx: &Inbound, from: NodeId, user: UserId, others: Vec<UserId>) -> PeerResponse {
     // The table is read first, so that the served slots and the user list are at least as new as it is.
-    let (table, local_node) = (ctx.ring.table(), ctx.ring.node());
+    let table = ctx.ring.table();
+    let local_node = ctx.ring.node();
     let (mut others, served, named) = ctx.reader.memberships().for_users_with_listing(others.into_iter().chain([user]));
     let changes = others.pop().unwrap_or_default();
     let mut total = 0;
@@ -153,7 +154,8 @@ pub fn serve_handover(reader: &Reader, slot: SlotId) -> PeerResponse {
 }
 
 fn tail_page(tail: &[Arc<Event>], after: u64) -> PeerResponse {
-    let (mut bytes, mut more) = (0, false);
+    let mut bytes = 0;
+    let mut more = false;
     let mut events: Vec<Event> = Vec::new();
     for event in tail.iter().filter(|event| event.seq > after) {
         bytes += crate::journal::weight(event);

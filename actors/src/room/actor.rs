@@ -82,7 +82,8 @@ struct PendingRequest {
 
 impl PendingRequest {
     fn into_resend(self) -> Option<Request> {
-        let (responder, (user, order, act)) = (self.responder.keep_if_local()?, self.resend?);
+        let responder = self.responder.keep_if_local()?;
+        let (user, order, act) = self.resend?;
         Some(Request { user, order, act, answering: responder })
     }
 }
@@ -121,7 +122,8 @@ impl Actor for RoomActor {
     ) -> Result<State, ActorProcessingErr> {
         let tick_interval = (ctx.config.room_idle / 4).max(Duration::from_millis(50));
         crate::tick::send_to(myself, tick_interval, || RoomMessage::Tick);
-        let (pending, last_used) = (FastMap::default(), Instant::now());
+        let pending = FastMap::default();
+        let last_used = Instant::now();
         let usage = ctx.memory.usage();
         Ok(State {
             ctx,
@@ -238,7 +240,8 @@ impl State {
 
     /// Sends a snapshot of a recently used room to its new owner, ahead of the pending requests.
     fn hand_over(&self) {
-        let (ctx, room) = (&self.ctx, self.room);
+        let ctx = &self.ctx;
+        let room = self.room;
         let Some(owner) = ctx.reader.owner(room).filter(|_| self.last_used.elapsed() < HANDOVER_TTL) else { return };
         if let Some(state) = self.core.as_ref().and_then(Core::snapshot) {
             ctx.peers.send_room_snapshot(owner, room, state);
@@ -248,12 +251,16 @@ impl State {
     /// Runs the inputs through the core and batches the effects: admitted events to the slot, responses and events to the I/O workers.
     fn step(&mut self, myself: &ActorRef<RoomMessage>, inputs: impl IntoIterator<Item = Input>) {
         debug_assert!(!self.has_moved, "a room that was handed over makes no decisions");
-        let (mut effects, mut admitted, mut responses, mut direct_responses) = (Vec::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut effects = Vec::new();
+        let mut admitted = Vec::new();
+        let mut responses = Vec::new();
+        let mut direct_responses = Vec::new();
         let core = self.core.as_mut().expect("a room handles no message before it has loaded");
         let wall_ms = self.ctx.reader.clock.wall_ms();
         let is_clock_behind = core.state().is_far_ahead(wall_ms) && !self.ctx.reader.clock.may_rewind();
         let now_ms = if is_clock_behind { core.state().at } else { wall_ms };
-        let (policy, source) = (self.ctx.policy.get().and_then(Weak::upgrade), self.ctx.reader.restrictions.get());
+        let policy = self.ctx.policy.get().and_then(Weak::upgrade);
+        let source = self.ctx.reader.restrictions.get();
         let pending = &mut self.pending;
         let mut apply = |review: Ruling, token: u64, retries: &[u64]| apply_review(review, token, retries, pending, myself);
         let budget = |seq: u64| budget_at(&self.ctx.reader, self.room, seq);
@@ -301,7 +308,9 @@ impl State {
     }
 
     fn fetch_fact(&self, myself: &ActorRef<RoomMessage>, token: u64, need: Need) {
-        let (ctx, room, myself) = (self.ctx.clone(), self.room, myself.clone());
+        let ctx = self.ctx.clone();
+        let room = self.room;
+        let myself = myself.clone();
         tokio::spawn(async move {
             let fact = facts::fetch_fact(&ctx.reader, room, need).await.map_err(code_of);
             let _ = myself.cast(RoomMessage::Learned { token, fact });

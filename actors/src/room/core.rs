@@ -4,6 +4,7 @@
 //! stops the core is discarded, which is safe because no unapplied event was ever visible.
 
 mod invariants;
+mod undecided;
 
 use std::collections::{HashMap, HashSet, VecDeque};
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use schema::client::{RequestHeader, RoomCommand};
 use schema::peer::RoomSnapshot;
 use schema::{Cmid, ErrorCode, Event, EventBody, RoomId, RoomKind, UserId};
 
+use self::undecided::UndecidedRequest;
 use super::budget::{self, Cost, Meter};
 use super::exactly_once::{self, Lookup};
 use super::policy::{Candidate, DENIED, Policy, ReviewContext, Ruling};
@@ -128,29 +130,6 @@ pub enum Effect {
     Show(Vec<Arc<Event>>),
 }
 
-/// A request that is being decided, with the facts fetched for it so far. It is undecided only if it must wait, and the same user's later
-/// requests then wait behind it, to preserve their order.
-#[derive(Debug)]
-struct UndecidedRequest {
-    request: RoomRequest,
-    facts: Facts,
-    /// The tokens of retries that arrived meanwhile. Each gets the same response.
-    retries: Vec<u64>,
-}
-
-impl UndecidedRequest {
-    fn new(request: RoomRequest) -> Self {
-        Self { request, facts: Facts::new(), retries: Vec::new() }
-    }
-    /// Whether `other` is a retry of this request: identical except for its per-connection ID.
-    fn is_same_request(&self, other: &RoomRequest) -> bool {
-        self.request.order == RequestHeader { id: self.request.order.id, ..other.order } && self.request.act == other.act
-    }
-    fn tokens(&self) -> impl Iterator<Item = u64> {
-        std::iter::once(self.request.token).chain(self.retries.iter().copied())
-    }
-}
-
 #[derive(Debug)]
 pub struct Core {
     room: RoomId,
@@ -172,15 +151,14 @@ pub struct Core {
 impl Core {
     /// `state` must be durable up to its head.
     pub fn new(room: RoomId, state: State) -> Self {
-        let (waiting, undecided, undecided_by_token) = (VecDeque::new(), HashMap::new(), HashMap::new());
         Self {
             room,
             applied: state.head,
             access_seq: state.access_seq,
             state,
-            waiting,
-            undecided,
-            undecided_by_token,
+            waiting: VecDeque::new(),
+            undecided: HashMap::new(),
+            undecided_by_token: HashMap::new(),
             is_clustered: false,
             meter: None,
         }
@@ -311,7 +289,8 @@ impl Core {
                 self.defer(undecided);
             }
             Decision::Admit(event) => {
-                let (seq, outcome) = (event.seq, committed_outcome(&event));
+                let seq = event.seq;
+                let outcome = committed_outcome(&event);
                 if let (Some(cost), Some(meter)) = (cost, &mut self.meter) {
                     meter.charge(event.user, cost, context.uptime_us);
                 }
@@ -336,7 +315,8 @@ impl Core {
         }
         let budget = (context.budget)(self.access_seq).map_err(|load| Decision::Review(Ruling::Wait(load)))?;
         let Some(cost) = budget.map(|budget| Cost::of(event, budget)) else { return Ok(None) };
-        let (user, now) = (request.user, context.uptime_us);
+        let user = request.user;
+        let now = context.uptime_us;
         let meter = self.meter.get_or_insert_default();
         if meter.admits(user, cost, now) {
             return Ok(Some(cost));

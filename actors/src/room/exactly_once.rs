@@ -20,7 +20,9 @@ pub enum Lookup {
 
 /// `searched` is the seq up to which history has already been searched.
 pub fn look_up(state: &State, request: &RoomRequest, searched: Option<u64>) -> Lookup {
-    let (user, cmid, prev) = (request.user, request.order.cmid, request.order.prev);
+    let user = request.user;
+    let cmid = request.order.cmid;
+    let prev = request.order.prev;
     let last_evicted = state.recent_first().map_or(state.head, |first| first - 1);
     let (from, upto, by_key) = match &request.act {
         // A join is idempotent, and a joining user cannot know the head. Its `prev` must still be searched for.

@@ -73,7 +73,8 @@ pub async fn fetch_fact(reader: &Reader, room: RoomId, need: Need) -> Result<Fac
 }
 
 async fn search(reader: &Reader, room: RoomId, from: u64, upto: u64, cmid: Cmid, prev: Option<Cmid>) -> Result<Fact, store::Error> {
-    let (mut found, mut prev_found): (Option<Arc<Event>>, bool) = (None, false);
+    let mut found: Option<Arc<Event>> = None;
+    let mut prev_found: bool = false;
     let mut next = from;
     while next <= upto && found.is_none() {
         let end = upto.min(next + SEARCH_CHUNK_EVENTS - 1);
@@ -86,7 +87,8 @@ async fn search(reader: &Reader, room: RoomId, from: u64, upto: u64, cmid: Cmid,
         next = end + 1;
     }
     // The floor is read last, so that it covers every placeholder above. A room's first event is never dropped.
-    let (first, floor) = (from.max(2), reader.floor(room).await?.through);
+    let first = from.max(2);
+    let floor = reader.floor(room).await?.through;
     if first <= floor.min(upto) && found.as_ref().is_none_or(|event| event.seq <= floor && !event.body.outlives_floor()) {
         let Some(dropped) = reader.dropped_fingerprints(room, first, floor.min(upto)).await? else { return Ok(Fact::BelowFloor) };
         if found.is_some() || dropped.contains(&DroppedRequests::fingerprint(cmid)) {

@@ -56,7 +56,8 @@ impl Forwards {
     }
 
     pub fn forward(&self, ctx: &Rooms, room: RoomId, requests: Vec<Request>) {
-        let (slot, deadline_ms) = (ctx.reader.slot(room), self.now_ms() + FORWARD_TIMEOUT_MS);
+        let slot = ctx.reader.slot(room);
+        let deadline_ms = self.now_ms() + FORWARD_TIMEOUT_MS;
         let mut pending = self.pending.lock(room.as_bytes());
         for Request { user, order, act, answering: responder } in requests {
             ctx.peers.record_forward(slot, user, &act);

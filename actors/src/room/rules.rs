@@ -229,7 +229,9 @@ impl Evaluation<'_> {
     }
 
     fn subject<'a>(&self, action: Action, added: &'a [UserId]) -> Subject<'a> {
-        let (state, user, room) = (self.state, self.user, self.request.order.room);
+        let state = self.state;
+        let user = self.user;
+        let room = self.request.order.room;
         let workspace = match &self.request.act {
             RoomCommand::Create { settings, .. } => settings.workspace,
             _ if state.kind == Some(RoomKind::Workspace) => Some(room),
@@ -254,7 +256,8 @@ impl Evaluation<'_> {
 
     /// The outer error is what must be fetched first.
     fn decide(&self, subject: &Subject<'_>, room: Context) -> Check<Result<(), Cause>> {
-        let (principal, action) = (Principal::of(self.user), subject.action);
+        let principal = Principal::of(self.user);
+        let action = subject.action;
         let (restrictions, denials) = match self.rules.source {
             Some(source) => source.constraints(subject).map_err(|load| Verdict::Review(Ruling::Wait(load)))?,
             None => (Restrictions::default(), Denials::default()),

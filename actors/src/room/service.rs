@@ -53,7 +53,8 @@ impl Rooms {
             responder.refuse(OVERLOADED, Some(retry_ms));
             return None;
         }
-        let (slot, bytes) = (self.reader.slot(room), weight(command));
+        let slot = self.reader.slot(room);
+        let bytes = weight(command);
         // An audience's reactions must not keep the hosts out.
         let permit = if is_reaction && self.subscribers.has_viewers(room) {
             self.admission.try_acquire_spare(room, slot, bytes)

@@ -32,7 +32,8 @@ pub fn access(access: RoomAccess, is_encrypted: bool) -> Result<(), Refused> {
 pub fn settings(kind: RoomKind, settings: &RoomSettings) -> Result<(), Refused> {
     limit(settings.name.chars().count(), limits::NAME_CHARS_MAX, "field `settings.name`: exceeds `name_chars_max`")?;
     limit(settings.topic.chars().count(), limits::TOPIC_CHARS_MAX, "field `settings.topic`: exceeds `topic_chars_max`")?;
-    let (is_channel, in_workspace) = (kind == RoomKind::Channel, settings.workspace.is_some());
+    let is_channel = kind == RoomKind::Channel;
+    let in_workspace = settings.workspace.is_some();
     let needs_name = is_channel || kind == RoomKind::Workspace;
     require(!needs_name || !settings.name.trim().is_empty(), "field `settings.name`: required for channels and workspaces")?;
     require(!is_channel || in_workspace, "field `settings.workspace`: required for channels")?;

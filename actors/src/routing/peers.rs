@@ -112,7 +112,8 @@ impl Peers {
 
     /// Sends a room's snapshot to its new owner, unless the handover budget is used up.
     pub(crate) fn send_room_snapshot(&self, to: NodeId, room: RoomId, state: RoomSnapshot) {
-        let (message, now) = (to_msgpack(&PeerMessage::Awake { room, state }), Instant::now());
+        let message = to_msgpack(&PeerMessage::Awake { room, state });
+        let now = Instant::now();
         if self.handover_budget.lock().get_or_insert_with(|| HandoverBudget::new(now)).try_spend(message.len(), now) {
             self.send_bytes(to, message);
         }

@@ -85,7 +85,8 @@ impl Actor for SessionActor {
         let tick_interval = (ctx.config.session_idle / 2).clamp(Duration::from_millis(50), SAVE_INTERVAL);
         crate::tick::send_to(myself, tick_interval, || SessionMessage::Tick);
         let now = Instant::now();
-        let (grant, generation) = (ctx.router.session_grant(user), None);
+        let grant = ctx.router.session_grant(user);
+        let generation = None;
         Ok(State {
             ctx,
             user,
@@ -100,7 +101,8 @@ impl Actor for SessionActor {
     }
 
     async fn post_start(&self, myself: ActorRef<SessionMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
-        let (ctx, user) = (&state.ctx, state.user);
+        let ctx = &state.ctx;
+        let user = state.user;
         ctx.init_ownership();
         ctx.homes.wait_for_handover(ctx.router.session_slot(user)).await;
         state.generation = ctx.asleep.generation_for(user);
@@ -259,7 +261,8 @@ impl State {
         if missing.is_empty() {
             return;
         }
-        let (ctx, user) = (self.ctx.clone(), self.user);
+        let ctx = self.ctx.clone();
+        let user = self.user;
         tokio::spawn(async move {
             for room in ctx.reader.departed_rooms(user, missing.keys().copied()).await {
                 ctx.send_if_attached(user, Input::Left { room, seq: missing[&room] });
@@ -308,7 +311,8 @@ impl State {
     }
 
     async fn perform(&mut self, effect: Effect) -> Result<(), store::Error> {
-        let (ctx, user) = (&self.ctx, self.user);
+        let ctx = &self.ctx;
+        let user = self.user;
         match effect {
             Effect::Send { connection, event: ServerEvent::Notify(notify) } => {
                 if !ctx.reader.is_concealed_in(user, notify.room).await {
@@ -356,7 +360,8 @@ impl State {
 
     /// Returns the local connections, and the remote ones by node with their IDs on that node.
     fn split_by_node(&self, connections: Vec<ConnectionId>) -> (Vec<ConnectionId>, BTreeMap<NodeId, Vec<ConnectionId>>) {
-        let (mut local, mut remote) = (Vec::new(), BTreeMap::<_, Vec<_>>::new());
+        let mut local = Vec::new();
+        let mut remote = BTreeMap::<_, Vec<_>>::new();
         for connection in connections {
             match self.ctx.peers.remote_connection(connection) {
                 None => local.push(connection),

@@ -370,7 +370,8 @@ impl Core {
     }
 
     fn broadcast_marker(&mut self, except: Option<ConnectionId>, room: RoomId, effects: &mut Vec<Effect>) {
-        let (mark, unread_from) = (self.rooms.marker(room), self.rooms.unread_from(room));
+        let mark = self.rooms.marker(room);
+        let unread_from = self.rooms.unread_from(room);
         let mark = ReadMark { user: self.user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
         self.broadcast(except, ServerEvent::Read(Read { room, marks: vec![mark] }), effects);
     }

@@ -95,7 +95,8 @@ async fn from_snapshot(ctx: &Sessions, user: UserId, personal: UserState, update
 }
 
 fn connection_state(ctx: &Sessions, user: UserId) -> Loaded {
-    let (attachments, gone_at) = (ctx.presence.attachments(user), ctx.presence.disconnected_since(user));
+    let attachments = ctx.presence.attachments(user);
+    let gone_at = ctx.presence.disconnected_since(user);
     Loaded { attachments, gone_at, told: ctx.presence.rooms_of(user).into_iter().collect(), ..Loaded::default() }
 }
 

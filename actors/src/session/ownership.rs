@@ -97,7 +97,8 @@ impl SessionOwnership {
         let Some((previous_owner, grant)) = placement.from.filter(|(previous_owner, _)| *previous_owner != ctx.ring.node()) else { return };
         let (done, receiver) = watch::channel(());
         self.handovers.lock().insert(slot, receiver);
-        let (ctx, generation) = (ctx.clone(), ctx.asleep.generation());
+        let generation = ctx.asleep.generation();
+        let ctx = ctx.clone();
         tokio::spawn(async move {
             let _done = done;
             let request = PeerRequest::Sessions { slot, grant };

@@ -21,7 +21,8 @@ impl Sessions {
 
     /// Sends a request whose response is the user's room list, and fetches the remaining parts. `None` unless all of them arrive.
     pub(crate) async fn fetch_rooms(&self, owner: NodeId, user: UserId, request: &PeerRequest) -> Option<Vec<SessionRoom>> {
-        let (mut earlier, mut response) = (Vec::new(), self.peers.rpc(owner, request).await?);
+        let mut earlier = Vec::new();
+        let mut response = self.peers.rpc(owner, request).await?;
         while let PeerResponse::RoomsPart { rooms } = response {
             let after = rooms.last()?.room;
             earlier.extend(rooms);

@@ -120,7 +120,9 @@ impl Sessions {
         let Ok(permit) = self.ended.0.clone().try_acquire_owned() else {
             return tracing::warn!(%user, "dropped unsaved read markers and drafts: the store is not accepting writes and the retry queue is full");
         };
-        let (ctx, records, markers) = (Arc::downgrade(self), self.reader.records.clone(), unsaved.markers.clone());
+        let ctx = Arc::downgrade(self);
+        let records = self.reader.records.clone();
+        let markers = unsaved.markers.clone();
         tokio::spawn(async move {
             let _permit = permit;
             let mut backoff = BACKOFF;

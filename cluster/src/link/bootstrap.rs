@@ -62,7 +62,9 @@ async fn write_frame<S: AsyncWrite + Unpin>(stream: &mut S, frame: &Frame) -> io
 }
 
 async fn read_frame<S: AsyncRead + Unpin>(stream: &mut S, bytes_max: usize) -> io::Result<Frame> {
-    let (mut decoder, mut bytes, mut total_bytes) = (Decoder::default(), vec![0; 4 << 10], 0);
+    let mut decoder = Decoder::default();
+    let mut bytes = vec![0; 4 << 10];
+    let mut total_bytes = 0;
     loop {
         if let Some(frame) = decoder.next_frame().map_err(io::Error::other)? {
             return Ok(frame);

@@ -159,7 +159,8 @@ impl Listener {
     pub fn listen<T: Transport, R: LinkHandler>(transport: Arc<T>, local_node: NodeId, limits: Limits, handler: Arc<R>) -> Self {
         let acceptor = Arc::new(Acceptor { local_node, limits, quiet_links: handler.quiet_links(), handler, peers: Mutex::default() });
         Self(tokio::spawn(async move {
-            let (handshake_permits, mut connections) = (Arc::new(Semaphore::new(HANDSHAKES_MAX)), JoinSet::new());
+            let handshake_permits = Arc::new(Semaphore::new(HANDSHAKES_MAX));
+            let mut connections = JoinSet::new();
             loop {
                 let permit = handshake_permits.clone().acquire_owned().await.expect("the semaphore is never closed");
                 match transport.accept().await {
@@ -220,8 +221,10 @@ impl<R: LinkHandler> Acceptor<R> {
         mut read: ReadHalf<S>,
         permit: OwnedSemaphorePermit,
     ) -> io::Error {
-        let (mut decoder, mut bytes) = (Decoder::default(), vec![0; READ_BYTES]);
-        let (mut handshake_permit, mut registration): (_, Option<Registration<'_, R>>) = (Some(permit), None);
+        let mut decoder = Decoder::default();
+        let mut bytes = vec![0; READ_BYTES];
+        let mut handshake_permit = Some(permit);
+        let mut registration: Option<Registration<'_, R>> = None;
         let idle_timeout = Duration::from_millis(self.limits.silence_ms);
         let mut policy = self.quiet_links.subscribe(remote_node);
         loop {
@@ -320,7 +323,8 @@ impl<R: LinkHandler> Drop for Registration<'_, R> {
 }
 
 async fn write_loop<S: AsyncWrite>(connection: &Connection, mut write: WriteHalf<S>) -> io::Error {
-    let (mut frames, mut bytes): (Vec<Frame>, Vec<u8>) = (Vec::new(), Vec::new());
+    let mut frames: Vec<Frame> = Vec::new();
+    let mut bytes: Vec<u8> = Vec::new();
     loop {
         let is_open = connection.core.lock().take_frames(WRITE_BYTES, &mut frames);
         if frames.is_empty() {

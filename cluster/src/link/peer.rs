@@ -99,7 +99,8 @@ impl Peer {
         quiet_links: QuietLinks,
         (dial_lock, started): (DialLock, Instant),
     ) -> Self {
-        let (core, status) = (Mutex::new(Outbound::new(limits)), watch::Sender::new(Status::Away));
+        let core = Mutex::new(Outbound::new(limits));
+        let status = watch::Sender::new(Status::Away);
         let shared = Arc::new(Shared {
             remote_node: target.them,
             lane: target.lane,
@@ -253,7 +254,8 @@ impl Drop for SessionGuard<'_> {
 }
 
 async fn read_loop<S: tokio::io::AsyncRead>(shared: &Shared, session: u64, mut read: ReadHalf<S>) -> io::Error {
-    let (mut decoder, mut bytes) = (Decoder::default(), vec![0; READ_BYTES]);
+    let mut decoder = Decoder::default();
+    let mut bytes = vec![0; READ_BYTES];
     let mut guard = None;
     loop {
         let count = match read.read(&mut bytes).await {
@@ -287,7 +289,8 @@ async fn read_loop<S: tokio::io::AsyncRead>(shared: &Shared, session: u64, mut r
 }
 
 async fn write_loop<S: tokio::io::AsyncWrite>(shared: &Shared, mut write: WriteHalf<S>) -> io::Error {
-    let (mut frames, mut bytes): (Vec<Frame>, Vec<u8>) = (Vec::new(), Vec::new());
+    let mut frames: Vec<Frame> = Vec::new();
+    let mut bytes: Vec<u8> = Vec::new();
     loop {
         shared.core.lock().take_frames(WRITE_BYTES, &mut frames);
         if frames.is_empty() {

@@ -153,7 +153,8 @@ impl SimNet {
         let _ = faults.wait_for(is_open).await;
         let (client, client_pipe) = tokio::io::duplex(PIPE_BYTES);
         let (server_pipe, server) = tokio::io::duplex(PIPE_BYTES);
-        let ((client_read, client_write), (server_read, server_write)) = (tokio::io::split(client_pipe), tokio::io::split(server_pipe));
+        let (client_read, client_write) = tokio::io::split(client_pipe);
+        let (server_read, server_write) = tokio::io::split(server_pipe);
         tokio::spawn(self.clone().forward(local_node, to, ends, client_read, server_write));
         tokio::spawn(self.clone().forward(to, local_node, ends, server_read, client_write));
         let incoming = SimIncoming { from, lane, to: endpoint.identity, stream: server };

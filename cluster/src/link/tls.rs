@@ -34,7 +34,9 @@ impl Tls {
     pub fn new(Credentials { certificate, key, authority }: &Credentials) -> io::Result<Self> {
         let mut roots = RootCertStore::empty();
         roots.add(authority.clone()).map_err(io::Error::other)?;
-        let (roots, provider, chain) = (Arc::new(roots), Arc::new(default_provider()), vec![certificate.clone()]);
+        let roots = Arc::new(roots);
+        let provider = Arc::new(default_provider());
+        let chain = vec![certificate.clone()];
         let client = ClientConfig::builder_with_provider(provider.clone())
             .with_protocol_versions(VERSIONS)
             .map_err(io::Error::other)?

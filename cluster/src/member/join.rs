@@ -164,7 +164,9 @@ impl LinkHandler for ClusterLaneHandler {
         self.membership.quiet_links()
     }
     fn knocked(&self, BootstrapRequest { body, answer }: BootstrapRequest) {
-        let (membership, files, lifetime) = (self.membership.clone(), self.files.clone(), self.certificate_lifetime);
+        let membership = self.membership.clone();
+        let files = self.files.clone();
+        let lifetime = self.certificate_lifetime;
         tokio::spawn(async move {
             let refused = |error: Error| BootstrapResponse::Refused { why: error.to_string() };
             let response = match (JoinRequest::from_bytes(&body), MembershipQuery::from_bytes(&body)) {
@@ -196,7 +198,8 @@ async fn admit(
         Outcome::Joined { node, cluster } => {
             tracing::info!(node = node.0, address = spec.address, "join request accepted");
             let certificate = authority.sign(node, &request, lifetime)?;
-            let (authority, authority_key) = (authority.certificate_pem().to_owned(), authority.key_pem());
+            let authority_key = authority.key_pem();
+            let authority = authority.certificate_pem().to_owned();
             Ok(BootstrapResponse::Welcome { node, cluster, certificate, authority, authority_key })
         }
         Outcome::Refused(refusal) => Err(membership::Error::from(refusal).into()),

@@ -101,7 +101,8 @@ impl<T: Transport> MembershipProber<T> {
     /// Runs until this node is found to be removed, then persists that and sets `removed`.
     pub async fn run(self: Arc<Self>, removed: watch::Sender<bool>) {
         let local_node = self.membership.node();
-        let (mut state, mut quorum) = (self.membership.watch(), self.membership.watch_quorum());
+        let mut state = self.membership.watch();
+        let mut quorum = self.membership.watch_quorum();
         loop {
             let mut is_removed = state.borrow_and_update().membership_status(local_node) == MembershipStatus::Removed;
             let is_lost = quorum.borrow_and_update().is_some();
@@ -145,7 +146,8 @@ impl<T: Transport> MembershipProber<T> {
                 return Ok(());
             }
             if Instant::now() >= deadline {
-                let (node, dir) = (self.membership.node().0, self.files.dir().display());
+                let node = self.membership.node().0;
+                let dir = self.files.dir().display();
                 let why = format!(
                     "node {node} is already running, so {dir} is a copy of its directory; use an empty data directory to join as a new node"
                 );
@@ -205,7 +207,9 @@ impl<T: Transport> MembershipProber<T> {
         let query = MembershipQuery { cluster: identity.cluster, node: identity.node }.to_bytes();
         let mut responses = JoinSet::new();
         for address in addresses.into_iter().take(SEEDS_MAX) {
-            let (transport, query, authority) = (self.transport.clone(), query.clone(), self.authority);
+            let transport = self.transport.clone();
+            let query = query.clone();
+            let authority = self.authority;
             responses.spawn(async move { (send_bootstrap_request(&*transport, &address, authority, query.into()).await, address) });
         }
         while let Some(result) = responses.join_next().await {

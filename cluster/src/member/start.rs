@@ -106,12 +106,15 @@ impl Member {
             return Err(Error::Removed(config.folder));
         }
         let lifetime = config.certificates_last;
-        let (thread_transport, thread_config, thread_files) = (transport.clone(), config.clone(), files.clone());
+        let thread_transport = transport.clone();
+        let thread_config = config.clone();
+        let thread_files = files.clone();
         let started = Membership::start_on_thread(move || start_membership(thread_transport, thread_config, thread_files)).await;
         let (membership, (spec, prober)) = started?;
         let handler = ClusterLaneHandler { membership: membership.clone(), files: files.clone(), certificate_lifetime: lifetime };
         let lanes = Arc::new(Lanes { group: Arc::new(handler), chat });
-        let (local_node, dialler) = (membership.node(), transport.clone());
+        let local_node = membership.node();
+        let dialler = transport.clone();
         let listener = Listener::listen(transport, local_node, Limits::default(), lanes);
         let (removed_tx, mut removed) = watch::channel(false);
         let prober = Arc::new(prober);

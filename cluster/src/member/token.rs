@@ -46,7 +46,8 @@ impl FromStr for Token {
     fn from_str(text: &str) -> Result<Self, InvalidToken> {
         let parts: Vec<_> = text.split_whitespace().collect();
         let [PREFIX, address, authority, secret] = parts[..] else { return Err(InvalidToken) };
-        let (authority, secret) = (unhex(authority).ok_or(InvalidToken)?, unhex(secret).ok_or(InvalidToken)?);
+        let authority = unhex(authority).ok_or(InvalidToken)?;
+        let secret = unhex(secret).ok_or(InvalidToken)?;
         Ok(Self { address: address.to_owned(), authority, secret })
     }
 }

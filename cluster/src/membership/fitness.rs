@@ -173,7 +173,8 @@ impl Membership {
     }
 
     fn update_findings(&self, state: &State) {
-        let (local, fitness) = (self.node(), &self.inner.fitness);
+        let local = self.node();
+        let fitness = &self.inner.fitness;
         let mut connected = self.inner.mesh.connected_nodes();
         connected.sort_unstable();
         let (late, unreachable) = self.check_work(state, &connected);
@@ -182,7 +183,8 @@ impl Membership {
 
         let core = &mut *fitness.core.lock();
         let now_ms = fitness.now_ms();
-        let (reaches_store, wall_ms) = (core.reaches_store(), core.wall_ms());
+        let reaches_store = core.reaches_store();
+        let wall_ms = core.wall_ms();
         core.report = Report { late, unreachable, is_loaded, ..core.monitor.check(reaches_store, wall_ms, now_ms) };
         core.judge.on_heartbeat(local, self.incarnation(), Some(core.report.clone()), now_ms);
         core.judge.set_connected(connected);

@@ -27,7 +27,8 @@ impl Membership {
     pub(super) async fn run_leader_loop(self) {
         let mut ticks = self.ticks(Duration::from_millis(CHECK_INTERVAL_MS));
         // `balanced_version` is the state version whose plan was empty. A plan depends only on the state, so it need not be recomputed.
-        let (mut pacer, mut balanced_version) = (MovePacer::default(), None);
+        let mut pacer = MovePacer::default();
+        let mut balanced_version = None;
         let mut is_plan_urgent = false;
         // Witnesses are asked in tasks, because the detector would take a wait in this loop for a pause.
         let mut inquiries = JoinSet::<(Suspect, bool)>::new();
@@ -62,7 +63,8 @@ impl Membership {
                 Some(Command::Down { node: *id, incarnation: node.incarnation })
             }));
             if entries.is_empty() && balanced_version != Some(state.version) {
-                let (plan, in_flight) = (plan(&state, moves_in_flight_max(&state)), in_flight(&state).count());
+                let plan = plan(&state, moves_in_flight_max(&state));
+                let in_flight = in_flight(&state).count();
                 balanced_version = (in_flight == 0 && plan == Plan::default()).then_some(state.version);
                 let may_start_moves = pacer.may_start(in_flight, self.now_ms()) && !plan.begin.is_empty();
                 if may_start_moves {

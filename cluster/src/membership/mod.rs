@@ -225,7 +225,8 @@ impl Membership {
 
     /// Requests a grant above the store's `epoch` for a local slot. Returns `false` if the slot has moved or already has such a grant.
     pub async fn raise_grant(&self, slot: SlotId, epoch: u64) -> Result<bool, Error> {
-        let (state, above) = (self.state(), epoch >> 16);
+        let state = self.state();
+        let above = epoch >> 16;
         if state.slot(slot).is_none_or(|placement| placement.owner != self.node() || placement.grant > above) {
             return Ok(false);
         }

@@ -13,16 +13,21 @@ pub(super) struct DiscoveredAddress {
 
 impl Membership {
     pub(super) async fn track_cluster(self) {
-        let (mut metrics, mut state, mut quorum) = (self.inner.raft.metrics(), self.watch(), self.watch_quorum());
-        let (mut seen, mut had_leader) = (None, None);
+        let mut metrics = self.inner.raft.metrics();
+        let mut state = self.watch();
+        let mut quorum = self.watch_quorum();
+        let mut seen = None;
+        let mut had_leader = None;
         let mut quiet_inputs = None;
         loop {
             let (configured, has_leader, has_quorum) = {
-                let (raft, no_quorum) = (metrics.borrow_and_update(), quorum.borrow_and_update());
+                let raft = metrics.borrow_and_update();
+                let no_quorum = quorum.borrow_and_update();
                 if raft.running_state.is_err() {
                     return;
                 }
-                let (leader, applied) = (raft.current_leader.map(NodeId), raft.last_applied.map_or(0, |entry| entry.index));
+                let leader = raft.current_leader.map(NodeId);
+                let applied = raft.last_applied.map_or(0, |entry| entry.index);
                 self.inner.leader.send_if_modified(|current| std::mem::replace(current, leader) != leader);
                 super::metrics::metrics().record_raft(leader == Some(self.node()), raft.current_term, applied);
                 (*raft.membership_config.log_id(), leader.is_some() && no_quorum.is_none(), no_quorum.is_none())

@@ -51,7 +51,8 @@ impl Membership {
         if self.inner.state.borrow().nodes.len() > 1 {
             return;
         }
-        let (mut state, mut raft) = (self.watch(), self.inner.raft.server_metrics());
+        let mut state = self.watch();
+        let mut raft = self.inner.raft.server_metrics();
         let is_sole_leader = {
             let raft = raft.borrow_and_update();
             raft.state.is_leader() && raft.membership_config.nodes().count() == 1

@@ -75,7 +75,8 @@ impl Disk {
 
     /// Builds the file under a temporary name, because a file left incomplete by a power loss could never be opened.
     fn create(path: &Path) -> Result<(), String> {
-        let (temp_path, dir) = (path.with_extension("new"), path.parent().unwrap_or(Path::new(".")));
+        let temp_path = path.with_extension("new");
+        let dir = path.parent().unwrap_or(Path::new("."));
         let move_into_place = || {
             fs::rename(&temp_path, path)?;
             fs::File::open(dir)?.sync_all()
@@ -114,8 +115,11 @@ impl Disk {
             }
         }
         let get = |name: &str| metadata.get(name).map(|found| found.map(|bytes| bytes.value().to_vec()));
-        let (identity, vote, purged) = (get("identity")?, get("vote")?, get("purged")?);
-        let (meta, snapshot) = (get("snapshot_meta")?, get("snapshot")?);
+        let identity = get("identity")?;
+        let vote = get("vote")?;
+        let purged = get("purged")?;
+        let meta = get("snapshot_meta")?;
+        let snapshot = get("snapshot")?;
         let decoded = || {
             Ok(Stored {
                 identity: decode_optional(identity)?,

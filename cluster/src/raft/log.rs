@@ -94,7 +94,8 @@ impl RaftLogStorage<TypeConfig> for LogStore {
         {
             let mut cache = self.cache.lock();
             for entry in entries {
-                let (index, bytes) = (entry.log_id.index, encode(&entry));
+                let index = entry.log_id.index;
+                let bytes = encode(&entry);
                 cache.entries.insert(index, (entry, bytes.len()));
                 rows.push((index, bytes));
             }

@@ -33,7 +33,8 @@ pub struct Completion {
 
 impl Completion {
     pub fn new(response: Response, prompt: &Prompt, filter: Filter, started: Instant, timeout: Duration) -> Self {
-        let (decoder, estimated_usage) = (Decoder::default(), (prompt.tokens as u64, 0));
+        let decoder = Decoder::default();
+        let estimated_usage = (prompt.tokens as u64, 0);
         Self {
             response,
             decoder,
@@ -49,7 +50,8 @@ impl Completion {
 
     /// Waits for the first text that a user would see, and keeps it for `read_into`. Returns the outcome if there is none.
     pub async fn read_ahead(&mut self) -> Option<Outcome> {
-        let (mut text, mut read) = (String::new(), Ok(()));
+        let mut text = String::new();
+        let mut read = Ok(());
         while text.is_empty() && read.is_ok() {
             read = self.read_into(&mut text).await;
         }
@@ -61,7 +63,8 @@ impl Completion {
     /// The next piece of text, or how the response ended. It is cancel-safe.
     async fn read(&mut self) -> Result<String, Outcome> {
         while self.decoder.text.is_empty() {
-            let (outcome, events) = (self.decoder.outcome, self.decoder.events);
+            let outcome = self.decoder.outcome;
+            let events = self.decoder.events;
             if self.decoder.is_done {
                 return Err(outcome.unwrap_or(Outcome::Interrupted));
             }
@@ -101,7 +104,8 @@ impl TextSource for Completion {
             return read;
         }
         let read = self.read().await;
-        let (mut taken, was_prefilled) = (self.filter.answer().len(), self.filter.was_prefilled());
+        let mut taken = self.filter.answer().len();
+        let was_prefilled = self.filter.was_prefilled();
         match &read {
             Ok(piece) => self.filter.push(piece),
             Err(Outcome::Complete) => self.filter.finish(),

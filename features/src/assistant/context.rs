@@ -121,7 +121,9 @@ impl Assistant {
 
     /// The names of the authors and the mentioned users. The messages must be of one room.
     pub(super) async fn names(&self, groups: &[&[CurrentMessage]]) -> Result<Names, Error> {
-        let (mut users, mut mentioned, mut room) = (BTreeSet::new(), BTreeSet::new(), RoomId::default());
+        let mut users = BTreeSet::new();
+        let mut mentioned = BTreeSet::new();
+        let mut room = RoomId::default();
         for message in groups.iter().copied().flatten() {
             room = message.room;
             users.insert(message.user);

@@ -45,7 +45,8 @@ impl Assistant {
             Subject::Question(seq) => (Some(seq), None),
             Subject::Summary(coverage) => (None, Some(coverage)),
         };
-        let (id, is_private) = (JobId(Uuid::now_v7()), summary.is_some());
+        let id = JobId(Uuid::now_v7());
+        let is_private = summary.is_some();
         let state = AssistantAnswer { id, room, asker, question, thread, summary, version: 0, text: String::new(), outcome: None };
         let mut live = Live::new(self.host.clone(), id, room, asker, state, ());
         live.is_private = is_private;

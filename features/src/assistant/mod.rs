@@ -89,7 +89,8 @@ impl Assistant {
         moderation: Moderation,
         ephemeral: Arc<dyn Ephemeral>,
     ) -> Arc<Self> {
-        let (permits, answers) = (FairSemaphore::new("assistant", settings.concurrency), LiveSet::default());
+        let permits = FairSemaphore::new("assistant", settings.concurrency);
+        let answers = LiveSet::default();
         let assistant = Arc::new(Self {
             host,
             settings,

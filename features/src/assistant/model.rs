@@ -64,7 +64,8 @@ impl Model {
     pub async fn probe(&self, reasoning: &Reasoning) -> Result<(), String> {
         let context = Context { system: "Be brief.".into(), history: Vec::new(), sources: Vec::new(), request: "Say OK.".into() };
         let prompt = Prompt { is_public: true, ..context.prompt(256).unwrap_or_default() };
-        let (mut completion, mut text) = (self.complete(&prompt, reasoning, false).await.map_err(|failure| failure.reason)?, String::new());
+        let mut completion = self.complete(&prompt, reasoning, false).await.map_err(|failure| failure.reason)?;
+        let mut text = String::new();
         loop {
             if let Err(outcome) = completion.read_into(&mut text).await {
                 return self.diagnose(&prompt, &completion, outcome).map_or(Ok(()), Err);
@@ -148,7 +149,8 @@ impl Model {
                 let is_broken = error.is_connect() || (error.is_request() && !error.is_timeout());
                 Failure { outcome, reason: describe(&error) + "; check assistant.url", retry_in: is_broken.then_some(usual_delay) }
             })?;
-            let (status, headers) = (response.status(), response.headers());
+            let status = response.status();
+            let headers = response.headers();
             if status.is_success() && headers.get(header::CONTENT_TYPE).is_none_or(|kind| kind.as_bytes().starts_with(b"text/event-stream"))
             {
                 return Ok(response);

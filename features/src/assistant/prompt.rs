@@ -87,7 +87,8 @@ impl Context {
             sources = extended;
             prompt.sources.push(line.seq);
         }
-        let (mut remaining, mut history) = (spare.saturating_sub(cost(&sources)), Vec::new());
+        let mut remaining = spare.saturating_sub(cost(&sources));
+        let mut history = Vec::new();
         for line in self.history.iter().rev() {
             let text = line.render(spare / 3);
             let Some(rest) = remaining.checked_sub(cost(&text)) else { break };

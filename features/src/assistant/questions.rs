@@ -58,7 +58,9 @@ impl Consumer for Questions {
 
 impl Assistant {
     async fn answer(&self, event: &Event, message: &Message) -> anyhow::Result<()> {
-        let (room, question, thread) = (event.room, event.seq, message.thread);
+        let room = event.room;
+        let question = event.seq;
+        let thread = message.thread;
         let cmid = derive_cmid(&[b"assistant answer", room.as_bytes(), &question.to_be_bytes()]);
         let root = thread.map(|thread| thread.root);
         // A thread reply quotes its root only as a fallback for older clients.

@@ -90,7 +90,8 @@ impl Decoder {
             self.error = Some((status, chunk.to_string()));
             return self.end(classify_error(status.into(), &error.to_string()));
         }
-        let (usage, choice) = (&chunk["usage"], &chunk["choices"][0]);
+        let usage = &chunk["usage"];
+        let choice = &chunk["choices"][0];
         self.usage = usage["prompt_tokens"].as_u64().zip(usage["completion_tokens"].as_u64()).or(self.usage);
         let delta = &choice["delta"];
         // Mistral sends a list of typed parts, with the reasoning as a type of its own.

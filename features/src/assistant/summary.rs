@@ -107,7 +107,8 @@ impl BuiltIn for Summarize {
     fn run(&self, invocation: Invocation) -> BoxFuture<'_, Result<Reply, Error>> {
         let from = invocation.text.split_whitespace().find_map(|word| word.strip_prefix("from:")?.parse::<u64>().ok());
         let request = StartSummary { thread: invocation.thread.map(|thread| thread.root), from };
-        let (user, room) = (invocation.user, invocation.room);
+        let user = invocation.user;
+        let room = invocation.room;
         Box::pin(async move {
             match self.0.summarize(user, room, request).await {
                 Ok(_) => Ok(Reply::None),

@@ -43,7 +43,8 @@ impl Audit {
         let records = self.host.records();
         let oldest = Range::all(shard.key(AuditDay { scope: SERVER, day: 0 }.key()), 1).to(day.to_be_bytes().to_vec());
         while let Some((bucket, _)) = records.list::<AuditDay>(oldest.clone()).await?.pop() {
-            let (mut workspaces, mut from) = (HashMap::new(), Vec::new());
+            let mut workspaces = HashMap::new();
+            let mut from = Vec::new();
             loop {
                 let page = records.list::<AuditRow>(Range::all(shard.key(AuditRow::key_of(bucket, "")), PAGE).from(from)).await?;
                 let Some((last, _)) = page.last() else { break };

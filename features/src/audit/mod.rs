@@ -71,7 +71,8 @@ impl Audit {
 
     async fn write(&self, room: Option<RoomId>, entries: &[AuditEntry]) -> Result<(), store::Error> {
         let workspace = self.workspace_of(room).await?;
-        let (mut writes, mut days) = (Vec::new(), BTreeSet::new());
+        let mut writes = Vec::new();
+        let mut days = BTreeSet::new();
         for scope in workspace.into_iter().chain([SERVER]) {
             for entry in entries {
                 let bucket = AuditDay { scope, day: (entry.at / DAY_MS) as u32 };

@@ -31,7 +31,8 @@ impl Query {
             AuditActor::Cli | AuditActor::System => false,
         };
         let is_involved = self.involving.is_empty() || is_actor || entry.targets.values().flat_map(|ids| ids.split(',')).any(is_wanted);
-        let (action, filter) = (entry.action.to_lowercase(), self.action.to_lowercase());
+        let action = entry.action.to_lowercase();
+        let filter = self.action.to_lowercase();
         is_involved && (filter.is_empty() || filter.split(',').map(str::trim).any(|part| !part.is_empty() && action.contains(part)))
     }
 
@@ -53,7 +54,9 @@ impl Audit {
         let reads: Vec<_> =
             Shard::all(scope).into_iter().map(|shard| ShardReader::open(records, shard, end.clone(), query.cursor.clone())).collect();
         let mut readers = try_join_all(reads).await?;
-        let (mut entries, mut cursor, mut reads) = (Vec::new(), query.cursor.clone(), 0);
+        let mut entries = Vec::new();
+        let mut cursor = query.cursor.clone();
+        let mut reads = 0;
         while let Some((reader, entry)) = take_newest(&mut readers) {
             // A write that an earlier release repeated during its upgrade is in two shards.
             if entry.id != cursor {

@@ -50,7 +50,8 @@ impl Bots {
     }
 
     async fn invite(&self, inviter: UserId, bot: UserId, room: RoomId) -> Result<(), Error> {
-        let (host, cmid) = (&self.registry.host, derive_cmid(&[Uuid::now_v7().as_bytes()]));
+        let host = &self.registry.host;
+        let cmid = derive_cmid(&[Uuid::now_v7().as_bytes()]);
         host.permit(inviter, room, Action::Invite { role: Role::Member }).await?;
         let view = host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         validate::require(view.kind != RoomKind::Workspace, "field `room`: a workspace has no messages; choose one of its channels")?;

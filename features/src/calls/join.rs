@@ -87,7 +87,8 @@ impl Calls {
     }
 
     async fn new_call(&self, user: UserId, room: RoomId, kind: CallKind) -> Result<Call, Error> {
-        let (id, now) = (CallId(Uuid::new_v4()), now_ms());
+        let id = CallId(Uuid::new_v4());
+        let now = now_ms();
         self.count_start(user, now)?;
         let view = self.view(room).await?;
         let (transport, ringing) = match kind {
@@ -95,7 +96,9 @@ impl Calls {
             CallKind::Stream => (CallTransport::Livekit, Vec::new()),
         };
         self.schedule_watchdog(room, id).await?;
-        let (answered_at, participants, declined) = (ringing.is_empty().then_some(now), Vec::new(), Vec::new());
+        let answered_at = ringing.is_empty().then_some(now);
+        let participants = Vec::new();
+        let declined = Vec::new();
         Ok(Call { id, kind, transport, started_by: user, started_at: now, answered_at, participants, ringing, declined, viewers: 0 })
     }
 

@@ -72,7 +72,8 @@ impl Calls {
         if current.version.is_none() {
             let empty = CallRow::empty(room);
             let (row, version) = self.host.records().fetch::<CallRow>(empty.key()).await?.unwrap_or((empty, 0));
-            let (pushes, is_supervised) = (current.pushes.take(), current.is_supervised);
+            let pushes = current.pushes.take();
+            let is_supervised = current.is_supervised;
             *current = RoomCall { alive_at: row.alive_at, row, version: Some(version), pushes, is_supervised, ..RoomCall::default() };
         }
         Ok(current)
@@ -164,7 +165,9 @@ impl Calls {
 
     fn push(&self, current: &mut RoomCall, kind: PayloadKind, users: Vec<UserId>) {
         let (Some(call), Some(seq), false) = (&current.row.call, current.start_seq, users.is_empty()) else { return };
-        let (notifier, room, caller) = (self.notifier.clone(), current.row.room, call.started_by);
+        let notifier = self.notifier.clone();
+        let room = current.row.room;
+        let caller = call.started_by;
         let earlier = current.pushes.take();
         current.pushes = Some(crate::task::spawn(async move {
             if let Some(earlier) = earlier {

@@ -102,7 +102,8 @@ impl Supervisor {
             let mut roles = calls.host.roles(self.room, &call.ringing).await?.into_iter();
             call.ringing.retain(|_| roles.next().flatten().is_some());
         }
-        let (count, timeout) = (call.participants.len(), calls.config.participant_timeout);
+        let count = call.participants.len();
+        let timeout = calls.config.participant_timeout;
         call.participants.retain(|participant| current.last_seen.entry(participant.peer).or_insert_with(Instant::now).elapsed() < timeout);
         if call.participants.len() < count {
             // A node that is cut off from the cluster gets no heartbeats, and must not end a call that another node now serves.

@@ -85,7 +85,8 @@ impl Commands {
         if invocation.text.len() > limits::TEXT_BYTES_MAX {
             return Err(Error::new(ErrorCode::TooLong, "field `text`: exceeds `text_bytes_max`"));
         }
-        let (name, snapshot) = (name.trim_start_matches('/').to_lowercase(), self.registry.current());
+        let name = name.trim_start_matches('/').to_lowercase();
+        let snapshot = self.registry.current();
         let remote = snapshot.commands.iter().find(|record| record.command.name == name);
         let built_in = self.built_in.read().get(&name).cloned();
         match (remote, built_in) {

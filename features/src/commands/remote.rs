@@ -31,7 +31,8 @@ impl Commands {
     }
 
     pub async fn set(&self, name: &str, request: SetSlashCommand) -> Result<SigningSecret, Error> {
-        let (name, SetSlashCommand { url, description, usage, bot }) = (name.to_lowercase(), request);
+        let name = name.to_lowercase();
+        let SetSlashCommand { url, description, usage, bot } = request;
         let is_name = (1..=32).contains(&name.chars().count()) && name.chars().all(|c| c.is_alphanumeric() || c == '-' || c == '_');
         validate::require(is_name, "a command name must have 1 to 32 letters, digits, hyphens or underscores")?;
         validate::line("description", &description, 1..=200)?;
@@ -56,7 +57,8 @@ impl Commands {
     }
 
     pub(super) async fn call(&self, record: &CommandRecord, invocation: Invocation) -> Result<Reply, Error> {
-        let (Invocation { id, user, room, thread, text }, name) = (invocation, &record.command.name);
+        let Invocation { id, user, room, thread, text } = invocation;
+        let name = &record.command.name;
         let external_id = self.data.external_id(room).await?;
         let mut data =
             json!({ "command": name, "text": text, "user": user, "room": room, "room_external_id": external_id, "thread": thread });

@@ -38,7 +38,8 @@ async fn move_all(queue: &Queue) -> Result<(), Error> {
     if records.fetch::<JobMigration>(JobMigration::key_of()).await?.is_some_and(|(state, _)| state.is_done) {
         return Ok(());
     }
-    let (mut after, mut moved) = (Key::new(Table::Jobs, &[], &[]), 0);
+    let mut after = Key::new(Table::Jobs, &[], &[]);
+    let mut moved = 0;
     let mut first_buckets: HashMap<Key, u64> = HashMap::new();
     loop {
         let partitions = records.partitions(after, PARTITIONS_PER_PAGE).await?;
@@ -69,13 +70,16 @@ async fn move_all(queue: &Queue) -> Result<(), Error> {
 fn parse(partition: &Key) -> Option<(Key, u64)> {
     let (slot, rest) = partition.partition.split_first_chunk::<2>()?;
     let (bucket, queue) = rest.split_first_chunk::<8>()?;
-    let (cursor, bucket) = (JobCursor::key_of(str::from_utf8(queue).ok()?, SlotId(u16::from_be_bytes(*slot))), u64::from_be_bytes(*bucket));
+    let cursor = JobCursor::key_of(str::from_utf8(queue).ok()?, SlotId(u16::from_be_bytes(*slot)));
+    let bucket = u64::from_be_bytes(*bucket);
     Bucket(bucket).is_legacy().then_some((cursor, bucket))
 }
 
 /// Returns the number of jobs moved. A crash between a job's two writes only makes it run twice.
 async fn move_bucket(queue: &Queue, partition: &Key) -> Result<usize, Error> {
-    let (records, mut from, mut moved) = (queue.host.records(), Some(Bytes::new()), 0);
+    let records = queue.host.records();
+    let mut from = Some(Bytes::new());
+    let mut moved = 0;
     while let Some(start) = from {
         let range = Range::all(partition.clone(), ROWS_PER_PAGE).from(start);
         let rows: Vec<JobRow> = records.list(range).await?.into_iter().map(|(row, _)| row).collect();

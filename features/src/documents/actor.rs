@@ -104,7 +104,8 @@ impl Actor {
     }
 
     async fn edit(&mut self, jobs: Vec<Job>) -> Result<(), Error> {
-        let (mut edits, mut replies) = (Vec::new(), Vec::<(usize, Reply)>::new());
+        let mut edits = Vec::new();
+        let mut replies = Vec::<(usize, Reply)>::new();
         for Job { session, op, reply, .. } in jobs {
             let Operation::Edit(edit) = op else { continue };
             match self.sessions.receive(session, &edit) {
@@ -140,7 +141,8 @@ impl Actor {
     }
 
     async fn handle(&mut self, session: SessionId, op: Operation, reply: Reply) -> Result<(), Error> {
-        let (user, is_deletion) = (session.0, matches!(op, Operation::Internal(Command::Delete)));
+        let user = session.0;
+        let is_deletion = matches!(op, Operation::Internal(Command::Delete));
         if op.adds_version()
             && let Err(error) = self.writer.usage.admit_change(user).await
         {
@@ -188,7 +190,8 @@ impl Actor {
     }
 
     async fn publish(&mut self) -> Result<(), Error> {
-        let (updates, editors) = (std::mem::take(&mut self.writer.unpublished), self.sessions.take_changes());
+        let updates = std::mem::take(&mut self.writer.unpublished);
+        let editors = self.sessions.take_changes();
         if updates.is_empty() && editors.is_empty() {
             return Ok(());
         }

@@ -67,7 +67,8 @@ impl Finder {
         candidates.retain(|(_, entry)| query.from.is_empty() || creators.contains(&entry.created_by));
         candidates.retain(|(_, entry)| cursor.is_none_or(|cursor| entry.id <= cursor));
         candidates.sort_by_key(|(_, entry)| Reverse(entry.id));
-        let (query, started) = (Arc::new(query), Instant::now());
+        let query = Arc::new(query);
+        let started = Instant::now();
         for (room, entry) in candidates {
             if found.hits.len() == HITS_MAX || started.elapsed() > TIME_SLICE {
                 found.cursor = Some(entry.id.to_string());

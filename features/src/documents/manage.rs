@@ -34,7 +34,9 @@ impl Documents {
     /// The catalog entry is written first and removed last, so that no content exists that deletion cannot find.
     pub async fn create(&self, user: UserId, room: RoomId, fields: DocumentFields) -> Result<DocumentInfo, Error> {
         self.access.check(user, room, Action::EditDocument).await?;
-        let (id, now, text) = (DocumentId(Uuid::now_v7()), now_ms(), normalize(&fields.text.unwrap_or_default()));
+        let id = DocumentId(Uuid::now_v7());
+        let now = now_ms();
+        let text = normalize(&fields.text.unwrap_or_default());
         let title = catalog::validate_title(&fields.title.unwrap_or_default())?;
         let entry = DocumentEntry { id, title, titled_by: user, created_by: user, created_at: now };
         let editors = if text.is_empty() { Vec::new() } else { vec![user] };

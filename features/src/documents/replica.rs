@@ -44,7 +44,8 @@ impl Replica {
 
     /// Checks a user's update, and returns the client ids that it introduces.
     pub fn check(&self, update: &TextUpdate, user: UserId) -> Result<Authors, Error> {
-        let (clocks, mut added) = (self.clocks(), Authors::new());
+        let clocks = self.clocks();
+        let mut added = Authors::new();
         for (client, items) in &update.items {
             let extends = items.last().map(|item| item.clocks.end) > clocks.get(client).copied();
             match self.authors.get(client) {
@@ -75,7 +76,9 @@ impl Replica {
 
     /// An update that replaces the whole text. Each run keeps its author, so that erasure also reaches restored text.
     pub fn replacement(&self, runs: Runs) -> (TextUpdate, Authors) {
-        let (mut update, mut next_ids, mut left) = (self.deletion(|_| true), HashMap::<UserId, (u64, u32)>::new(), None);
+        let mut update = self.deletion(|_| true);
+        let mut next_ids = HashMap::<UserId, (u64, u32)>::new();
+        let mut left = None;
         for (author, text) in runs.into_iter().filter(|(_, text)| !text.is_empty()) {
             let (client, clock) = next_ids.entry(author).or_insert_with(|| (self.unused_client(), 0));
             let end = *clock + text.encode_utf16().count() as u32;
@@ -106,11 +109,13 @@ impl Replica {
     }
 
     pub fn runs(&self) -> Runs {
-        let (mut txn, mut runs) = (self.doc.transact_mut(), Runs::new());
+        let mut txn = self.doc.transact_mut();
+        let mut runs = Runs::new();
         let now = txn.snapshot();
         let parts = self.text.diff_range(&mut txn, Some(&now), Some(&Snapshot::default()), |change: YChange| change.id.client.get());
         for part in parts {
-            let (author, text) = (part.ychange.map_or(UserId::SYSTEM, |client| self.author(client)), part.insert.to_string(&txn));
+            let author = part.ychange.map_or(UserId::SYSTEM, |client| self.author(client));
+            let text = part.insert.to_string(&txn);
             match runs.last_mut() {
                 Some((last, run)) if *last == author => run.push_str(&text),
                 _ => runs.push((author, text)),

@@ -43,9 +43,11 @@ pub struct TextUpdate {
 
 impl TextUpdate {
     pub fn parse(bytes: &[u8]) -> Option<Self> {
-        let (mut reader, mut update) = (Reader(bytes), Self::default());
+        let mut reader = Reader(bytes);
+        let mut update = Self::default();
         for _ in 0..reader.number()? {
-            let (count, (client, mut clock)) = (reader.number()?, reader.id()?);
+            let count = reader.number()?;
+            let (client, mut clock) = reader.id()?;
             require(!update.items.contains_key(&client))?;
             for _ in 0..count {
                 let item = reader.item(clock)?;
@@ -152,7 +154,8 @@ impl Item {
 }
 
 pub fn parse_state_vector(bytes: &[u8]) -> Option<Clocks> {
-    let (mut reader, mut clocks) = (Reader(bytes), Clocks::new());
+    let mut reader = Reader(bytes);
+    let mut clocks = Clocks::new();
     for _ in 0..reader.number()? {
         clocks.insert(reader.client()?, reader.clock()?);
     }

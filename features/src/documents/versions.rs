@@ -28,7 +28,8 @@ pub async fn read(host: &Host, id: DocumentId, revision: u64) -> Result<Runs, Er
 /// Saving a revision again can only mark it as manual.
 pub async fn save(host: &Host, id: DocumentId, version: DocumentVersion, runs: Runs, usage: &mut Usage) -> Result<(), Error> {
     let (history, row_version) = host.records().fetch::<DocumentHistory>(DocumentHistory::key_of(id)).await?.unzip();
-    let (mut versions, manual) = (history.unwrap_or_default().versions, version.manual);
+    let mut versions = history.unwrap_or_default().versions;
+    let manual = version.manual;
     let mut added_bytes = None;
     if let Some(saved) = versions.iter_mut().find(|saved| saved.revision == version.revision) {
         saved.manual |= manual;

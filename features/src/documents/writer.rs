@@ -175,7 +175,9 @@ impl Writer {
 type Results = Vec<Result<(), Error>>;
 
 fn apply_edits(replica: &mut Replica, edits: Vec<(UserId, TextUpdate)>) -> Result<(Results, Vec<Applied>), Error> {
-    let (mut results, mut applied, length_before) = (Vec::new(), Vec::new(), replica.length());
+    let mut results = Vec::new();
+    let mut applied = Vec::new();
+    let length_before = replica.length();
     for (user, update) in edits {
         let checked = replica.check(&update, user);
         if let Ok(authors) = &checked {

@@ -40,7 +40,8 @@ impl KeyServer {
         if after != before {
             self.jobs.schedule_in(RECOVERY_DELAY_MS, Bytes::copy_from_slice(user.as_bytes())).await?;
             let revise = |account: &mut KeyAccount| {
-                let (devices, identity) = (account.devices.clone(), account.identity.clone());
+                let devices = account.devices.clone();
+                let identity = account.identity.clone();
                 change(account)?;
                 account.revision += u64::from(devices != account.devices || identity != account.identity);
                 Ok::<_, Error>(())

@@ -62,7 +62,8 @@ impl Log<'_> {
         let append = |stored: Option<KeyLog>| async move {
             let mut head = stored.unwrap_or_else(|| self.empty());
             // Split before the batch, because a segment must hold committed entries only.
-            let (last, segment) = (head.last, split_full_tail(&mut head));
+            let last = head.last;
+            let segment = split_full_tail(&mut head);
             let accepted: Vec<bool> = entries.iter().map(|entry| push(&mut head, entry, quota)).collect();
             if head.last == last {
                 return Ok((None, accepted));
@@ -79,7 +80,9 @@ impl Log<'_> {
     /// A page of the unacknowledged entries after the seq, and whether more follow.
     pub async fn read(self, after: u64) -> Result<(Vec<KeyLogEntry>, bool), Error> {
         let head = rows::load(self.host, self.empty()).await?;
-        let (after, mut entries, mut segments) = (after.max(head.acknowledged), Vec::new(), 0);
+        let after = after.max(head.acknowledged);
+        let mut entries = Vec::new();
+        let mut segments = 0;
         for (last, _) in head.segments {
             if last <= after {
                 continue;
@@ -164,7 +167,8 @@ fn weight(data: &str) -> usize {
 
 fn fits(head: &KeyLog, sender: UserId, bytes: usize, quota: Quota) -> bool {
     let older = head.segments.iter().flat_map(|(_, senders)| senders).map(|(user, used)| (*user, *used as usize));
-    let (mut total, mut own) = (bytes, bytes);
+    let mut total = bytes;
+    let mut own = bytes;
     for (user, used) in older.chain(head.tail.iter().map(|entry| (entry.sender, weight(&entry.data)))) {
         total += used;
         own += if user == sender { used } else { 0 };

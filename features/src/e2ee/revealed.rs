@@ -45,7 +45,8 @@ pub async fn remove(host: &Host, report: &MessageReport) -> Result<(), Error> {
 
 /// Reduces the context to the reported message, with each distinct text that reporters revealed.
 pub async fn restrict(host: &Host, mut context: ReportContext) -> Result<ReportContext, Error> {
-    let (id, seq) = (context.report.id, context.report.seq);
+    let id = context.report.id;
+    let seq = context.report.seq;
     context.messages.retain(|message| message.seq == seq);
     if context.messages.is_empty() {
         remove(host, &context.report).await?;

@@ -33,7 +33,8 @@ pub fn check(field: &str, text: &str) -> Result<(), Error> {
 
 /// `stored` with the signatures of `update` added. Errors: `IdConflict` if their keys differ.
 pub fn merge(stored: &str, update: &str) -> Result<String, Error> {
-    let (mut merged, update) = (parse("keys", stored)?, parse("signed", update)?);
+    let mut merged = parse("keys", stored)?;
+    let update = parse("signed", update)?;
     if merged.keys != update.keys {
         return Err(Error::new(ErrorCode::IdConflict, "different keys are already published; query them"));
     }

@@ -77,7 +77,8 @@ impl Files {
         length: u64,
         body: ByteStream,
     ) -> Result<CustomEmoji, Error> {
-        let (scope, (name, pack)) = (AssetScope::Emoji(workspace), validate_names(name, pack)?);
+        let scope = AssetScope::Emoji(workspace);
+        let (name, pack) = validate_names(name, pack)?;
         let new = NewUpload { owner, destination: Destination::Asset(scope), name: &name, declared_type: "", length };
         let file = self.upload(new, body).await?.id;
         let entry = AssetEntry { file, name, pack };

@@ -36,7 +36,8 @@ pub async fn check_storage(
     mut progress: impl FnMut(u64),
 ) -> anyhow::Result<StorageCheck> {
     storage.probe().await?;
-    let (mut pages, mut check) = (RecordPages::new(records), StorageCheck::default());
+    let mut pages = RecordPages::new(records);
+    let mut check = StorageCheck::default();
     while let Some(page) = pages.next().await? {
         let parts: Vec<_> = page.iter().flat_map(lasting_parts).collect();
         check.files += parts.chunk_by(|one, next| one.0.file == next.0.file).count() as u64;

@@ -75,7 +75,8 @@ impl Files {
 
     /// ID3 tags usually precede MP3, but recorders also put them before other audio.
     async fn detect_type(&self, file: &FileRecord, head: &[u8]) -> Result<&'static str, Error> {
-        let (mut start, mut untagged) = (0, head.to_vec());
+        let mut start = 0;
+        let mut untagged = head.to_vec();
         for _ in 0..ID3_TAGS_MAX {
             let Some(length) = sniff::id3_length(&untagged) else { break };
             start += length;

@@ -126,7 +126,8 @@ async fn verify(records: &dyn Records, storage: &Storage) -> anyhow::Result<()> 
         let (lasting, transient) = sample(records).await?;
         // Data of an earlier release may have lost some files already, and may have been restored without its export archives.
         let expected = if lasting.is_empty() && is_known.is_some() { transient } else { lasting };
-        let (mut found, needed) = (0, if is_known.is_some() { expected.len() } else { expected.len().min(1) });
+        let mut found = 0;
+        let needed = if is_known.is_some() { expected.len() } else { expected.len().min(1) };
         for name in &expected {
             found += usize::from(storage.has_part(*name).await?);
         }
@@ -167,7 +168,9 @@ async fn record(records: &dyn Records, identity: Uuid) -> anyhow::Result<()> {
 
 /// The first parts of some finished files, and of some uploads, archives and files that are being removed.
 async fn sample(records: &dyn Records) -> Result<(Vec<PartName>, Vec<PartName>), store::Error> {
-    let (mut pages, mut lasting, mut transient) = (RecordPages::new(records), Vec::new(), Vec::new());
+    let mut pages = RecordPages::new(records);
+    let mut lasting = Vec::new();
+    let mut transient = Vec::new();
     while lasting.len() < SAMPLE_FILES
         && let Some(page) = pages.next().await?
     {

@@ -54,7 +54,8 @@ impl Content {
             Some((_, extension)) => format!("{}.{extension}", file.name.rsplit_once('.').map_or(file.name.as_str(), |(stem, _)| stem)),
             None => file.name,
         };
-        let (size, version) = (parts.iter().map(|part| u64::from(part.1)).sum(), parts.first().map_or(0, |part| part.0));
+        let size = parts.iter().map(|part| u64::from(part.1)).sum();
+        let version = parts.first().map_or(0, |part| part.0);
         Ok(Self { name, inline: content_type != PLAIN_TYPE, content_type, size, version, file: file.id, parts })
     }
 }
@@ -83,7 +84,8 @@ impl Files {
     }
 
     pub fn describe(&self, file: &FileRecord) -> FileInfo {
-        let (expires, (width, height)) = (expiry(self.0.settings.link_s), file.dimensions.unzip());
+        let expires = expiry(self.0.settings.link_s);
+        let (width, height) = file.dimensions.unzip();
         let attachment = Attachment {
             id: file.id,
             name: file.name.clone(),
@@ -134,7 +136,8 @@ impl Files {
             Ok(first) => first,
             Err(error) => return Err(self.clone().read_failed(file, error).await),
         };
-        let (files, sent) = (self.clone(), super::telemetry::bytes("out"));
+        let files = self.clone();
+        let sent = super::telemetry::bytes("out");
         let rest = blocks.or_else(move |error| files.clone().read_failed(file, error).map(|error| Err(std::io::Error::other(error))));
         Ok(stream::iter(first.map(Ok)).chain(rest).inspect_ok(move |block| sent.increment(block.len() as u64)).boxed())
     }

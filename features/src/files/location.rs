@@ -17,7 +17,8 @@ pub(super) const LOCKS: usize = 16;
 impl Files {
     /// Returns the current record, and the header if the file is an image.
     pub(super) async fn remove_location(&self, file: &FileRecord) -> Result<(FileRecord, Option<Header>), Error> {
-        let (files, id) = (self.clone(), file.id);
+        let files = self.clone();
+        let id = file.id;
         let lock = self.0.location_locks[id.0.as_u128() as usize % LOCKS].clone().lock_owned().await;
         // Rewriting a long video can outlast a proxy's timeout. The task continues, and the client's retry waits for its lock.
         let task = tokio::spawn(async move {
@@ -33,7 +34,11 @@ impl Files {
     }
 
     async fn find_location(&self, file: &FileRecord) -> Result<Findings, Error> {
-        let (storage, runtime, id, parts, size) = (self.storage()?.clone(), Handle::current(), file.id, file.parts.clone(), file.size());
+        let storage = self.storage()?.clone();
+        let runtime = Handle::current();
+        let id = file.id;
+        let parts = file.parts.clone();
+        let size = file.size();
         let mut read =
             move |range| runtime.block_on(storage.read(id.0, &parts, range).try_collect::<Vec<_>>()).map(|blocks| blocks.concat());
         let scanned = tokio::task::spawn_blocking(move || location::scan(size, &mut read)).await.map_err(|_| ErrorCode::Unavailable)?;

@@ -185,7 +185,8 @@ impl Files {
 
     /// The files of up to `limit` messages before the given seq, newest first.
     pub async fn list(&self, room: RoomId, before: u64, limit: usize) -> Result<SharedFiles, Error> {
-        let (records, end) = (self.0.host.records(), before.to_be_bytes().to_vec());
+        let records = self.0.host.records();
+        let end = before.to_be_bytes().to_vec();
         let buckets = Range::all(FileBucket::of(room, 0).key(), BUCKETS_MAX).to(end.clone()).newest_first();
         let mut rows: Vec<(MessageFiles, u64)> = Vec::new();
         for (bucket, _) in records.list::<FileBucket>(buckets).await? {
@@ -196,7 +197,8 @@ impl Files {
             }
         }
         let ids: Vec<FileId> = rows.iter().flat_map(|(row, _)| row.files.clone()).collect();
-        let (ready, mut files) = (self.all_ready(&ids).await?, Vec::new());
+        let ready = self.all_ready(&ids).await?;
+        let mut files = Vec::new();
         for (row, _) in &rows {
             let found = row.files.iter().filter_map(|id| ready.iter().find(|file| file.id == *id));
             files.extend(found.map(|file| SharedFile { seq: row.seq, file: self.describe(file) }));

@@ -64,7 +64,8 @@ impl Files {
         let (Some(photo), Some(vips)) = (photo, self.0.vips.clone()) else { return file };
         let deadline = Instant::now() + UPLOAD_WAIT;
         let Ok(permit) = timeout_at(deadline, self.image_permit(&file)).await else { return file };
-        let (files, id) = (self.clone(), file.id);
+        let files = self.clone();
+        let id = file.id;
         let (sender, receiver) = oneshot::channel();
         tokio::spawn(async move {
             match files.convert_photo(&vips, id, &photo, permit).await {

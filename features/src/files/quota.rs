@@ -22,7 +22,8 @@ impl Files {
     pub(super) async fn reserve(&self, user: UserId, id: FileId, bytes: Option<u64>) -> Result<(), Error> {
         storage_quota::set(&self.0.host, user, id, Some(bytes.unwrap_or(0))).await?;
         let Some(bytes) = bytes else { return Ok(()) };
-        let (files, quota) = (self.owned(user).await?, self.0.settings.user_bytes_max);
+        let files = self.owned(user).await?;
+        let quota = self.0.settings.user_bytes_max;
         let reason = if files.len() > ITEMS_MAX {
             format!("you have reached the limit of {ITEMS_MAX} files, documents and versions")
         } else if quota > 0 && total(&files) > quota {

@@ -89,7 +89,9 @@ pub struct Expiry(pub Files);
 impl Handler for Expiry {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         let (id, owner) = job.payload.split_at_checked(16).unwrap_or_default();
-        let (files, id, owner) = (&self.0, FileId(Uuid::from_slice(id)?), UserId(Uuid::from_slice(owner)?));
+        let files = &self.0;
+        let id = FileId(Uuid::from_slice(id)?);
+        let owner = UserId(Uuid::from_slice(owner)?);
         let now = files.0.host.checked_ms()?;
         let Some(file) = files.record(id).await? else {
             files.storage_for_deletion().await?.delete_file(id.0).await?;

@@ -68,10 +68,13 @@ impl Files {
     }
 
     pub(super) async fn write_parts(&self, id: FileId, content: Vec<u8>) -> Result<Vec<Part>, Error> {
-        let (mut rest, mut parts) = (Bytes::from(content), Vec::new());
+        let mut rest = Bytes::from(content);
+        let mut parts = Vec::new();
         while !rest.is_empty() {
-            let (part, length) = (rand::random::<u64>(), rest.len().min(PART_BYTES));
-            let (name, started) = (PartName { file: id.0, part }, Instant::now());
+            let part = rand::random::<u64>();
+            let length = rest.len().min(PART_BYTES);
+            let name = PartName { file: id.0, part };
+            let started = Instant::now();
             let written = self.storage()?.put(name, rest.split_to(length)).await;
             self.record_write(length, written.as_ref().err());
             written.map_err(|error| storage_error(id, error))?;

@@ -17,7 +17,8 @@ impl Files {
         tokio::fs::DirBuilder::new().recursive(true).mode(0o700).create(&settings.scratch_dir).await?;
         media::storage::check_space(&settings.scratch_dir, file.size() + output_bytes + settings.reserve_bytes)?;
         let scratch = tempfile::tempdir_in(&settings.scratch_dir)?;
-        let (mut copy, mut content) = (tokio::fs::File::create(scratch.path().join(INPUT)).await?, self.read(file));
+        let mut copy = tokio::fs::File::create(scratch.path().join(INPUT)).await?;
+        let mut content = self.read(file);
         while let Some(block) = content.try_next().await.map_err(|error| storage_error(file.id, error))? {
             copy.write_all(&block).await?;
         }

@@ -51,7 +51,8 @@ impl Files {
     pub async fn upload(&self, new: NewUpload<'_>, body: ByteStream) -> Result<FileRecord, Error> {
         boxed(async move {
             let file = self.create(new).await?;
-            let (id, owner) = (file.id, file.owner);
+            let id = file.id;
+            let owner = file.owner;
             let error = match self.append(file, 0, body).await {
                 Ok(file) if file.state == FileState::Ready => return Ok(file),
                 Ok(_) => Error::new(ErrorCode::BadRequest, "the content is shorter than its declared length"),
@@ -90,10 +91,13 @@ impl Files {
 
     pub async fn create(&self, new: NewUpload<'_>) -> Result<FileRecord, Error> {
         let NewUpload { owner, destination, length, .. } = new;
-        let (name, created_at, storage) = (name::validate(new.name)?, now_ms(), self.own_storage().await?);
+        let name = name::validate(new.name)?;
+        let created_at = now_ms();
+        let storage = self.own_storage().await?;
         let mut file = FileRecord { id: FileId(Uuid::new_v4()), owner, name, upload_length: length, created_at, ..FileRecord::default() };
         file.content_type = new.declared_type.chars().take(100).collect();
-        let (mut due, mut limit) = (created_at + self.0.settings.upload_expiry_ms, self.file_bytes_max());
+        let mut due = created_at + self.0.settings.upload_expiry_ms;
+        let mut limit = self.file_bytes_max();
         match destination {
             Destination::Room(room) => (file.room, file.checked_seq) = (Some(room), self.track(room).await?),
             Destination::Folder(room) => (file.room, file.checked_seq, file.exact) = (Some(room), self.track(room).await?, true),
@@ -130,7 +134,8 @@ impl Files {
             }
             let _permit = self.0.uploads.acquire(file.owner, crate::tenants::share_of(&self.0.host, file.owner).await)?;
             self.own_storage().await?;
-            let (mut buffer, mut flushed) = (Vec::new(), Instant::now());
+            let mut buffer = Vec::new();
+            let mut flushed = Instant::now();
             let is_interrupted = loop {
                 let bytes = match tokio::time::timeout(IDLE_TIMEOUT, body.next()).await {
                     Ok(Some(Ok(bytes))) => bytes,

@@ -20,7 +20,8 @@ impl Files {
             return Ok(());
         }
         let scratch = self.copy_to_scratch(file, OUTPUT_BYTES_MAX).await?;
-        let (input, output) = (scratch.path().join(INPUT), scratch.path().join("output"));
+        let input = scratch.path().join(INPUT);
+        let output = scratch.path().join("output");
         let poster = if file.preview.is_none() { self.add_poster(ffmpeg, file.clone(), &input, &output).await } else { Ok(()) };
         if file.web.is_none() {
             ffmpeg.transcode(&input, &output).await?;

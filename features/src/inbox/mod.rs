@@ -57,7 +57,8 @@ pub async fn participants_for(
     users: BTreeSet<UserId>,
     issuer: &str,
 ) -> Result<HashMap<UserId, Participant>, store::Error> {
-    let (users, mut found) = (Vec::from_iter(users), HashMap::new());
+    let users = Vec::from_iter(users);
+    let mut found = HashMap::new();
     for batch in users.chunks(ROWS_PER_CALL) {
         let keys = batch.iter().map(|user| User::key_of(*user)).collect();
         let accounts = host.labels::<User>(keys).await?;

@@ -12,7 +12,8 @@ pub fn require(holds: bool, detail: impl Into<String>) -> Result<(), Error> {
 
 /// Requires one line of text with a bounded number of characters.
 pub fn line(field: &str, text: &str, length: RangeInclusive<usize>) -> Result<(), Error> {
-    let (min, max) = (length.start(), length.end());
+    let min = length.start();
+    let max = length.end();
     require(length.contains(&text.chars().count()), format!("field `{field}`: must have {min} to {max} characters"))?;
     require(!text.contains(char::is_control), format!("field `{field}`: must not contain control characters"))
 }

@@ -124,7 +124,9 @@ impl Scheduled {
         if hold::is_held(&self.host, user, message.room).await? {
             return Ok(Attempt::Held);
         }
-        let (room, cmid, original) = (message.room, cmid(user, message), command(message));
+        let room = message.room;
+        let cmid = cmid(user, message);
+        let original = command(message);
         // The hook precedes the claim, so that the author can still cancel while the hook is down.
         let act = match self.hook.review(user, RequestHeader { id: 0, room, cmid, after: 0, prev: None }, &original).await {
             Verdict::Allow => original,

@@ -80,7 +80,8 @@ impl Throttle {
 
     /// Returns how long to wait instead, if no bulk message may start now.
     fn start_bulk(&self) -> Option<Duration> {
-        let (now, mut pace) = (Instant::now(), self.pace.lock());
+        let now = Instant::now();
+        let mut pace = self.pace.lock();
         let ready = pace.paused_until.max(pace.held_until);
         if now < ready {
             return Some(ready - now);
@@ -99,7 +100,8 @@ impl Throttle {
     }
 
     pub fn pushed_back(&self, priority: Priority) {
-        let (now, mut pace) = (Instant::now(), self.pace.lock());
+        let now = Instant::now();
+        let mut pace = self.pace.lock();
         if priority == Priority::Urgent {
             pace.held_until = now + HOLD;
         } else if now >= pace.paused_until {

@@ -64,7 +64,8 @@ impl Admission {
     }
 
     async fn decide(&self, addition: &Addition, needs_consent: bool) -> Result<Verdict, Error> {
-        let (host, Addition { sender, room, workspace, .. }) = (&self.blocks.host, addition);
+        let host = &self.blocks.host;
+        let Addition { sender, room, workspace, .. } = addition;
         // The server API and imports create rooms with derived ids, and choose their first members.
         if addition.creates.is_some() && !room.is_client_generated() && !room.is_direct() {
             return Ok(Ok(()));

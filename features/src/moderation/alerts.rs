@@ -68,7 +68,8 @@ impl Reports {
     }
 
     async fn send_alert(&self, scope: RoomId, accused: UserId) -> Result<(), Error> {
-        let (now, cached) = (Instant::now(), self.alerts.moderators.get(&scope));
+        let now = Instant::now();
+        let cached = self.alerts.moderators.get(&scope);
         let is_due = cached.is_none();
         let moderators = match cached {
             Some(moderators) => moderators,

@@ -45,7 +45,8 @@ impl Moderation {
     /// Removes the user's reactions. Returns the seqs of their messages, newest first, and where to continue.
     async fn clear_user(&self, room: RoomId, user: UserId, since: u64, before: Option<u64>) -> Result<(Vec<u64>, Option<u64>), Error> {
         let (events, older) = self.events_before(room, before, SCANNED_MAX).await?;
-        let (mut seqs, mut reactions) = (Vec::new(), HashSet::new());
+        let mut seqs = Vec::new();
+        let mut reactions = HashSet::new();
         for event in events.iter().rev() {
             if event.at < since {
                 return Ok((seqs, None));

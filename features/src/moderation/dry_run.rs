@@ -36,7 +36,8 @@ impl Moderation {
 
 fn replay(rules: &RuleSet, events: &[Arc<Event>], before: Option<u64>) -> Result<DryRunResult, Error> {
     let mut result = DryRunResult { scanned: 0, blocked: 0, flagged: 0, matches: Vec::new(), evaluation_us: 0, before };
-    let (mut histories, started) = (HashMap::<UserId, History>::new(), Instant::now());
+    let mut histories = HashMap::<UserId, History>::new();
+    let started = Instant::now();
     // An import posts years of messages within seconds, which is not a flood.
     for post in events.iter().filter_map(|event| Post::of(event, event.sent_at())) {
         if started.elapsed() > TIME_LIMIT {

@@ -69,7 +69,8 @@ impl Policy for Enforcer {
 
 impl Enforcer {
     pub fn new(host: Host, settings: Settings, blocks: Blocks, audit: Audit, flags: Flags, tenants: Tenants) -> Self {
-        let (admission, last_posts) = (Arc::new(Admission::new(blocks.clone(), tenants.clone())), Cache::new(SENDERS_TRACKED));
+        let admission = Arc::new(Admission::new(blocks.clone(), tenants.clone()));
+        let last_posts = Cache::new(SENDERS_TRACKED);
         Self {
             room_types: RoomTypes::new(host, settings.clone()),
             settings,
@@ -212,14 +213,16 @@ impl Enforcer {
     pub(super) fn check_rules(&self, post: &Post<'_>, scopes: &Scopes, is_provisional: bool, flag_at: Option<u64>) -> Check {
         // Otherwise any user could silence the assistant for everyone by making it break a rule.
         let is_accountable = post.user != UserId::ASSISTANT;
-        let (mut matched, mut histories) = (Vec::<(RoomId, &ModerationRule)>::new(), Vec::new());
+        let mut matched = Vec::<(RoomId, &ModerationRule)>::new();
+        let mut histories = Vec::new();
         for (id, scope) in scopes.iter().flatten() {
             let Some(rules) = &scope.rules else { continue };
             let Some(mut hits) = rules.try_scan(post.text) else {
                 return Err(wait(rules.clone().scan_in_background(post.text.to_owned())));
             };
             if rules.floods.is_active() && is_accountable && post.seq > 0 {
-                let (history, sample) = (self.history(*id, post.user), post.sample());
+                let history = self.history(*id, post.user);
+                let sample = post.sample();
                 rules.floods.scan(&sample, &history.lock(), &mut hits);
                 histories.push((rules, history, sample));
             }
@@ -260,7 +263,9 @@ impl Enforcer {
     /// Stores the timeout before the sender gets an answer. The next review finds it and refuses the message.
     fn time_out(&self, scope: RoomId, user: UserId, rule: &ModerationRule) -> Ruling {
         let request = PutSanction { kind: SanctionKind::Timeout, seconds: rule.timeout_seconds, reason: reason_of(rule).to_owned() };
-        let (settings, audit, rule) = (self.settings.clone(), self.audit.clone(), rule.id.unwrap_or_default());
+        let settings = self.settings.clone();
+        let audit = self.audit.clone();
+        let rule = rule.id.unwrap_or_default();
         wait(async move {
             settings.impose(scope, None, user, UserId::SYSTEM, request).await?;
             let scope = if scope == SERVER { "server".to_owned() } else { scope.to_string() };

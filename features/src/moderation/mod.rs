@@ -75,7 +75,9 @@ impl Moderation {
     /// Like `start`. The rooms also enforce the policy of `tenants`.
     pub fn start_with(host: &Host, tenants: Tenants) -> Self {
         telemetry::register();
-        let (settings, reports, blocks) = (Settings::new(host.clone()), Reports::new(host.clone()), Blocks::new(host.clone()));
+        let settings = Settings::new(host.clone());
+        let reports = Reports::new(host.clone());
+        let blocks = Blocks::new(host.clone());
         let flags = flags::start(host.clone(), reports.clone());
         let enforcer =
             Arc::new(Enforcer::new(host.clone(), settings.clone(), blocks.clone(), Audit::new(host.clone()), flags, tenants.clone()));

@@ -49,7 +49,8 @@ impl Moderation {
 
     /// Whether no content rule would refuse the text. It has no side effects.
     pub(crate) async fn allows_text(&self, user: UserId, room: RoomId, text: &str) -> Result<bool, Error> {
-        let (workspace, post) = (self.tenants.of_room(room).await?, Post::other(room, user, Cmid::default(), text));
+        let workspace = self.tenants.of_room(room).await?;
+        let post = Post::other(room, user, Cmid::default(), text);
         let check = || self.enforcer.check_rules(&post, &self.enforcer.scopes(workspace, now_ms()).map_err(Ruling::Wait)?, true, None);
         Ok(settle(check).await?.is_ok())
     }

@@ -144,7 +144,8 @@ impl Reports {
 
     pub async fn context(&self, report: MessageReport) -> Result<ReportContext, Error> {
         let view = self.host.room(report.room).await?.ok_or(ErrorCode::NotFound)?;
-        let (mut messages, mut from) = (Vec::<ContextMessage>::new(), report.seq.saturating_sub(CONTEXT_EVENTS).max(1));
+        let mut messages = Vec::<ContextMessage>::new();
+        let mut from = report.seq.saturating_sub(CONTEXT_EVENTS).max(1);
         while from <= report.context_to {
             let page = self.host.page_between_unchecked(report.room, from, report.context_to).await?;
             let Some(page) = page.filter(|page| page.to >= from) else { break };

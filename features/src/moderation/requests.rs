@@ -41,7 +41,8 @@ impl Blocks {
     /// Pending requests and declined direct rooms, newest first. A pending workspace stands for its channels.
     pub async fn requests(&self, user: UserId) -> Result<Vec<RoomRequest>, Error> {
         let lists = self.lists.read(user.0).await?;
-        let (mut listed, mut stale) = (Vec::new(), Vec::new());
+        let mut listed = Vec::new();
+        let mut stale = Vec::new();
         for &StoredRequest { room, workspace, from, at, state } in lists.requests.iter().rev() {
             let is_pending = state == RequestState::Pending;
             if is_pending && now_ms() > at + COMMIT_WITHIN_MS && self.host.role(room, user).await?.is_none() {

@@ -162,7 +162,8 @@ impl Enforcer {
     /// The lists of each user, in the same order.
     pub(super) fn lists_of(&self, users: &[UserId], now: u64) -> Result<Vec<Arc<Lists>>, Load> {
         users.iter().map(|user| self.blocks.lists.peek(user.0, now)).collect::<Option<_>>().ok_or_else(|| {
-            let (cache, users) = (self.blocks.lists.clone(), users.to_vec());
+            let cache = self.blocks.lists.clone();
+            let users = users.to_vec();
             load(async move {
                 for users in users.chunks(LOADS_AT_ONCE) {
                     try_join_all(users.iter().map(|user| cache.get(user.0)).collect::<Vec<_>>()).await?;

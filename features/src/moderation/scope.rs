@@ -99,7 +99,8 @@ impl Source for Scopes {
     }
 
     async fn load(&self, host: &Host, id: Uuid) -> Result<Scope, Error> {
-        let (mut scope, mut next) = (Scope::default(), Some(Vec::new()));
+        let mut scope = Scope::default();
+        let mut next = Some(Vec::new());
         // Before the first read, so that each change is either read or applied.
         self.track(id, &scope.items);
         scope.message_requests = id == SERVER.0 && rows::load(host, ServerSettings::default()).await?.message_requests;

@@ -141,7 +141,8 @@ impl Settings {
         by: UserId,
         request: PutSanction,
     ) -> Result<Sanction, Error> {
-        let (PutSanction { kind, seconds, reason }, at) = (request, now_ms());
+        let PutSanction { kind, seconds, reason } = request;
+        let at = now_ms();
         let until = match (kind, seconds) {
             (SanctionKind::Ban, None) => None,
             (SanctionKind::Ban, Some(_)) => return Err(invalid("a ban lasts until it is lifted; omit `seconds`")),
@@ -200,7 +201,8 @@ impl Settings {
     }
 
     pub async fn posting_status(&self, room: RoomId, user: UserId) -> Result<PostingStatus, Error> {
-        let (mut limits, mut sanctions) = (None, Vec::<Sanction>::new());
+        let mut limits = None;
+        let mut sanctions = Vec::<Sanction>::new();
         self.host.room(room).await?.ok_or(ErrorCode::NotFound)?;
         let workspace = Tenants::new(self.host.clone()).of_room(room).await?;
         for id in workspace.into_iter().chain([SERVER]) {

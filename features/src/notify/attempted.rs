@@ -28,7 +28,8 @@ impl Attempted {
 
     /// Records an attempt at the events. Returns the seq from which on it is the first attempt.
     pub fn begin(&self, room: RoomId, events: &[Arc<Event>]) -> u64 {
-        let (before, takeover) = (self.rooms.get(&room).unwrap_or(0), self.last_takeover.load(Ordering::Relaxed));
+        let before = self.rooms.get(&room).unwrap_or(0);
+        let takeover = self.last_takeover.load(Ordering::Relaxed);
         self.rooms.insert(room, before.max(events.last().map_or(0, |event| event.seq)));
         events.iter().find(|event| event.seq > before && event.at > takeover).map_or(u64::MAX, |event| event.seq)
     }

@@ -119,7 +119,8 @@ impl Events {
     }
 
     async fn notify_members(&self, subject: &Subject, done: &BTreeSet<UserId>, cause: Cause) -> anyhow::Result<()> {
-        let (host, mut after) = (&self.notifier.host, None);
+        let host = &self.notifier.host;
+        let mut after = None;
         loop {
             let started = Instant::now();
             let members = host.members_unchecked(subject.room, after, USERS_PER_PAGE).await?;

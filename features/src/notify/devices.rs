@@ -171,7 +171,8 @@ fn parse_device(request: FullCreatePushSubscription, login: Login) -> Result<Pus
     if provider == PushProvider::Web && encrypt(&p256dh, &auth, b"").is_err() {
         return Err(invalid("`keys.p256dh` must be an uncompressed P-256 point and `keys.auth` 16 bytes, both in base64url"));
     }
-    let (id, expires_at) = (URL_SAFE_NO_PAD.encode(&Sha256::digest(&address)[..12]), request.expiration_time);
+    let id = URL_SAFE_NO_PAD.encode(&Sha256::digest(&address)[..12]);
+    let expires_at = request.expiration_time;
     if expires_at.is_some_and(|expiry| expiry <= now_ms()) {
         return Err(invalid("`expirationTime` is in the past; it is Unix time in milliseconds"));
     }

@@ -84,7 +84,8 @@ impl Notifier {
 
     /// Newest first.
     async fn missed_mentions(&self, account: &NotifyAccount, until: u64) -> Result<Vec<Subject>, Error> {
-        let (user, mut missed) = (account.user, Vec::new());
+        let user = account.user;
+        let mut missed = Vec::new();
         let situation = Situation { user, ..Situation::default() };
         for row in self.inbox_rows(user, account.digested.max(account.activity_read), until.to_be_bytes().to_vec()).await? {
             if row.kind == ActivityKind::Mention

@@ -41,8 +41,12 @@ struct Effects {
 
 impl Effects {
     fn add(&mut self, subject: &Subject, recipient: &Recipient, stored: &Stored, cause: Cause, now: u64) {
-        let (account, situation) = (&recipient.profile.account, &recipient.situation);
-        let (user, week, room, seq) = (situation.user, subject.at / NOTIFY_WEEK_MS, subject.room, subject.seq);
+        let account = &recipient.profile.account;
+        let situation = &recipient.situation;
+        let user = situation.user;
+        let week = subject.at / NOTIFY_WEEK_MS;
+        let room = subject.room;
+        let seq = subject.seq;
         let (Ok(reason) | Err(reason)) = decide(subject, &account.preferences, situation, now);
         // A mention can name any id, and must not create rows for strangers.
         if stored.reason.is_none() && matches!(reason, NotifyReason::NoAccess | NotifyReason::OwnMessage) {
@@ -76,7 +80,8 @@ impl Effects {
         // Released clients know a closed set of kinds, so a keyword match is a mention.
         let keyword = matches_keyword(subject, &account.preferences.keywords, situation).then_some(ActivityKind::Mention);
         let Some(kind) = keyword.or(addressed) else { return };
-        let (user, at) = (situation.user, subject.at);
+        let user = situation.user;
+        let at = subject.at;
         self.inbox
             .push(Write::put(&InboxRow { user, at, kind, room: subject.room, seq: subject.seq, actor: subject.author, emoji: None }, at));
         if addressed == Some(ActivityKind::Mention) && account.email.is_some() && account.preferences.email_digest {

@@ -71,7 +71,8 @@ impl Notifier {
 
     /// Expires a few users and schedules the rest, because push retries share the queue.
     pub(super) async fn expire_shard(&self, week: u64, shard: u16, last: Option<UserId>) -> anyhow::Result<()> {
-        let (records, from) = (self.host.records(), last.map(|user| after(user.as_bytes())).unwrap_or_default());
+        let records = self.host.records();
+        let from = last.map(|user| after(user.as_bytes())).unwrap_or_default();
         let rows = records.list::<NotifyExpiryRow>(Range::all(NotifyExpiryRow::partition(week, shard), USERS_PER_STEP).from(from)).await?;
         for (row, stamp) in &rows {
             self.delete_week(row.user, week).await?;
@@ -96,7 +97,8 @@ impl Notifier {
 
     /// Returns whether to continue. Every node schedules the job; all but one stop when they lose a race for the cursor.
     async fn expire_page(&self, week: u64) -> Result<bool, store::Error> {
-        let (records, start) = (self.host.records(), NotifySweep { week, ..NotifySweep::default() });
+        let records = self.host.records();
+        let start = NotifySweep { week, ..NotifySweep::default() };
         let (sweep, version) = records.fetch::<NotifySweep>(start.key()).await?.unzip();
         let NotifySweep { shard, from, .. } = sweep.unwrap_or(start);
         if shard >= NotifiedUser::SHARDS {

@@ -51,7 +51,9 @@ impl Notifier {
         }
         let read = account.activity_read;
         let mut rows = self.inbox_rows(user, if query.unread { read } else { 0 }, before).await?;
-        let (mut items, mut found, cursor) = (Vec::new(), 0, rows.get(ROWS_MAX - 1).map(cursor_after));
+        let mut items = Vec::new();
+        let mut found = 0;
+        let cursor = rows.get(ROWS_MAX - 1).map(cursor_after);
         rows.retain(|row| query.kind.is_none_or(|kind| kind == row.kind));
         for chunk in rows.chunks(CONCURRENT_ROWS) {
             let loads: Vec<_> = chunk.iter().map(|row| self.item(row, &account)).collect();
@@ -80,7 +82,9 @@ impl Notifier {
 
     /// The newest rows later than `since`, below the sort key `before` unless it is empty.
     pub(super) async fn inbox_rows(&self, user: UserId, since: u64, before: Vec<u8>) -> Result<Vec<InboxRow>, store::Error> {
-        let (now, from, mut rows) = (now_ms(), (since + 1).to_be_bytes().to_vec(), Vec::new());
+        let now = now_ms();
+        let from = (since + 1).to_be_bytes().to_vec();
+        let mut rows = Vec::new();
         if !before.is_empty() && before <= from {
             return Ok(rows);
         }
@@ -131,12 +135,14 @@ impl Notifier {
         let Some(subject) = self.resolve(row, &account.preferences.keywords).await? else { return Ok(None) };
         let preview = self.preview(&subject).await?.text;
         let unread = row.at > account.activity_read && (row.kind == ActivityKind::Reaction || !self.has_read(&subject, row.user).await?);
-        let (InboxRow { at, kind, room, seq, actor, .. }, emoji) = (row.clone(), self.reaction(row).await?);
+        let InboxRow { at, kind, room, seq, actor, .. } = row.clone();
+        let emoji = self.reaction(row).await?;
         Ok(Some(ActivityItem { kind, room, seq, actor, at, emoji, preview, unread }))
     }
 
     pub(super) async fn record_reactions(&self, room: RoomId, events: &[Arc<Event>]) -> anyhow::Result<()> {
-        let (mut writes, mut authors) = (Vec::new(), Vec::new());
+        let mut writes = Vec::new();
+        let mut authors = Vec::new();
         // An audience reacts to the same few messages, so each is read once.
         let mut author_of: HashMap<u64, Option<UserId>> = HashMap::new();
         for event in events {
@@ -150,7 +156,8 @@ impl Notifier {
             };
             author_of.insert(*target, author);
             let Some(user) = author.filter(|author| *author != event.user) else { continue };
-            let (at, week) = (event.at, event.at / NOTIFY_WEEK_MS);
+            let at = event.at;
+            let week = event.at / NOTIFY_WEEK_MS;
             let emoji = if schema::emoji::is_text(emoji) { format!("{BY_SEQ}{}", event.seq) } else { emoji.clone() };
             self.index_for_expiry(week, &[user]).await?;
             let row = InboxRow { user, at, kind: ActivityKind::Reaction, room, seq: *target, actor: event.user, emoji: Some(emoji) };

@@ -16,14 +16,16 @@ impl PersonalData for Notifier {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
         Box::pin(async move {
-            let (mut activity, mut before) = (Vec::new(), Vec::new());
+            let mut activity = Vec::new();
+            let mut before = Vec::new();
             loop {
                 let rows = self.inbox_rows(user, 0, before).await?;
                 let Some(last) = rows.last() else { break };
                 before = last.key().sort.to_vec();
                 activity.extend(rows);
             }
-            let (preferences, email) = (self.preferences(user).await?, self.email_status(user).await?);
+            let preferences = self.preferences(user).await?;
+            let email = self.email_status(user).await?;
             let subscriptions = self.list_subscriptions(user).await?;
             Ok(json!({ "preferences": preferences, "email": email, "subscriptions": subscriptions, "activity": activity }))
         })

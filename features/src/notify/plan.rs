@@ -58,7 +58,8 @@ pub fn plan(reason: Reason, stored: &Stored, subscriptions: &[Subscription], pos
         let is_held = reason == Reason::Active && now < posted + HOLD_MS;
         return Plan { deliveries: Vec::new(), check_at: is_held.then(|| check_after(posted, now).min(posted + HOLD_MS)) };
     }
-    let (mut deliveries, mut checks) = (Vec::new(), Vec::new());
+    let mut deliveries = Vec::new();
+    let mut checks = Vec::new();
     for subscription in subscriptions {
         let device = &subscription.device;
         let earlier = stored.deliveries.iter().find(|delivery| delivery.subscription == device.id);

@@ -48,7 +48,8 @@ impl Notifier {
     }
 
     async fn load_users(&self, ids: &[UserId]) -> Result<Vec<Option<Arc<User>>>, store::Error> {
-        let (keys, read_at) = (ids.iter().copied().map(User::key_of).collect(), Instant::now());
+        let keys = ids.iter().copied().map(User::key_of).collect();
+        let read_at = Instant::now();
         let users: Vec<_> = rows::get_all::<User>(&self.host, keys).await?.into_iter().map(|user| user.map(Arc::new)).collect();
         for (id, user) in ids.iter().zip(&users) {
             self.names.insert(*id, user.clone(), read_at);

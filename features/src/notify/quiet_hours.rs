@@ -9,7 +9,8 @@ use schema::rest::QuietHours;
 pub fn parse(hours: &QuietHours) -> Result<(Time, Time, TimeZone), &'static str> {
     let time = |text: &str| Time::strptime("%H:%M", text).map_err(|_| "`quiet_hours.start` and `end` must be times such as \"22:00\"");
     let zone = TimeZone::get(&hours.time_zone).map_err(|_| "`quiet_hours.time_zone` must be an IANA name such as \"Europe/Berlin\"")?;
-    let (start, end) = (time(&hours.start)?, time(&hours.end)?);
+    let start = time(&hours.start)?;
+    let end = time(&hours.end)?;
     if start == end {
         return Err("`quiet_hours.start` and `end` must differ");
     }

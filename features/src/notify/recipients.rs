@@ -81,7 +81,8 @@ impl Notifier {
         if subject.thread.is_some_and(|thread| !thread.broadcast) {
             return;
         }
-        let (now, mut lookups) = (now_ms(), Vec::new());
+        let now = now_ms();
+        let mut lookups = Vec::new();
         for (recipient, stored) in recipients.iter_mut().zip(stored) {
             // Retries during a provider outage must not wake the sessions of offline users.
             let may_have_read = recipient.was_active
@@ -121,7 +122,8 @@ impl Notifier {
     async fn recipient(&self, subject: &Subject, user: UserId, has_access: bool) -> Result<Recipient, Error> {
         let blocks_author = self.blocks.silences(user, subject.author, subject.room).await?;
         let (profile, attention) = self.profile(user).await?;
-        let (now, active_until) = (now_ms(), attention.map_or(0, |attention| attention.until));
+        let now = now_ms();
+        let active_until = attention.map_or(0, |attention| attention.until);
         let live = profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now));
         let subscriptions: Vec<Subscription> = live.map(|device| Subscription::new(user, device.clone(), &profile.extra)).collect();
         let mut situation = Situation { user, has_access, blocks_author, has_device: !subscriptions.is_empty(), ..Situation::default() };
@@ -130,7 +132,8 @@ impl Notifier {
             situation.is_busy = chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy);
             situation.is_active = now < active_until;
         }
-        let (reports_attention, was_active) = (now < active_until + REPORTS_TRUSTED_MS, subject.at < active_until);
+        let reports_attention = now < active_until + REPORTS_TRUSTED_MS;
+        let was_active = subject.at < active_until;
         Ok(Recipient { profile, subscriptions, situation, reports_attention, was_active })
     }
 }

@@ -52,7 +52,8 @@ impl Notifier {
         let hidden = Payload::new(kind, room, seq);
         let named = hidden.clone().with_preview(&self.preview(&subject).await?.title, "");
         subject.mentioned = users.to_vec();
-        let (gateway, recipients) = (self.gateway().await?, self.recipients(&subject, users).await?);
+        let gateway = self.gateway().await?;
+        let recipients = self.recipients(&subject, users).await?;
         let mut sends = Vec::new();
         for recipient in &recipients {
             let situation = Situation { is_active: false, has_read: false, ..recipient.situation };

@@ -50,17 +50,21 @@ impl Notifier {
         if pushes.is_empty() {
             return Ok(());
         }
-        let (room, seq, preview) = (subject.room, subject.seq, self.push_preview(subject).await?);
+        let room = subject.room;
+        let seq = subject.seq;
+        let preview = self.push_preview(subject).await?;
         let gateway = self.gateway().await?.clone();
         let hidden = Payload::new(PayloadKind::Message, room, seq);
         let full = hidden.clone().with_preview(&preview.title, &preview.text);
         clear::announce(&self.host, subject, pushes.iter().map(|push| push.outcome.user).collect());
-        let (mut attempts, mut first) = (Vec::new(), BTreeMap::new());
+        let mut attempts = Vec::new();
+        let mut first = BTreeMap::new();
         for (index, mut push) in pushes.into_iter().enumerate() {
             if !push.is_stored {
                 first.insert(index, push.clone());
             }
-            let (gateway, posted) = (gateway.clone(), subject.at);
+            let gateway = gateway.clone();
+            let posted = subject.at;
             let payload = if push.hide_preview { hidden.clone() } else { full.clone() };
             attempts.push(crate::task::spawn(async move {
                 let result = push.subscription.send(&gateway, &payload).await;
@@ -87,7 +91,8 @@ impl Notifier {
         ticket: Ticket,
     ) {
         let mut attempts: FuturesUnordered<Attempt> = attempts.into_iter().collect();
-        let (deadline, mut unanswered) = (Instant::now() + PROMPT, first.len());
+        let deadline = Instant::now() + PROMPT;
+        let mut unanswered = first.len();
         while unanswered > 0 {
             let Ok(Some(ended)) = timeout_at(deadline, attempts.next()).await else { break };
             // An attempt that panicked counts as unanswered.
@@ -99,7 +104,8 @@ impl Notifier {
                 unanswered -= 1;
             }
         }
-        let (first, mut failures) = (first.into_values().collect::<Vec<_>>(), 0);
+        let first = first.into_values().collect::<Vec<_>>();
+        let mut failures = 0;
         while let Err(error) = self.store_first_attempts(room, seq, &first).await {
             tracing::warn!(%error, "cannot store the state of a push; retrying");
             sleep(STORE_BACKOFF.delay(failures)).await;
@@ -121,7 +127,8 @@ impl Notifier {
         for push in pushes {
             self.remove_if_gone(push).await;
         }
-        let (mut writes, mut decided) = (Vec::new(), BTreeSet::new());
+        let mut writes = Vec::new();
+        let mut decided = BTreeSet::new();
         for push in pushes {
             if decided.insert(push.outcome.user) {
                 writes.push(Write::put(&push.outcome, push.delivery.at));

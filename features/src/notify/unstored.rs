@@ -29,7 +29,8 @@ impl Unstored {
     }
 
     pub fn begin(&self, room: RoomId, seq: u64, users: impl Iterator<Item = UserId>) -> Ticket {
-        let (notifications, mut number) = (users.map(|user| (room, seq, user)).collect::<Vec<_>>(), 0);
+        let notifications = users.map(|user| (room, seq, user)).collect::<Vec<_>>();
+        let mut number = 0;
         self.0.send_modify(|state| {
             number = state.next_ticket;
             state.next_ticket += 1;

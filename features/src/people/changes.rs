@@ -71,7 +71,8 @@ struct Room {
 /// Prefers small rooms. Channels come last, because a signal to their workspace already reaches their members.
 fn audience(mut rooms: Vec<Room>) -> Vec<RoomId> {
     rooms.sort_by_key(|room| (room.workspace.is_some(), room.members));
-    let (mut chosen, mut remaining) = (Vec::new(), RECIPIENTS_MAX);
+    let mut chosen = Vec::new();
+    let mut remaining = RECIPIENTS_MAX;
     for room in rooms {
         if room.members <= remaining && room.workspace.is_none_or(|workspace| !chosen.contains(&workspace)) {
             remaining -= room.members;

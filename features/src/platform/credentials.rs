@@ -10,7 +10,8 @@ use store::{Error, Range, Records, RecordsExt};
 pub async fn standing(records: &dyn Records, user: UserId) -> Result<(Basis, bool), Error> {
     // The password's own row carries its part of the epoch, so that no crash can separate the two.
     let found = records.scan_all(vec![Range::one(Credential::key_of(user)), Range::all(DisabledAccount::key_of(user), 2)]).await?;
-    let (mut epoch, mut is_disabled) = (0, false);
+    let mut epoch = 0;
+    let mut is_disabled = false;
     for row in found.iter().flatten() {
         if row.key == Credential::key_of(user) {
             epoch = epoch.max(decode::<Credential>(row)?.changed_at);

@@ -107,7 +107,8 @@ fn lowercase_header(response: &Response, name: header::HeaderName) -> String {
 
 /// Compression is not requested, but some sites store their pages compressed. The size limit also applies after inflating.
 async fn parse_start<T: Send + 'static>(mut response: Response, parse: impl FnOnce(&[u8]) -> T + Send + 'static) -> Result<T, ErrorCode> {
-    let (encoding, mut start) = (lowercase_header(&response, header::CONTENT_ENCODING), Vec::new());
+    let encoding = lowercase_header(&response, header::CONTENT_ENCODING);
+    let mut start = Vec::new();
     while start.len() < PAGE_BYTES_MAX
         && let Ok(Some(chunk)) = response.chunk().await
     {

@@ -63,7 +63,8 @@ async fn read_chunk((mut file, keys, remaining): SpoolReader) -> io::Result<Opti
     if remaining == 0 {
         return Ok(None);
     }
-    let (length, mut encrypted) = (file.read_u64().await?, Vec::new());
+    let length = file.read_u64().await?;
+    let mut encrypted = Vec::new();
     (&mut file).take(length).read_to_end(&mut encrypted).await?;
     let data = keys.decrypt(&[], &encrypted).ok_or_else(|| io::Error::other("the temporary archive is damaged"))?;
     let remaining = remaining - data.len() as u64;

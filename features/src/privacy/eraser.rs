@@ -81,7 +81,8 @@ impl Eraser {
     }
 
     async fn step(&self, row: &mut ErasureRow) -> anyhow::Result<()> {
-        let (host, user) = (self.host(), row.user);
+        let host = self.host();
+        let user = row.user;
         let next_span = index::spans(host, user, row.cursor.take(), 1).await?.pop();
         match (row.stage, next_span) {
             (ErasureStage::Account, _) => {
@@ -132,7 +133,8 @@ impl Eraser {
     }
 
     async fn erase_events(&self, span: AuthorSpan, mut events: Vec<Arc<Event>>, is_first_pass: bool) -> anyhow::Result<()> {
-        let (host, AuthorSpan { user, room, .. }) = (self.host(), span);
+        let host = self.host();
+        let AuthorSpan { user, room, .. } = span;
         let mut related = Vec::new();
         for event in &events {
             match &event.body {

@@ -52,7 +52,8 @@ struct Annotations {
 
 impl Content<'_> {
     pub async fn write(&self, archive: &mut ZipStream) -> anyhow::Result<()> {
-        let (spans, files) = (self.spans().await?, self.files.owned_by(self.user).await?);
+        let spans = self.spans().await?;
+        let files = self.files.owned_by(self.user).await?;
         self.progress.total.store((spans.len() * 2 + files.len()) as u64, Ordering::Relaxed);
         let mut rooms: Vec<RoomId> = spans.iter().map(|span| span.room).collect();
         rooms.dedup();
@@ -95,7 +96,8 @@ impl Content<'_> {
             Some(EventBody::Created { settings, .. }) if role.is_none() => settings.name.clone(),
             _ => view.settings.name.clone(),
         };
-        let (workspace, peer) = (view.settings.workspace, view.peer(self.user));
+        let workspace = view.settings.workspace;
+        let peer = view.peer(self.user);
         Ok(Some(
             json!({ "room": room, "kind": view.kind, "name": name, "workspace": workspace, "peer": peer, "role": role, "draft": draft }),
         ))

@@ -130,13 +130,15 @@ impl Exports {
     }
 
     async fn build_with_progress(&self, request: Request, expires_at: u64) -> anyhow::Result<(FileId, u64)> {
-        let (progress, (building, built)) = (Progress::default(), oneshot::channel::<()>());
+        let progress = Progress::default();
+        let (building, built) = oneshot::channel::<()>();
         let build = async {
             let _building = building;
             Box::pin(self.build(request.user, &progress, expires_at)).await
         };
         let report = async {
-            let (mut built, mut reported) = (pin!(built), 0);
+            let mut built = pin!(built);
+            let mut reported = 0;
             while timeout(REPORT_EVERY, &mut built).await.is_err() {
                 let percent = progress.percent();
                 if percent != reported && self.update(request, move |row| ExportRow { percent, ..row }).await.is_ok() {

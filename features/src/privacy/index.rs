@@ -108,7 +108,8 @@ pub async fn catch_up(host: &Host) -> anyhow::Result<()> {
 pub async fn spans(host: &Host, user: UserId, after: Option<(RoomId, u64)>, limit: usize) -> Result<Vec<AuthorSpan>, store::Error> {
     let (room, span) = after.unwrap_or_default();
     let last = AuthorSpan { user, room, span };
-    let (mut from, mut rows) = (Vec::new(), Vec::new());
+    let mut from = Vec::new();
+    let mut rows = Vec::new();
     if after.is_some() {
         from = [&last.key().sort[..], &[0]].concat();
         rows = host.records().list::<AuthorSpan>(Range::all(last.bucket(), limit).from(from.clone())).await?;
@@ -121,7 +122,8 @@ pub async fn spans(host: &Host, user: UserId, after: Option<(RoomId, u64)>, limi
 
 /// Every room that the user has been in, or has written to as a viewer.
 pub async fn rooms(host: &Host, user: UserId) -> Result<Vec<RoomId>, store::Error> {
-    let (mut rooms, mut after) = (Vec::new(), None);
+    let mut rooms = Vec::new();
+    let mut after = None;
     while let Some(span) = spans(host, user, after, 1).await?.pop() {
         rooms.push(span.room);
         after = Some((span.room, u64::MAX));

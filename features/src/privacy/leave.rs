@@ -24,7 +24,8 @@ pub async fn leave(host: &Host, room: RoomId, erasure: &mut ErasureRow) -> anyho
         return if is_bot { delete_answers(host, room, view.head).await } else { Ok(()) };
     }
     // A refusal fails the step, and the retry decides again from current state.
-    let (submit, is_deleted) = (|act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act), host.is_deleted(room).await?);
+    let submit = |act: RoomCommand| host.submit_new(UserId::SYSTEM, room, act);
+    let is_deleted = host.is_deleted(room).await?;
     if let Some(role) = host.role(room, user).await? {
         if role == Role::Owner
             && !is_deleted

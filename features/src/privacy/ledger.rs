@@ -73,7 +73,8 @@ impl Ledger {
 
     /// Keeps the file complete until the future is dropped.
     pub async fn follow(self, erasures: Erasures) {
-        let (mut notices, mut ticks) = (erasures.host.subscribe(TOPIC), tokio::time::interval(RECONCILE_EVERY));
+        let mut notices = erasures.host.subscribe(TOPIC);
+        let mut ticks = tokio::time::interval(RECONCILE_EVERY);
         let mut revalidations = erasures.host.revalidations();
         let mut is_revalidating = false;
         loop {

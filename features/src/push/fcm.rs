@@ -74,7 +74,8 @@ impl Fcm {
     }
 
     fn token_request(&self) -> Result<reqwest::RequestBuilder, String> {
-        let (account, now) = (&self.account, now_ms() / 1000);
+        let account = &self.account;
+        let now = now_ms() / 1000;
         let claims = json!({ "iss": account.client_email, "scope": SCOPE, "aud": account.token_uri, "iat": now, "exp": now + 3600 });
         let assertion = jsonwebtoken::encode(&Header::new(Algorithm::RS256), &claims, &self.key)
             .map_err(|_| "cannot sign with the service account's key")?;

@@ -86,7 +86,8 @@ impl Gateway {
     }
 
     pub fn providers(&self) -> Vec<PushProvider> {
-        let (fcm, apns) = (self.mobile.fcm.is_some(), self.mobile.apns.is_some());
+        let fcm = self.mobile.fcm.is_some();
+        let apns = self.mobile.apns.is_some();
         [Some(PushProvider::Web), fcm.then_some(PushProvider::Fcm), apns.then_some(PushProvider::Apns)].into_iter().flatten().collect()
     }
 

@@ -51,7 +51,8 @@ impl Response {
 
     /// Logs the service's description of a refusal, without the `private` parts of the request.
     pub async fn read(response: reqwest::Response, private: &[&str]) -> Self {
-        let (status, retry_after) = (response.status().as_u16(), outbound::retry_after(response.headers()));
+        let status = response.status().as_u16();
+        let retry_after = outbound::retry_after(response.headers());
         if response.status().is_success() {
             // Reading to the end keeps the connection reusable.
             let _ = outbound::read_limited(response, BODY_BYTES_MAX).await;

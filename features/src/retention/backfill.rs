@@ -36,7 +36,8 @@ impl Retention {
         if !self.host.owns(RoomId::default()) {
             return Ok(false);
         }
-        let (mut after, mut rooms) = (Key::new(Table::Retention, &[], &[]), 0);
+        let mut after = Key::new(Table::Retention, &[], &[]);
+        let mut rooms = 0;
         loop {
             let page = records.partitions(after, ROOMS_PAGE).await?;
             for key in &page {

@@ -76,7 +76,10 @@ impl Retention {
         let floor = self.host.floor(room).await?;
         let head = self.host.room(room).await?.context("the room does not exist")?.head;
         let limit = head.min(floor.through + STEP_EVENTS_MAX);
-        let (mut through, mut ordinal, mut has_messages, mut writes) = (floor.through, floor.ordinal, false, Vec::new());
+        let mut through = floor.through;
+        let mut ordinal = floor.ordinal;
+        let mut has_messages = false;
+        let mut writes = Vec::new();
         while through < limit {
             let end = limit.min((through / DroppedEvents::EVENTS + 1) * DroppedEvents::EVENTS);
             let events = self.host.events_unchecked(room, through + 1, end).await?;
@@ -120,7 +123,8 @@ impl Retention {
         let mut described = DroppedEvents { room, chunk, ordinal, ..DroppedEvents::default() };
         let mut requests = DroppedRequests { room, chunk, ..DroppedRequests::default() };
         if !after.is_multiple_of(DroppedEvents::EVENTS) {
-            let (records, missing) = (self.host.records(), "the description of the events below the floor is missing");
+            let records = self.host.records();
+            let missing = "the description of the events below the floor is missing";
             described = records.fetch::<DroppedEvents>(DroppedEvents::key_of(room, chunk)).await?.context(missing)?.0;
             requests = records.fetch::<DroppedRequests>(DroppedRequests::key_of(room, chunk)).await?.context(missing)?.0;
         }

@@ -34,7 +34,8 @@ impl Handler for FloorJobs {
     const TIMEOUT: Duration = Duration::from_secs(600);
 
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
-        let (retention, host) = (&self.0, &self.0.host);
+        let retention = &self.0;
+        let host = &self.0.host;
         match from_msgpack(&job.payload)? {
             FloorTask::Raise { room, from } => {
                 host.read_barrier(room).await?;

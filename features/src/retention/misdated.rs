@@ -62,7 +62,8 @@ pub async fn redate_runs(
 fn run_dated_ahead(events: &[Arc<Event>], lifetime_ms: u64) -> Option<Range<usize>> {
     let leads = CLOCK_TOLERANCE_MS + 1..=2 * (lifetime_ms + CLOCK_TOLERANCE_MS);
     (1..events.len()).find_map(|end| {
-        let (last_at, next_at) = (events[end - 1].at, events[end].at);
+        let last_at = events[end - 1].at;
+        let next_at = events[end].at;
         let lead = last_at.saturating_sub(next_at);
         if !leads.contains(&lead) {
             return None;

@@ -76,7 +76,8 @@ pub struct Step {
 }
 
 pub fn advance(timer: &mut MessageTimer, events: &[Arc<Event>], now: u64) -> Step {
-    let (lifetime, mut step) = (u64::from(timer.seconds) * 1_000, Step::default());
+    let lifetime = u64::from(timer.seconds) * 1_000;
+    let mut step = Step::default();
     for event in events {
         let sent_at = sent_at(event);
         let is_due = lifetime == 0 || sent_at + lifetime <= now;

@@ -135,7 +135,8 @@ impl Retention {
         let mut whole_room = max_age.map(|seconds| MessageTimer { seconds, cursor: row.cursor, ..MessageTimer::default() });
         let mut due = Vec::new();
         for timer in whole_room.iter_mut().chain(&mut row.timers) {
-            let (from, end) = (timer.cursor + 1, timer.through.unwrap_or(view.head));
+            let from = timer.cursor + 1;
+            let end = timer.through.unwrap_or(view.head);
             let step = self.advance(row.room, &view, timer, now).await?;
             if let Some(range) = step.expired {
                 plan::merge(&mut row.expired, range);
@@ -154,7 +155,8 @@ impl Retention {
     async fn advance(&self, room: RoomId, view: &View, timer: &mut MessageTimer, now: u64) -> anyhow::Result<plan::Step> {
         let end = timer.through.unwrap_or(view.head);
         let last_old = floor::last_old_ordinal(view.ordinal);
-        let (limit, mut expired) = (end.min(timer.cursor + floor::STEP_EVENTS_MAX), None);
+        let limit = end.min(timer.cursor + floor::STEP_EVENTS_MAX);
+        let mut expired = None;
         let lifetime_ms = u64::from(timer.seconds) * 1_000;
         while timer.cursor < limit {
             let from = timer.cursor.saturating_sub(misdated::LOOK_BACK_EVENTS).max(1);

@@ -71,7 +71,8 @@ impl Search {
         page_size: usize,
     ) -> Result<Found, Error> {
         let _permit = self.0.permits.acquire(crate::tenants::share_of(&self.0.host, user).await).await;
-        let (mut messages, mut cursor) = (Vec::new(), None);
+        let mut messages = Vec::new();
+        let mut cursor = None;
         let mut finder = Finder::new(self, user, selections, before).await?;
         // The first round fills the page unless candidates are stale or only approximate. One more tells whether another page exists.
         for limit in [page_size + 1, CANDIDATES_MAX] {

@@ -98,7 +98,8 @@ impl Search {
     }
 
     fn new(host: Host, backend: SearchBackend, index: Option<Backend>, commit_after: Duration, password: String) -> Self {
-        let (index, permits) = (index.map(|index| Arc::new(Index::new(index))), FairSemaphore::new("searches", SEARCHES_AT_ONCE));
+        let index = index.map(|index| Arc::new(Index::new(index)));
+        let permits = FairSemaphore::new("searches", SEARCHES_AT_ONCE);
         let progress = Progress::new(host.clone());
         let memory = index.clone().map(|index| Arc::new(IndexMemory(index))).inspect(|memory| register(Kind::SearchIndex, memory));
         Self(Arc::new(Inner {

@@ -27,7 +27,9 @@ impl Rank {
 
     pub fn from_cursor(cursor: &str) -> Option<Self> {
         let mut parts = cursor.splitn(3, '_');
-        let (tier, offset, before) = (parts.next()?.parse().ok()?, parts.next()?.parse().ok()?, parts.next()?);
+        let tier = parts.next()?.parse().ok()?;
+        let offset = parts.next()?.parse().ok()?;
+        let before = parts.next()?;
         let before = if before.is_empty() { None } else { Some(Position::from_cursor(before)?) };
         (offset <= WINDOW).then_some(Self { tier, before, offset })
     }
@@ -52,7 +54,8 @@ impl Search {
     ) -> Result<Found<Rank>, Error> {
         let _permit = self.0.permits.acquire(crate::tenants::share_of(&self.0.host, user).await).await;
         let tiers = selections.last().map(|selection| selection.query.tiers()).unwrap_or_default();
-        let (mut messages, mut verified) = (Vec::new(), 0);
+        let mut messages = Vec::new();
+        let mut verified = 0;
         let mut finder = Finder::new(self, user, selections, before).await?;
         while let Some(tier) = tiers.get(rank.tier) {
             if verified >= CANDIDATES_MAX {
@@ -62,7 +65,8 @@ impl Search {
             verified += candidates.len();
             let mut window = finder.verify(tier, &candidates).await?;
             window.sort_by(|(_, left), (_, right)| right.total_cmp(left));
-            let (end, count) = (rank.offset + limit - messages.len(), window.len());
+            let end = rank.offset + limit - messages.len();
+            let count = window.len();
             messages.extend(window.into_iter().take(end).skip(rank.offset).map(|(message, _)| message));
             if end < count {
                 // The bound keeps new messages from shifting the window.

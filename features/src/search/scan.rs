@@ -46,7 +46,9 @@ pub async fn candidates(host: &Host, joined: &[RoomState], lookup: &Lookup, cond
     let mut rooms = most_active(host, joined, lookup).await?;
     // Short rooms first, so that they leave their unused share to the others.
     rooms.sort_by_key(|room| room.head);
-    let (mut budget, mut rooms_left, mut found) = (EVENTS_MAX, rooms.len() as u64, Vec::new());
+    let mut budget = EVENTS_MAX;
+    let mut rooms_left = rooms.len() as u64;
+    let mut found = Vec::new();
     for chunk in rooms.chunks(ROOMS_AT_ONCE) {
         let mut scans = Vec::new();
         for room in chunk {
@@ -61,8 +63,10 @@ pub async fn candidates(host: &Host, joined: &[RoomState], lookup: &Lookup, cond
 
 /// Reads backwards, so that an edit is known before its message.
 async fn scan_room(host: &Host, room: &Room, depth: u64, lookup: &Lookup, condition: &Condition) -> Result<Vec<Position>, store::Error> {
-    let (first, mut last) = (room.head + 1 - depth, room.head);
-    let (mut later_edits, mut found) = (HashMap::<u64, String>::new(), Vec::new());
+    let first = room.head + 1 - depth;
+    let mut last = room.head;
+    let mut later_edits = HashMap::<u64, String>::new();
+    let mut found = Vec::new();
     while last >= first {
         let from = first.max((last + 1).saturating_sub(EVENTS_PER_READ));
         let events = host.surviving_events_unchecked(room.room, from, last).await?;

@@ -34,7 +34,8 @@ impl Search {
 
     async fn scan_terms(&self, room: RoomId, terms: &[String], before: u64) -> Result<Vec<Vec<u64>>, Error> {
         let mut matches: Vec<BTreeSet<u64>> = vec![BTreeSet::new(); terms.len()];
-        let (first, mut end) = (before.saturating_sub(EVENTS_MAX).max(1), before);
+        let first = before.saturating_sub(EVENTS_MAX).max(1);
+        let mut end = before;
         while end > first {
             let from = first.max(end.saturating_sub(EVENTS_PER_READ));
             let events = self.0.host.events_unchecked(room, from, end - 1).await?;

@@ -103,7 +103,8 @@ pub async fn run_until(host: &Host, items: Vec<Item>, deadline: Instant) -> Batc
 /// An error applies to every command that is left without an outcome.
 async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], deadline: Instant) -> Result<(), Error> {
     let mut head = host.room(room).await?.ok_or(ErrorCode::NotFound)?.head;
-    let (mut next, mut window) = (0, WINDOW_MAX);
+    let mut next = 0;
+    let mut window = WINDOW_MAX;
     while next < queue.len() {
         if Instant::now() >= deadline {
             return Err(Error::new(ErrorCode::Busy, "not attempted within the batch's time limit; send it again"));
@@ -126,7 +127,8 @@ async fn run_room(host: &Host, room: RoomId, queue: &mut [Pending], deadline: In
 
 /// Returns the highest seq known afterwards.
 async fn submit_chain(host: &Host, room: RoomId, chain: &mut [Pending], mut head: u64) -> u64 {
-    let (mut commands, mut prev) = (Vec::with_capacity(chain.len()), None);
+    let mut commands = Vec::with_capacity(chain.len());
+    let mut prev = None;
     for pending in chain.iter_mut() {
         let order =
             RequestHeader { id: 0, room, cmid: pending.cmid, after: *pending.after.get_or_insert(head), prev: prev.replace(pending.cmid) };

@@ -97,7 +97,8 @@ impl ServerRooms {
                 return Ok((matching.map(|room| room.row.room).collect(), page.next));
             }
         };
-        let (after, is_own) = (parse(cursor)?, filter.member.is_none() && filter.workspace.is_none());
+        let after = parse(cursor)?;
+        let is_own = filter.member.is_none() && filter.workspace.is_none();
         ids.retain(|room| Some(*room) > after);
         ids.sort_unstable();
         ids.dedup();

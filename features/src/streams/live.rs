@@ -101,7 +101,8 @@ impl<F: Frame, I> Live<F, I> {
 
     /// Collects the source's text in `text` and publishes what the content rules allow `author` to post, until the source ends.
     pub async fn relay<S: TextSource>(&self, moderation: &Moderation, author: UserId, source: &mut S, text: &mut String) -> S::End {
-        let (mut checked, mut next_signal) = (0, Instant::now());
+        let mut checked = 0;
+        let mut next_signal = Instant::now();
         loop {
             let has_new_text = text.len() > checked;
             let read = tokio::select! {

@@ -109,8 +109,11 @@ impl RoomService for Streams {
 
 impl Streams {
     pub fn new(registry: Registry, moderation: Moderation, hook: BeforeSend, settings: Settings) -> Arc<Self> {
-        let (host, permits) = (registry.host.clone(), Shares::new("streams", STREAMS_MAX));
-        let (open, opening, budgets) = (LiveSet::default(), Mutex::default(), Memory::new());
+        let host = registry.host.clone();
+        let permits = Shares::new("streams", STREAMS_MAX);
+        let open = LiveSet::default();
+        let opening = Mutex::default();
+        let budgets = Memory::new();
         let streams = Arc::new(Self { host, registry, moderation, hook, settings, open, opening, permits, budgets });
         streams.host.serve(&streams);
         streams

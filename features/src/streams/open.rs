@@ -76,7 +76,9 @@ impl Streams {
     }
 
     fn start(self: &Arc<Self>, state: MessageStream, tenant: Option<RoomId>) -> Result<Arc<BotStream>, Error> {
-        let (id, room, user) = (state.id, state.room, state.user);
+        let id = state.id;
+        let room = state.room;
+        let user = state.user;
         let _opening = self.opening.lock();
         if let Some(live) = self.find(user, room, id) {
             return Ok(live);
@@ -89,7 +91,8 @@ impl Streams {
         let permit = self.permits.try_acquire(tenant).ok_or_else(full)?;
         let (input, received) = watch::channel(String::new());
         let registration = self.open.start(Live::new(self.host.clone(), id, room, user, state, input));
-        let (streams, live) = (self.clone(), registration.live.clone());
+        let streams = self.clone();
+        let live = registration.live.clone();
         crate::task::spawn(async move {
             streams.run(&registration.live, received).await;
             drop((registration, permit));

@@ -81,7 +81,8 @@ impl Tenants {
         if let Some(tenant) = self.of_user(user).await? {
             return Ok(if self.host.role(tenant, user).await?.is_none() { Vec::new() } else { vec![tenant] });
         }
-        let (mut rooms, mut workspaces) = (self.host.joined_rooms(user).await?, Vec::new());
+        let mut rooms = self.host.joined_rooms(user).await?;
+        let mut workspaces = Vec::new();
         rooms.retain(|room| !room.is_direct());
         for rooms in rooms.chunks(READS_AT_ONCE) {
             let owners = try_join_all(rooms.iter().map(|room| self.of_room(*room)).collect::<Vec<_>>()).await?;

@@ -45,7 +45,8 @@ impl Consumer for Threads {
         }
         let threads: Vec<ThreadRow> = by_root.keys().map(|root| rows::thread(room, *root)).collect();
         let threads = rows::load_all(&self.host, threads).await?;
-        let (mut changes, mut writes) = (Vec::new(), Vec::new());
+        let mut changes = Vec::new();
+        let mut writes = Vec::new();
         for (thread, mut events) in threads.into_iter().zip(by_root.into_values()) {
             events.retain(|event| event.seq > thread.applied);
             if !events.is_empty() {

@@ -14,7 +14,8 @@ const REPLIES_PER_WRITE: usize = 64;
 impl Threads {
     /// Replaces each `history_dropped` event with deletions of the replies that it removes. Also returns all replies below those floors.
     pub(super) async fn expand_floors(&self, events: &[Arc<Event>]) -> Result<(Vec<Arc<Event>>, Vec<ThreadReplyRow>), Error> {
-        let (mut expanded, mut dropped) = (Vec::new(), Vec::new());
+        let mut expanded = Vec::new();
+        let mut dropped = Vec::new();
         for event in events {
             let EventBody::HistoryDropped { after, through, .. } = event.body else {
                 expanded.push(event.clone());

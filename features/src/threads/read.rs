@@ -85,7 +85,8 @@ impl Threads {
     pub async fn followed(&self, user: UserId, only_unread: bool, offset: usize, limit: usize) -> Result<FollowedThreads, Error> {
         let mut markers = list::load(&self.host, user).await?;
         markers.retain(is_followed);
-        let (mut threads, mut next) = (Vec::<FollowedThread>::new(), offset);
+        let mut threads = Vec::<FollowedThread>::new();
+        let mut next = offset;
         while next < markers.len() && threads.len() < limit {
             let chunk = &markers[next..markers.len().min(next + THREADS_AT_ONCE.min(limit - threads.len()))];
             let reads: Vec<_> = chunk
@@ -107,7 +108,8 @@ impl Threads {
     }
 
     async fn add_latest_to(&self, user: UserId, thread: &mut FollowedThread) -> Result<(), Error> {
-        let (room, root) = (thread.room, thread.summary.root);
+        let room = thread.room;
+        let root = thread.summary.root;
         let posted = rows::load(&self.host, rows::thread(room, root)).await?.posted;
         let seqs = self.reply_seqs(room, root, posted, LATEST_SCANNED).await?;
         let newest: Vec<_> = seqs[seqs.len().saturating_sub(LATEST_MAX)..].iter().map(|seq| (room, *seq)).collect();
@@ -126,7 +128,8 @@ impl Threads {
         let thread = rows::load(&self.host, rows::thread(room, root)).await?;
         let message = current::visible(&self.host, user, &[(room, root)]).await?.pop();
         let latest = if thread.last_seq > read { self.reply_seqs(room, root, thread.posted, UNREAD_MAX).await? } else { Vec::new() };
-        let (summary, unread) = (summary_of(&thread), latest.iter().filter(|seq| **seq > read).count() as u32);
+        let summary = summary_of(&thread);
+        let unread = latest.iter().filter(|seq| **seq > read).count() as u32;
         Ok((message.is_some() || summary.replies > 0).then_some(FollowedThread { room, summary, unread, message, latest: Vec::new() }))
     }
 }

@@ -73,7 +73,9 @@ pub(super) async fn update_followers(host: &Host, room: RoomId, changes: &[Chang
     users.extend(stored.iter().flat_map(|row| &row.following));
     // Viewers can reply but cannot follow. Listing them would fill the row, and erasure would not find them there.
     let members = BTreeSet::from_iter(members_among(host, room, &Vec::from_iter(users)).await?);
-    let (mut all_followers, mut updates, mut joins) = (BTreeSet::new(), Vec::new(), Vec::new());
+    let mut all_followers = BTreeSet::new();
+    let mut updates = Vec::new();
+    let mut joins = Vec::new();
     for ((change, stored), mut involved) in changes.iter().zip(stored).zip(involved) {
         involved.retain(|(user, _)| members.contains(user));
         let mut row = stored.clone();

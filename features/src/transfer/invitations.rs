@@ -71,7 +71,9 @@ impl Transfers {
 
     async fn invite_author(&self, by: UserId, request: &InviteAuthors, stored: StoredAuthor) -> Result<Option<AuthorInvitation>, Error> {
         let StoredAuthor { record: author, extra: delivery } = stored;
-        let (host, accounts, user) = (&self.context.host, &self.context.accounts, author.user);
+        let host = &self.context.host;
+        let accounts = &self.context.accounts;
+        let user = author.user;
         if let Some(workspace) = request.workspace
             && host.role(workspace, user).await?.is_none()
         {

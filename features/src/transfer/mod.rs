@@ -54,7 +54,8 @@ pub struct Transfers {
 
 impl Transfers {
     pub fn new(context: Context) -> Self {
-        let (imports, exports) = (Arc::new(Semaphore::new(IMPORTS_MAX)), Arc::new(Semaphore::new(EXPORTS_MAX)));
+        let imports = Arc::new(Semaphore::new(IMPORTS_MAX));
+        let exports = Arc::new(Semaphore::new(EXPORTS_MAX));
         let context = Arc::new(context);
         Self { context, notifier: None, public_url: "".into(), imports, exports, readers: Arc::default(), open_targets: Arc::default() }
     }
@@ -85,7 +86,9 @@ impl Transfers {
 
     /// Outputs one JSON [`Report`] per line. The import continues if the output is dropped.
     pub fn import(&self, input: Input, options: Options) -> Result<Output, Error> {
-        let (permit, context, (sender, output)) = (self.admit(&self.imports)?, self.context.clone(), mpsc::channel(1));
+        let permit = self.admit(&self.imports)?;
+        let context = self.context.clone();
+        let (sender, output) = mpsc::channel(1);
         let public_url = self.public_url.clone();
         crate::task::spawn(async move {
             let report = import::run(&context, &public_url, input, options, &sender).await;
@@ -116,7 +119,8 @@ impl Transfers {
             }
         }
         let permit = (self.admit_reader(reader)?, self.admit(&self.exports)?);
-        let (context, (sender, output)) = (self.context.clone(), mpsc::channel(2));
+        let context = self.context.clone();
+        let (sender, output) = mpsc::channel(2);
         crate::task::spawn(async move {
             let result = export::run(&context, rooms, reader, sender.clone()).await;
             drop(permit);

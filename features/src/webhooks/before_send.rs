@@ -139,7 +139,8 @@ fn verdict(response: Response, message: Message, target: Option<u64>) -> Result<
         }
         Response::Rewrite { text: None, custom: None } => Err(Failure::new("a rewrite needs `text` or `custom`")),
         Response::Rewrite { text, custom } => {
-            let (text, custom) = (text.unwrap_or_else(|| message.text.clone()), custom.or_else(|| message.custom.clone()));
+            let text = text.unwrap_or_else(|| message.text.clone());
+            let custom = custom.or_else(|| message.custom.clone());
             Ok(match target {
                 _ if text == message.text && custom == message.custom => Verdict::Allow,
                 // Of all edits, only one of custom data has any.

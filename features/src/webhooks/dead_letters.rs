@@ -58,7 +58,8 @@ impl Webhooks {
         let keys = stored.iter().map(|stored| DeadLetterList::empty(stored.record.webhook.id).key()).collect();
         let lists = rows::get_all::<DeadLetterList>(&self.registry.host, keys).await?;
         let statuses = stored.into_iter().zip(lists).map(|(stored, list)| {
-            let (webhook, dead_letters) = (stored.record.webhook.id, list.map_or(0, |list| list.letters.len() as u32));
+            let webhook = stored.record.webhook.id;
+            let dead_letters = list.map_or(0, |list| list.letters.len() as u32);
             let (failing_rooms, lag_ms) = backlog(&super::supervisor::consumer_name(webhook));
             WebhookStatus { webhook, failing_rooms, lag_ms, dead_letters, dead_letter_after: stored.extra.dead_letter_after }
         });
@@ -87,7 +88,9 @@ impl Webhooks {
 
     /// Returns false if the list is full.
     pub(super) async fn set_aside(&self, id: IntegrationId, event: &Event, target: Option<u64>, status: u16) -> Result<bool, Error> {
-        let (room, seq, event) = (event.room, event.seq, WebhookEventType::of(&event.body));
+        let room = event.room;
+        let seq = event.seq;
+        let event = WebhookEventType::of(&event.body);
         let add = |list: &mut DeadLetterList| {
             let is_listed = list.letters.iter().any(|letter| (letter.room, letter.seq, letter.target) == (room, seq, target));
             if is_listed || list.letters.len() >= LETTERS_MAX {
@@ -107,7 +110,9 @@ pub(super) struct DeadLetterSender(pub Webhooks);
 
 impl Handler for DeadLetterSender {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
-        let (webhooks, host, started) = (&self.0, &self.0.registry.host, Instant::now());
+        let webhooks = &self.0;
+        let host = &self.0.registry.host;
+        let started = Instant::now();
         let replay: Replay = from_msgpack(&job.payload)?;
         let Some(stored) = webhooks.stored(replay.webhook).await? else { return Ok(()) };
         anyhow::ensure!(!stored.record.webhook.paused, "the webhook is paused");

@@ -165,8 +165,10 @@ impl Webhooks {
     }
 
     pub(super) async fn send(&self, record: &WebhookRecord, attempt: Attempt, body: Bytes) -> Result<(), Failure> {
-        let (webhook, Attempt { id, kind, room, seq, replay }) = (record.webhook.id, attempt);
-        let (at, started) = (now_ms(), Instant::now());
+        let webhook = record.webhook.id;
+        let Attempt { id, kind, room, seq, replay } = attempt;
+        let at = now_ms();
+        let started = Instant::now();
         let previous_secret = record.previous.as_ref().filter(|(_, until)| at < *until).map(|(secret, _)| secret.as_str());
         let target = Endpoint { url: &record.webhook.url, secret: &record.secret, previous_secret, timeout: TIMEOUT };
         let (status, result) = match target.post(&self.outbound, &id, body).await {
@@ -178,7 +180,8 @@ impl Webhooks {
             }
             Err(failure) => (failure.status, Err(failure)),
         };
-        let (duration_ms, error) = (started.elapsed().as_millis() as u32, result.as_ref().err().map(Failure::to_string));
+        let duration_ms = started.elapsed().as_millis() as u32;
+        let error = result.as_ref().err().map(Failure::to_string);
         self.log.record(webhook, WebhookDelivery { room, seq, event: kind, at, duration_ms, replay, status, error });
         if status == Some(GONE) {
             tracing::warn!(%webhook, "webhook endpoint returned 410 Gone; pausing it");

@@ -75,8 +75,8 @@ pub struct Notices {
 
 impl Notices {
     pub fn new(registry: Registry) -> Self {
-        let (accounts, clicks) =
-            (Queue::new(registry.host.clone(), "webhook_accounts"), Queue::new(registry.host.clone(), "webhook_clicks"));
+        let accounts = Queue::new(registry.host.clone(), "webhook_accounts");
+        let clicks = Queue::new(registry.host.clone(), "webhook_clicks");
         Self { registry, accounts, clicks }
     }
 
@@ -95,7 +95,8 @@ impl Notices {
     }
 
     async fn queue(&self, id: String, user: UserId, subject: Subject) -> Result<(), store::Error> {
-        let (snapshot, at) = (self.registry.current(), now_ms());
+        let snapshot = self.registry.current();
+        let at = now_ms();
         let (queue, due, room) = match &subject {
             Subject::Account(_) => (&self.accounts, at + FIRST_CHECK_MS, None),
             Subject::Click(click) => (&self.clicks, at, Some(click.room)),
@@ -116,7 +117,8 @@ pub(super) struct NoticeSender(pub Webhooks);
 
 impl Handler for NoticeSender {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
-        let (webhooks, notice) = (&self.0, from_msgpack::<Notice>(&job.payload)?);
+        let webhooks = &self.0;
+        let notice = from_msgpack::<Notice>(&job.payload)?;
         let kind = notice.subject.kind();
         let record = webhooks.stored(notice.webhook).await?.map(|stored| stored.record);
         let Some(record) = record.filter(|record| record.webhook.events.contains(&kind)) else { return Ok(()) };
@@ -146,8 +148,11 @@ impl NoticeSender {
 
     /// `None` if the change does not show. It is then checked again later, or dropped.
     async fn account_data(&self, job: &Job, notice: &Notice, change: AccountChange) -> anyhow::Result<Option<Value>> {
-        let (host, user, waited) = (&self.0.registry.host, notice.user, now_ms().saturating_sub(notice.at));
-        let (account, disabled) = (host.records().fetch::<User>(User::key_of(user)).await?, host.is_disabled(user).await?);
+        let host = &self.0.registry.host;
+        let user = notice.user;
+        let waited = now_ms().saturating_sub(notice.at);
+        let account = host.records().fetch::<User>(User::key_of(user)).await?;
+        let disabled = host.is_disabled(user).await?;
         let is_overdue = waited > PATIENCE_MS;
         let is_due = match change {
             AccountChange::Created => true,

@@ -46,7 +46,8 @@ impl Webhooks {
         validate::require(!webhook.paused, "the webhook is paused; resume it first")?;
         validate::require(webhook.rooms.is_empty() || webhook.rooms.contains(&room), "field `room`: not among the webhook's rooms")?;
         let head = self.registry.host.room(room).await?.ok_or_else(|| Error::new(ErrorCode::NotFound, "field `room`: no such room"))?.head;
-        let (from, to) = (from.max(1), to.unwrap_or(head).min(head));
+        let from = from.max(1);
+        let to = to.unwrap_or(head).min(head);
         validate::require(from <= to, format!("field `from`: must not exceed {to}, the last seq to send"))?;
         self.replays.schedule(0, to_msgpack(&Replay { webhook: id, room, from, to, parts_sent: 0 })).await?;
         Ok(())

@@ -41,7 +41,8 @@ impl Webhooks {
 
     async fn supervise(&self) {
         let mut running: HashMap<IntegrationId, watch::Sender<Arc<FullWebhookRecord>>> = HashMap::new();
-        let (mut snapshots, mut tasks) = (self.registry.watch(), JoinSet::new());
+        let mut snapshots = self.registry.watch();
+        let mut tasks = JoinSet::new();
         loop {
             let snapshot = snapshots.borrow_and_update().clone();
             running.retain(|id, _| snapshot.webhooks.contains_key(id));

@@ -88,7 +88,9 @@ impl Reconciler<'_> {
     }
 
     pub async fn check_all_members(&self) -> anyhow::Result<usize> {
-        let (is_deleted, mut after, mut removed) = (self.host.is_deleted(self.channel).await?, None, 0);
+        let is_deleted = self.host.is_deleted(self.channel).await?;
+        let mut after = None;
+        let mut removed = 0;
         loop {
             let members: Vec<UserId> =
                 self.host.members_unchecked(self.channel, after, PAGE).await?.into_iter().map(|(user, _)| user).collect();

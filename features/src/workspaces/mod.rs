@@ -118,7 +118,8 @@ impl Cascade {
     async fn channels(&self, workspace: RoomId, users: &[UserId]) -> Result<Vec<RoomId>, store::Error> {
         let stored = rows::list_all::<Channel>(&self.host, Range::all(Channel::key_of(workspace, RoomId::default()), PAGE)).await?;
         let mut channels: Vec<RoomId> = stored.into_iter().map(|row| row.room).collect();
-        let (records, mut joined) = (self.host.records(), BTreeSet::new());
+        let records = self.host.records();
+        let mut joined = BTreeSet::new();
         for user in users {
             let rooms = records.list::<RoomListEntry>(Range::all(RoomListEntry::key_of(*user, RoomId::default()), PAGE)).await?;
             joined.extend(rooms.iter().map(|(row, _)| row.room));

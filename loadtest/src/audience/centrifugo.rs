@@ -59,7 +59,8 @@ impl Centrifugo {
 
     /// Reads one frame of successful replies to `command`, and returns their number.
     fn read_replies(&mut self, command: &str) -> Result<u32> {
-        let (frame, mut count) = (self.publisher.receive("a reply")?, 0);
+        let frame = self.publisher.receive("a reply")?;
+        let mut count = 0;
         for reply in serde_json::Deserializer::from_slice(&frame).into_iter::<Value>() {
             let reply = reply?;
             ensure!(reply[command].is_object(), "Centrifugo replied to `{command}` with {reply}");

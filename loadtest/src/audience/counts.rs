@@ -104,8 +104,10 @@ async fn subscribe(session: &Session, options: &Options) -> Result<StoreCalls> {
 
 /// Returns the store's counters once they have stopped rising.
 async fn wait_until_idle(session: &Session) -> Result<StoreCalls> {
-    let (node, started) = (session.targets.nodes[0].process().await?, Instant::now());
-    let (mut last, mut since) = (None, started);
+    let node = session.targets.nodes[0].process().await?;
+    let started = Instant::now();
+    let mut last = None;
+    let mut since = started;
     loop {
         let writes = node.metric("hubbub_store_appends_total").await? + node.metric("hubbub_store_rows_total").await?;
         // An idle node polls the job indexes too often for a measurement to avoid them. Scheduling a job would count as a write.

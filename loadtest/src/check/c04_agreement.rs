@@ -16,11 +16,13 @@ pub fn check(index: &Index<'_>, _: Tolerances, violations: &mut Vec<String>) {
         }
     }
     for observation in index.observations() {
-        let (room, seen) = (observation.room, observation.seen);
+        let room = observation.room;
+        let seen = observation.seen;
         let agreed = first.entry((room, seen.seq)).or_insert(seen);
         let same_body = agreed.digest == seen.digest || agreed.erased || seen.erased;
         if agreed.cmid != seen.cmid || agreed.user != seen.user || !same_body {
-            let (one, other) = (request(agreed.cmid), request(seen.cmid));
+            let one = request(agreed.cmid);
+            let other = request(seen.cmid);
             let body = if same_body { "" } else { " with a different body" };
             violations.push(format!("{}: {one} to some, {other}{body} to device {}", name(room, seen.seq), observation.device.device));
         }

@@ -69,7 +69,9 @@ impl<'a> Index<'a> {
                     Entry::Sent { request } => {
                         let Some((header, act)) = request::parts(request) else { continue };
                         let key = RequestKey { room: header.room, cmid: header.cmid };
-                        let (user, sent_us, place) = (device.user, line.0, sent);
+                        let user = device.user;
+                        let sent_us = line.0;
+                        let place = sent;
                         sent += 1;
                         asked.entry(key).or_insert_with(|| RequestRecord {
                             device: number,

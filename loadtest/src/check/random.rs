@@ -125,7 +125,8 @@ impl Model {
             return;
         }
         for role in [None, Some(Role::Member)] {
-            let (id, head) = (self.new_request_id(), self.script.log.len() as u64 + 1);
+            let id = self.new_request_id();
+            let head = self.script.log.len() as u64 + 1;
             let act = if role.is_none() {
                 schema::client::RoomCommand::Kick { user: user(2) }
             } else {
@@ -144,7 +145,8 @@ impl Model {
             (self.last_seq, self.acked) = ([head, head], self.acked + 1);
             if role.is_none() {
                 // Posted while the user is removed, and never delivered to that user.
-                let (id, head) = (self.new_request_id(), self.script.log.len() as u64 + 1);
+                let id = self.new_request_id();
+                let head = self.script.log.len() as u64 + 1;
                 self.script.sent(1, id, post("between us"));
                 self.script.logged(1, id, message_body("between us"));
                 self.script.delivered(1, head);

@@ -44,7 +44,8 @@ impl Script {
         let mut script = Self::default();
         (1..=2).for_each(|device| script.add(device, Entry::Hello { resume: Vec::new() }));
         (1..=2).for_each(|device| script.add(device, Entry::Ready { heads: Vec::new() }));
-        let (kind, settings) = (RoomKind::Group, RoomSettings::default());
+        let kind = RoomKind::Group;
+        let settings = RoomSettings::default();
         script.sent(1, 1, RoomCommand::Create { kind, settings: settings.clone(), members: vec![user(2)] });
         let members = [(1, Role::Owner), (2, Role::Member)].map(|(n, role)| Member { user: user(n), role });
         script.logged(1, 1, EventBody::Created { kind, settings, members: members.to_vec() });
@@ -94,7 +95,9 @@ impl Script {
     }
     /// Records a page that is requested now.
     pub fn page(&mut self, device: u8, seqs: std::ops::RangeInclusive<u64>, head: u64) {
-        let (asked, from, to) = (self.now(), *seqs.start(), *seqs.end());
+        let asked = self.now();
+        let from = *seqs.start();
+        let to = *seqs.end();
         let seen = seqs.map(|seq| self.seen(seq)).collect();
         self.add(device, Entry::Page { room: room(), asked, fill: true, from, to, head, seen });
     }

@@ -76,8 +76,11 @@ enum Disconnect {
 
 impl Driver {
     pub fn new(settings: Settings, core: Core, clock: Clock, recorder: Recorder, commands: mpsc::Receiver<Command>) -> Self {
-        let (access, refresh) = (settings.access.clone(), settings.refresh.clone());
-        let (outcomes, pages, conditions) = (HashMap::new(), HashMap::new(), Vec::new());
+        let access = settings.access.clone();
+        let refresh = settings.refresh.clone();
+        let outcomes = HashMap::new();
+        let pages = HashMap::new();
+        let conditions = Vec::new();
         let backoff = Backoff::new(RECONNECT_DELAY_MIN, settings.reconnect_max.min(RECONNECT_DELAY_MAX));
         Self { settings, access, refresh, core, clock, recorder, commands, outcomes, pages, conditions, backoff }
     }

@@ -88,13 +88,17 @@ impl Api {
     }
 
     pub async fn sign_up(&self, name: &str, password: &str, device: DeviceId) -> Result<Tokens, Error> {
-        let (name, password, label) = (name.to_owned(), password.to_owned(), "loadtest".to_owned());
+        let name = name.to_owned();
+        let password = password.to_owned();
+        let label = "loadtest".to_owned();
         let body = SignUp { display: name.clone(), name, password, device, label, invite: None };
         self.call(Method::POST, "/v1/auth/signup", Some(to_json(&body))).await
     }
 
     pub async fn log_in(&self, name: &str, password: &str, device: DeviceId) -> Result<Tokens, Error> {
-        let (name, password, label) = (name.to_owned(), password.to_owned(), "loadtest".to_owned());
+        let name = name.to_owned();
+        let password = password.to_owned();
+        let label = "loadtest".to_owned();
         let body = LogIn { name, password, device, label };
         self.call(Method::POST, "/v1/auth/login", Some(to_json(&body))).await
     }

@@ -115,7 +115,9 @@ pub struct Settings {
 impl Settings {
     pub fn new(target: Target, device: DeviceId, tokens: Tokens) -> Self {
         let Tokens { user, access, refresh, .. } = tokens;
-        let (format, start, reconnect_max) = (Format::Json, Start::Beginning, Duration::from_secs(1));
+        let format = Format::Json;
+        let start = Start::Beginning;
+        let reconnect_max = Duration::from_secs(1);
         Self { target, format, user, device, access, refresh, start, reconnect_max }
     }
 }
@@ -132,7 +134,8 @@ impl Client {
     /// Spawns the client's task, which connects and keeps reconnecting until the client is ended or dropped.
     pub fn start(settings: Settings, clock: Clock, recorder: Recorder) -> Self {
         let (sender, receiver) = mpsc::channel(COMMANDS_MAX);
-        let (user, device) = (settings.user, settings.device);
+        let user = settings.user;
+        let device = settings.device;
         let core = Core::new(user, device, settings.start);
         let task = tokio::spawn(Driver::new(settings, core, clock, recorder, receiver).run());
         Self { user, device, commands: sender, task }

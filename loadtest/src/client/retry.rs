@@ -40,7 +40,8 @@ impl Retries {
 
 impl Api {
     pub(crate) async fn call_with_retries<T: DeserializeOwned>(&self, method: Method, path: &str, body: Option<Value>) -> Result<T, Error> {
-        let (body, mut retries) = (body.map(|body| to_json(&body)), Retries::default());
+        let body = body.map(|body| to_json(&body));
+        let mut retries = Retries::default();
         loop {
             let attempt = tokio::time::timeout(TIMEOUT, self.call(method.clone(), path, body.clone())).await;
             match attempt.map_err(|_| Error::Http("no response within a minute".to_owned()))? {

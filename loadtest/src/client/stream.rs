@@ -93,7 +93,8 @@ impl Stream {
             return read_once(&self.tcp, buffer.capacity() - buffer.len(), || self.tcp.try_read_buf(buffer));
         };
         loop {
-            let (before, mut chunk) = (buffer.len(), [0; 4096]);
+            let before = buffer.len();
+            let mut chunk = [0; 4096];
             let end = loop {
                 match lock(tls).reader().read(&mut chunk) {
                     Ok(0) => break true,

@@ -15,7 +15,8 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(60);
 impl LocalCluster {
     /// `fault_index` is the number of earlier faults. It rotates the target node.
     pub async fn inject(&self, fault: &Fault, fault_index: usize) -> Result<()> {
-        let (members, duration) = (self.members(), fault.away.duration());
+        let members = self.members();
+        let duration = fault.away.duration();
         let node = match fault.node {
             Which::Turn => members.get(fault_index % members.len().max(1)).cloned(),
             Which::Leader => Some(self.leader().await?),

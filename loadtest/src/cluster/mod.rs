@@ -127,7 +127,9 @@ impl LocalCluster {
         let environment = cache.map(|(_, _, bytes)| ("HUBBUB_STORE_CACHE_BYTES", bytes.replace('_', ""))).collect();
         let launch = LaunchOptions { http: address, admin, cpus: spec.cpus.clone(), within: prefix, environment };
         let store = Store::start(binary, &folder.join("store"), launch, &spec.database).await?;
-        let (binary, folder, store) = (binary.to_owned(), folder.to_owned(), tokio::sync::Mutex::new(store));
+        let binary = binary.to_owned();
+        let folder = folder.to_owned();
+        let store = tokio::sync::Mutex::new(store);
         let cluster = Self { binary, folder, spec, pins_clients, node_threads, members: Mutex::default(), store, relays, net };
         for _ in 0..cluster.spec.nodes {
             cluster.add_node().await?;
@@ -239,7 +241,8 @@ impl LocalCluster {
 
     /// Waits until every node is ready and reports that all nodes are active, have their slots, and no slot is moving.
     pub async fn wait_until_settled(&self) -> Result<()> {
-        let (started, members) = (Instant::now(), self.members());
+        let started = Instant::now();
+        let members = self.members();
         for member in &members {
             loop {
                 let is_ready = member.handle.process().await?.is_ready().await;

@@ -25,7 +25,8 @@ impl Store {
             return Ok(Self { process: None, database: database.clone(), keys: database.prepare(binary)? });
         }
         std::fs::create_dir_all(folder)?;
-        let (address, admin) = (launch.http.to_string(), launch.admin.to_string());
+        let address = launch.http.to_string();
+        let admin = launch.admin.to_string();
         let quoted = |path: &Path| format!("{:?}", path.display().to_string());
         let mut keys = vec![
             ("store", "backend", "\"remote\"".to_owned()),

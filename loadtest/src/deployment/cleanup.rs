@@ -45,7 +45,8 @@ impl Deployment {
 
     /// Deletes the rooms and starts the erasure of the accounts, which the server finishes in the background.
     pub async fn clean_up(&self, targets: &[Target]) -> Result<()> {
-        let (accounts, mut removed) = (self.requested_accounts.load(Ordering::Relaxed), 0);
+        let accounts = self.requested_accounts.load(Ordering::Relaxed);
+        let mut removed = 0;
         for target in if self.is_cluster { std::slice::from_ref(first_responsive(targets).await) } else { targets } {
             let Some(api) = self.server_api(*target) else {
                 removed += remove_each("removing accounts", accounts, |n| self.remove_signed_up_account(*target, n)).await?;
@@ -100,7 +101,9 @@ fn existed(removal: Result<Value, Error>) -> Result<bool, Error> {
 /// Returns how many of the `all` items existed.
 async fn remove_each<F: Future<Output = Result<Value, Error>>>(what: &'static str, all: u32, remove: impl Fn(u32) -> F) -> Result<u32> {
     let mut removals = stream::iter(0..all).map(remove).buffer_unordered(CONCURRENT_REQUESTS).map(existed);
-    let (mut logger, mut done, mut removed) = (LineLogger::default(), 0, 0);
+    let mut logger = LineLogger::default();
+    let mut done = 0;
+    let mut removed = 0;
     while let Some(existed) = removals.try_next().await.context(what)? {
         (done, removed) = (done + 1, removed + u32::from(existed));
         logger.print(&RunEvent::Preparing { what, done, all });

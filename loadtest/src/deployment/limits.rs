@@ -64,7 +64,8 @@ async fn measure_user_rate(target: Target, user: TestUser, requests: u32) -> Res
 /// Sends a batch of requests to a room that does not exist. Returns the longest delay that the rate limit asks for, or 0.
 async fn retry_delay_ms(socket: &mut Socket, room: RoomId) -> Result<u32> {
     (1..=PROBE_BATCH).for_each(|id| socket.push(&ClientEvent::Leave(Leave { id, room, cmid: Cmid(Uuid::now_v7()), after: 0, prev: None })));
-    let (mut responses, mut delay_ms) = (0, 0);
+    let mut responses = 0;
+    let mut delay_ms = 0;
     while responses < PROBE_BATCH {
         match socket.next_event().await? {
             ServerEvent::Error(error) if error.code == ErrorCode::RateLimited => delay_ms = delay_ms.max(error.retry_after_ms.unwrap_or(0)),
@@ -78,7 +79,8 @@ async fn retry_delay_ms(socket: &mut Socket, room: RoomId) -> Result<u32> {
 
 /// Returns a warning for each setting whose default is too low. `machines` generate the load; `None` means many loopback addresses.
 pub fn above_defaults(scenario: &FullScenario, nodes: u32, machines: Option<u32>, has_key: bool) -> Vec<String> {
-    let (users, accounts) = (scenario.people.users, scenario.people.accounts());
+    let users = scenario.people.users;
+    let accounts = scenario.people.accounts();
     let users_per_share = f64::from(users) / scenario.persona.values().map(|it| it.share).sum::<f64>();
     let total =
         |kinds| scenario.persona.values().map(|it| users_per_share * it.share * per_minute(scenario, it, kinds)).sum::<f64>() as u32;

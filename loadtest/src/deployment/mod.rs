@@ -96,7 +96,8 @@ impl Deployment {
 
     /// Fails unless the run can create accounts without admin rights. Changes nothing on the server.
     pub async fn check_access(&self, target: Target) -> Result<()> {
-        let (node, api) = (target.node, Api::anonymous(target));
+        let node = target.node;
+        let api = Api::anonymous(target);
         let response = tokio::time::timeout(FIRST_RESPONSE_TIMEOUT, api.call::<Value>(Method::GET, "/v1/server", None)).await;
         let info = match response.with_context(|| format!("{node} accepts connections but does not respond; is it a Hubbub node?"))? {
             Ok(info) => info,

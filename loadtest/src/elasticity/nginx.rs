@@ -33,7 +33,8 @@ impl Nginx {
         fs::create_dir_all(folder)?;
         let (certificate, _) = process::write_certificate(folder, HOST_NAME)?;
         let trust = Trust::of(HOST_NAME, Some(&certificate)).map_err(Error::msg)?;
-        let (address, plain) = (free_address()?, free_address()?);
+        let address = free_address()?;
+        let plain = free_address()?;
         fs::write(folder.join(FILE), configuration(folder, address, plain, nodes)?)?;
         let mut command = Command::new(program);
         command.args(["-e", "stderr", "-p"]).arg(folder).arg("-c").arg(folder.join(FILE));

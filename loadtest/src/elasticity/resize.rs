@@ -124,7 +124,9 @@ pub async fn measure(trial: &Trial<'_>, results: &mut Results) -> Result<()> {
 /// Waits until the connections are evenly spread and stable, or for the settle time.
 async fn settle(trial: &Trial<'_>) -> Result<(Vec<u64>, Option<Duration>)> {
     let started = Instant::now();
-    let (mut previous, mut changed_at, mut balanced_after) = (Vec::new(), started, None);
+    let mut previous = Vec::new();
+    let mut changed_at = started;
+    let mut balanced_after = None;
     loop {
         let is_complete = trial.wait_seconds(1).await?.connections == u64::from(trial.options.users);
         let connections = trial.connections().await?;
@@ -171,7 +173,9 @@ fn add_client_results(name: &str, interval: &Interval, results: &mut Results) {
 
 impl Step {
     fn add_costs(&self, steady: &Interval, users: f64, results: &mut Results) {
-        let (name, limits, interval) = (self.change.name(), self.change.limits(), &self.interval);
+        let name = self.change.name();
+        let limits = self.change.limits();
+        let interval = &self.interval;
         let reconnects = interval.tally.of(ActionKind::Resume).done as f64;
         let detail = format!("{reconnects} in total");
         results.add_with_limit(&format!("{name}: reconnects"), reconnects / users, "per client", &detail, limits.reconnects);

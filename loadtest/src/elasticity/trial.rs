@@ -79,7 +79,9 @@ impl<'a> Trial<'a> {
 
     /// Applies the scenario's load until `script` ends, then verifies the run. Without a proxy, the clients know every node's address.
     pub async fn run<T>(&self, scenario: &Scenario, proxy: Option<&Nginx>, script: impl Future<Output = Result<T>>) -> Result<T> {
-        let (view, tally, last_second) = (self.view, &self.tally, &self.last_second);
+        let view = self.view;
+        let tally = &self.tally;
+        let last_second = &self.last_second;
         let on_event = |event: RunEvent| {
             if let RunEvent::Second(second) = &event {
                 tally.lock().merge(&second.1);

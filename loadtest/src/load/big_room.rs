@@ -53,7 +53,8 @@ async fn measure_activity(clients: &mut Clients, users: &[TestUser], node: &Proc
     // The head is a post. A room of this size starts with several events that are not.
     let head = clients.ledger.position(0, 0)?;
     let write = |out: &mut BytesMut, event| frame::write_event(out, Format::Json, &event);
-    let (node_us, harness_us) = (node.cpu_us()?, own::cpu_us());
+    let node_us = node.cpu_us()?;
+    let harness_us = own::cpu_us();
     let reactors = REACTORS.min(users.len());
     let ticks = ROUNDS * TICKS_PER_ROUND;
     let start_us = now_us();
@@ -84,7 +85,8 @@ async fn measure_activity(clients: &mut Clients, users: &[TestUser], node: &Proc
         clients.send(member, |out| write(out, ClientEvent::Delivered(Delivered { room, seq: head })))?;
     }
     let api = Api::signed_in(node.target(), &users[0].tokens.access);
-    let (polling_since, mut correct) = (Instant::now(), 0);
+    let polling_since = Instant::now();
+    let mut correct = 0;
     while correct < users.len() && polling_since.elapsed() < RECEIPTS_TIMEOUT {
         correct = count_receipts(&api, room, head).await?;
         clients.run_until(now_us() + 200_000, Wait::Millisecond)?;
@@ -104,7 +106,8 @@ async fn measure_activity(clients: &mut Clients, users: &[TestUser], node: &Proc
 
 /// Counts the members whose delivery receipt is at `head`.
 async fn count_receipts(api: &Api, room: RoomId, head: u64) -> Result<usize, Error> {
-    let (mut count, mut cursor) = (0, None::<String>);
+    let mut count = 0;
+    let mut cursor = None::<String>;
     loop {
         let after = cursor.map(|cursor| format!("&cursor={cursor}")).unwrap_or_default();
         let path = format!("/v1/rooms/{room}/receipts?limit=200{after}");

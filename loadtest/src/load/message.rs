@@ -66,7 +66,8 @@ pub async fn measure(node: &Process, echo: &Echo, folder: &Path, seconds: u64) -
     let mut node_load = connect_pairs(node, "pair", [node.target(); 2]).await?;
     let capacity = node_load.capacity()?;
     let rates = node_load.rates(capacity, async || Ok(node.cpu_us()?)).await?;
-    let (duration, mut echo_load) = (Duration::from_secs(seconds), connect_echo(echo)?);
+    let duration = Duration::from_secs(seconds);
+    let mut echo_load = connect_echo(echo)?;
     let mut results = Vec::new();
     for (name, per_second) in rates {
         let (latencies, echo_latencies) = measure_alternately(&mut node_load, &mut echo_load, per_second, duration)?;
@@ -106,8 +107,10 @@ pub fn measure_alternately(
 
 /// Measures the disk's share of the latency, stalls included: writes and syncs the same data at the same rate, batching what is due.
 fn measure_fsync(file: &Path, per_second: f64, duration: Duration) -> Result<Latencies, Error> {
-    let (mut file, mut latencies) = (File::create(file)?, Latencies::default());
-    let (started, mut done) = (Instant::now(), 0);
+    let mut file = File::create(file)?;
+    let mut latencies = Latencies::default();
+    let started = Instant::now();
+    let mut done = 0;
     while started.elapsed() < duration {
         let due = (started.elapsed().as_secs_f64() * per_second) as u64;
         if due > done {
@@ -127,7 +130,8 @@ fn measure_fsync(file: &Path, per_second: f64, duration: Duration) -> Result<Lat
 /// Waits until the server uses almost no CPU.
 async fn wait_until_idle(cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<(), Error> {
     for _ in 0..IDLE_SAMPLES_MAX {
-        let (started, before) = (Instant::now(), cpu_us().await?);
+        let started = Instant::now();
+        let before = cpu_us().await?;
         tokio::time::sleep(IDLE_SAMPLE_INTERVAL).await;
         if ((cpu_us().await? - before) as f64) < started.elapsed().as_micros() as f64 * IDLE_CPU_SHARE {
             return Ok(());
@@ -177,7 +181,8 @@ impl LatencyLoad {
     async fn calibrate_rate(&mut self, capacity: f64, cpu_us: impl AsyncFn() -> Result<u64, Error>) -> Result<f64, Error> {
         let mut per_second = capacity * TARGET_LOAD / 3.0;
         for _ in 0..CALIBRATION_ROUNDS {
-            let (started, before) = (Instant::now(), cpu_us().await?);
+            let started = Instant::now();
+            let before = cpu_us().await?;
             self.open_loop(per_second, Duration::from_secs(1))?;
             let share = (cpu_us().await? - before) as f64 / started.elapsed().as_micros() as f64;
             per_second *= (TARGET_LOAD / share).clamp(0.2, 5.0);

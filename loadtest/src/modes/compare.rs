@@ -33,7 +33,8 @@ pub fn compare_reports(options: &Options) -> Result<u8> {
         with => (options.runs.as_slice(), with),
     };
     let read = |files: &[PathBuf]| files.iter().map(|file| Ok(report::read(file)?.run)).collect::<Result<Vec<RunReport>>>();
-    let (first, second) = (read(first)?, read(second)?);
+    let first = read(first)?;
+    let second = read(second)?;
     let comparison = compare(&first, &second);
     output::print(&comparison.to_string());
     if let Some(file) = &options.html {

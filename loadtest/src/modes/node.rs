@@ -190,9 +190,12 @@ pub struct TargetNodes {
 
 impl TargetNodes {
     async fn connect(options: &Options, mode: &str) -> Result<Self> {
-        let (hiring, connection) = (options.worker_options()?, &options.connection);
+        let hiring = options.worker_options()?;
+        let connection = &options.connection;
         ensure!(options.nodes <= 1 && !options.net && options.set.is_empty(), "--nodes, --net and --set require --start");
-        let (api_key, running, mut admins) = (connection.api_key()?, connection.targets().await?, Vec::new());
+        let api_key = connection.api_key()?;
+        let running = connection.targets().await?;
+        let mut admins = Vec::new();
         for admin in &options.admin {
             admins.extend(resolve_all(admin).map_err(|error| anyhow::anyhow!("--admin {admin}: {error}"))?);
         }
@@ -213,13 +216,15 @@ impl TargetNodes {
         if !options.start {
             return Self::connect(options, mode).await;
         }
-        let (worker_options, needs_api_key) = (options.worker_options()?, options.needs_api_key);
+        let worker_options = options.worker_options()?;
+        let needs_api_key = options.needs_api_key;
         ensure!(options.connection.api_key_file.is_none(), "--api-key-file is for a running server, but this run starts its own");
         ensure!(
             !needs_api_key || options.group || options.nodes == 1,
             "viewers and the actions `server_post` and `view` require one node or --cluster"
         );
-        let (folder, mut keys) = (tempfile::tempdir()?, process::quiet_keys());
+        let folder = tempfile::tempdir()?;
+        let mut keys = process::quiet_keys();
         if needs_api_key {
             keys.extend(["anonymous_per_address_max", "anonymous_requests_per_minute"].map(|key| ("limits", key, "100000".to_owned())));
         }
@@ -232,7 +237,9 @@ impl TargetNodes {
         ensure!(options.group || !options.database.is_configured(), "--cql requires --cluster (a single-node cluster is allowed)");
         ensure!(!options.net || !options.database.is_configured(), "a cluster in network namespaces cannot reach an external database");
         let start_error = || format!("cannot start a node with {} (use --server to choose the binary)", options.server.display());
-        let (mut nodes, mut addresses, mut cluster) = (Vec::new(), Vec::new(), None);
+        let mut nodes = Vec::new();
+        let mut addresses = Vec::new();
+        let mut cluster = None;
         if options.group {
             let base = ClusterSpec::new(options.nodes as usize, &keys);
             let spec = ClusterSpec { spare: 1, net: options.net, database: options.database.clone(), cpus: options.cpus.clone(), ..base };

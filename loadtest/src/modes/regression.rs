@@ -24,7 +24,8 @@ pub fn regression(options: &Options) -> Result<u8> {
     let Options { server, only, peers } = options.clone();
     let check_options = regression::Options { server, peers, processors: crate::process::processors() };
     let is_selected = |check: &RegressionCheck| only.is_empty() || only.iter().any(|name| name == check.name);
-    let (mut passed, mut failed) = (0, 0);
+    let mut passed = 0;
+    let mut failed = 0;
     for check in regression::all_checks().filter(is_selected) {
         println!("{}: {}", check.name, check.promise);
         let result = check.run(&check_options);

@@ -67,7 +67,8 @@ pub async fn find(
     // The nodes start before the limit applies, so they cannot derive their threads from it.
     let node = node::Options { needs_api_key: true, node_threads: node_cpu.map(CpuQuota::whole_cores), ..node.clone() };
     let (mut session, view) = Session::open(scenario.into(), "capacity", &node, output, |_| {}).await?;
-    let (stop, on_event) = (session.targets.options.stop.clone(), |event| view.on_event(event));
+    let stop = session.targets.options.stop.clone();
+    let on_event = |event| view.on_event(event);
     let mut trials = Vec::new();
     let searched = tokio::select! {
         searched = run_steps(&mut session, ramp, cgroups.as_ref(), &mut trials, &on_event) => searched,
@@ -109,7 +110,8 @@ async fn run_steps(
         if number > 1 {
             tokio::time::sleep(RECOVERY).await;
         }
-        let (id, (accounts, rooms)) = (session.deployment.id, copies.size(users / unit));
+        let id = session.deployment.id;
+        let (accounts, rooms) = copies.size(users / unit);
         session.deployment.extend_to(accounts, rooms);
         if session.deployment.id != id {
             session.print_cleanup_command();
@@ -140,7 +142,8 @@ async fn run_step(
     started_us: u64,
     on_event: RunEventSink<'_>,
 ) -> Result<Trial> {
-    let (scenario, options) = (session.scenario.copies(count), &session.targets.options);
+    let scenario = session.scenario.copies(count);
+    let options = &session.targets.options;
     let users = scenario.people.users;
     let mut prepared = copies.prepare(count, options, &session.deployment, on_event).await?;
     prepared.settings.connect_stall_timeout = Some(CONNECT_STALL_TIMEOUT);

@@ -51,7 +51,8 @@ async fn wait_for_coordinator(options: &Options) -> bool {
     let Some(wait) = options.wait else { return false };
     eprintln!("waiting for the coordinator at {}", options.coordinator);
     let resolve = || parse_address(&options.coordinator).map_err(Error::msg);
-    let (started, connect) = (Instant::now(), async || anyhow::Ok(timeout(RETRY_INTERVAL, TcpStream::connect(resolve()?)).await??));
+    let started = Instant::now();
+    let connect = async || anyhow::Ok(timeout(RETRY_INTERVAL, TcpStream::connect(resolve()?)).await??);
     while connect().await.is_err() {
         if started.elapsed() >= wait.duration() {
             return false;

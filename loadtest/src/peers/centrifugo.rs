@@ -31,7 +31,8 @@ pub(super) fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
 
 /// Starts `redis-server` from `PATH` on the same cores, as the broker of all nodes.
 pub(super) fn launch_with_redis(setup: &Setup<'_>) -> Result<RunningServer, Error> {
-    let (address, folder) = (free_address()?, setup.folder.join("redis"));
+    let address = free_address()?;
+    let folder = setup.folder.join("redis");
     std::fs::create_dir_all(&folder)?;
     std::fs::write(folder.join("redis.conf"), REDIS_CONFIGURATION.replace("PORT", &address.port().to_string()))?;
     let mut command = Command::new("redis-server");

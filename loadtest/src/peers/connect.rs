@@ -46,7 +46,8 @@ pub fn compare(peer: &Peer, layout: Layout, load: f64, testbeds: &mut [Testbed; 
     };
     // The first batch is the warm-up.
     cost::round(testbeds, batch)?;
-    let (count, mut rounds) = (layout.connections() / BATCH_CONNECTIONS - 1, Vec::new());
+    let count = layout.connections() / BATCH_CONNECTIONS - 1;
+    let mut rounds = Vec::new();
     for round in 1..=count {
         let costs = cost::round(testbeds, batch)?;
         let Both { ours: hubbub_us, theirs: peer_us } = costs.map(Cost::cpu_us_per_operation);
@@ -57,7 +58,9 @@ pub fn compare(peer: &Peer, layout: Layout, load: f64, testbeds: &mut [Testbed; 
     eprintln!("{}, connect: idling for {} s before measuring memory", peer.name, IDLE.as_secs());
     let before_idle = [Snapshot::take(&testbeds[0].server)?, Snapshot::take(&testbeds[1].server)?];
     sleep(IDLE);
-    let (mut idle_cpu_us, mut idle_bytes, connections) = ([0.0; 2], [0.0; 2], layout.connections() as f64);
+    let mut idle_cpu_us = [0.0; 2];
+    let mut idle_bytes = [0.0; 2];
+    let connections = layout.connections() as f64;
     for (side, testbed) in testbeds.iter().enumerate() {
         idle_cpu_us[side] = Snapshot::take(&testbed.server)?.since(&before_idle[side]).cpu_us as f64 / connections;
         idle_bytes[side] = (resident_bytes(&testbed.server)? as f64 - empty_bytes[side] as f64) / connections;

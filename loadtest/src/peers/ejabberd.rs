@@ -22,7 +22,8 @@ const OPEN: &str = "<stream:stream xmlns='jabber:client' xmlns:stream='http://et
 /// `setup.program` is a directory of unpacked Debian packages. The Erlang node is unnamed, so it needs no port mapper.
 pub fn launch(setup: &Setup<'_>) -> Result<RunningServer, Error> {
     let address = free_address()?;
-    let (folder, root) = (setup.folder.display().to_string(), setup.program.join("usr/lib/erlang"));
+    let folder = setup.folder.display().to_string();
+    let root = setup.program.join("usr/lib/erlang");
     let file = setup.folder.join("ejabberd.yml");
     std::fs::write(&file, CONFIGURATION.replace("FOLDER", &folder).replace("PORT", &address.port().to_string()))?;
     let erlexec = super::find_file(&root, "erlexec").context("Erlang not found")?;

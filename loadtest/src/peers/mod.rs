@@ -158,7 +158,8 @@ impl Options {
     /// Every peer is new. One node serves all comparisons with other products; a comparison of first connections or with
     /// another Hubbub gets a new node, so that both sides have the same history.
     fn run_workload(&self, server: &Path, processors: usize, workload: Workload, results: &mut Results) -> Result<(), Error> {
-        let (layout, cold) = (workload.layout(self.turns), workload == Workload::Connect);
+        let layout = workload.layout(self.turns);
+        let cold = workload == Workload::Connect;
         let mut previous: Option<(Testbed, TempDir)> = None;
         for (peer, program) in self.selected()? {
             let label = format!("{}, {workload}", peer.name);
@@ -278,7 +279,8 @@ fn server_cpus(processors: usize) -> &'static [usize] {
 
 /// The generator holds the connections to both servers at once.
 fn require_files(layout: Layout) -> Result<(), Error> {
-    let (required, limit) = (2 * layout.connections() as u64 + 200, process::raise_open_files());
+    let required = 2 * layout.connections() as u64 + 200;
+    let limit = process::raise_open_files();
     ensure!(limit >= required, "{required} open files are required but the limit is {limit}; raise `ulimit -n`");
     Ok(())
 }

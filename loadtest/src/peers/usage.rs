@@ -50,7 +50,8 @@ impl Snapshot {
 
     /// A thread that exited in between takes its counters with it; the coarse clock then gives a lower bound for CPU time.
     pub fn since(&self, earlier: &Self) -> Usage {
-        let (mut cpu_ns, mut context_switches) = (0, 0);
+        let mut cpu_ns = 0;
+        let mut context_switches = 0;
         for (id, now) in &self.threads {
             let before = earlier.threads.get(id).copied().unwrap_or_default();
             cpu_ns += now.cpu_ns.saturating_sub(before.cpu_ns);

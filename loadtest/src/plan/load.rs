@@ -19,9 +19,11 @@ pub struct LoadCurve(Vec<Segment>);
 
 impl LoadCurve {
     pub fn of(phases: &[Phase]) -> Self {
-        let (mut from_us, mut load_before) = (0.0, 0.0);
+        let mut from_us = 0.0;
+        let mut load_before = 0.0;
         let segments = phases.iter().map(|phase| {
-            let (duration_us, load) = (phase.lasts.us() as f64, phase.load);
+            let duration_us = phase.lasts.us() as f64;
+            let load = phase.load;
             let load_to = phase.load_to.unwrap_or(load);
             let segment = Segment { from_us, duration_us, load, load_to, load_before };
             from_us += duration_us;

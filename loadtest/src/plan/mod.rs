@@ -144,7 +144,8 @@ impl Plan {
 
     fn act(&mut self, at_us: u64, index: usize) -> Option<PlannedAction> {
         let schedule = &mut self.schedules[index];
-        let (user, sampler) = (schedule.user, &self.personas[usize::from(self.population.personas[schedule.user as usize])]);
+        let user = schedule.user;
+        let sampler = &self.personas[usize::from(self.population.personas[schedule.user as usize])];
         let kind = sampler.kinds[sampler.weights.choose(&mut schedule.random)?];
         let room = self.population.choose_room(user, &mut schedule.random);
         let (min, max) = sampler.persona.text_bytes.bounds();

@@ -302,7 +302,8 @@ impl Drop for Process {
 fn to_toml<'a>(keys: impl Iterator<Item = &'a Key<'a>>) -> String {
     let mut keys: Vec<_> = keys.collect();
     keys.sort_by_key(|(section, ..)| *section);
-    let (mut text, mut current_section) = (String::new(), "");
+    let mut text = String::new();
+    let mut current_section = "";
     for (section, key, value) in keys {
         if *section != current_section {
             writeln!(text, "[{section}]").ok();
@@ -397,7 +398,8 @@ pub(crate) async fn output(command: Command) -> anyhow::Result<String> {
 pub(crate) fn write_certificate(folder: &Path, name: &str) -> anyhow::Result<(PathBuf, PathBuf)> {
     let generated = rcgen::generate_simple_self_signed([name.to_owned()])?;
     // `deploy/proxy/nginx.conf` expects these names.
-    let (certificate, key) = (folder.join("fullchain.pem"), folder.join("privkey.pem"));
+    let certificate = folder.join("fullchain.pem");
+    let key = folder.join("privkey.pem");
     fs::write(&certificate, generated.cert.pem())?;
     fs::write(&key, generated.signing_key.serialize_pem())?;
     Ok((certificate, key))

@@ -94,9 +94,11 @@ impl Features<'_> {
 
     /// Waits until the receiver has all webhook events and pushes of the load.
     pub async fn wait_until_delivered(&self) -> Result<()> {
-        let (expected, started) = (self.expected(), Instant::now());
+        let expected = self.expected();
+        let started = Instant::now();
         loop {
-            let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
+            let webhooks = self.receiver.webhooks();
+            let pushes = self.receiver.pushes();
             if webhooks >= expected.webhooks && pushes >= expected.pushes {
                 return Ok(());
             }
@@ -148,7 +150,8 @@ impl Features<'_> {
         ensure!(report.verdict == Verdict::Green, "delivery verification failed\n{}", screen::screen(report));
         let posts = self.dataset.workload.posts;
         ensure!(report.integrity.acked == posts, "the server accepted {} of {posts} posts", report.integrity.acked);
-        let (webhooks, pushes) = (self.receiver.webhooks(), self.receiver.pushes());
+        let webhooks = self.receiver.webhooks();
+        let pushes = self.receiver.pushes();
         let admin = self.sign_in_again(&self.dataset.admin).await?;
         let indexed = search_status(&admin).await?.documents.unwrap_or(0);
         let Dataset { workload, online, rooms, .. } = self.dataset;

@@ -115,7 +115,8 @@ async fn measure_costs(options: &Options, clients: Clients) -> Result<Vec<Trial>
 
 /// Searches for the largest number of users that passes.
 async fn measure_capacity(options: &Options, clients: Clients, first_users: f64, users_max: u32, deadline: Instant) -> Result<Vec<Trial>> {
-    let (mut trials, mut last_took) = (Vec::<Trial>::new(), Duration::ZERO);
+    let mut trials = Vec::<Trial>::new();
+    let mut last_took = Duration::ZERO;
     for step in 1..=options.steps {
         let Some(users) = capacity::next_users(first_users, &trials, users_max) else { break };
         let growth = trials.last().map_or(1.0, |last| (f64::from(users) / f64::from(last.users)).max(1.0));

@@ -33,7 +33,8 @@ impl Progress {
 
     pub fn finish(self, trial: &Trial) {
         self.spinner.finish_and_clear();
-        let (title, elapsed_s) = (self.title, self.started.elapsed().as_secs());
+        let title = self.title;
+        let elapsed_s = self.started.elapsed().as_secs();
         eprintln!("{title}: p99 {:.1} ms, server CPU {:.0} % (took {elapsed_s} s)", trial.deliver_p99_ms, trial.server_cpu_percent);
     }
 }

@@ -33,7 +33,9 @@ pub struct Receiver {
 impl Receiver {
     pub async fn start() -> Result<Self> {
         let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?;
-        let (address, received, mut task) = (listener.local_addr()?, Arc::default(), JoinSet::new());
+        let address = listener.local_addr()?;
+        let received = Arc::default();
+        let mut task = JoinSet::new();
         task.spawn(serve(listener, Arc::clone(&received)));
         Ok(Self { address, received, _task: task })
     }

@@ -93,7 +93,8 @@ impl Statements {
 pub async fn count_statements(options: &ClusterOptions) -> Result<StatementReport> {
     process::raise_open_files();
     let workload = Workload::new(options.users, options.duration)?;
-    let (folder, progress) = (tempfile::tempdir()?, Progress::start(format!("{} nodes", options.nodes)));
+    let folder = tempfile::tempdir()?;
+    let progress = Progress::start(format!("{} nodes", options.nodes));
     progress.stage("creating the keyspace and starting the nodes");
     let (cluster, trust) = start(options, folder.path()).await?;
     match measure(options, &cluster, trust, workload, &progress).await {
@@ -127,7 +128,8 @@ async fn measure(
     let locked = cluster.lock_nodes().await?;
     let nodes: Vec<&Process> = locked.iter().map(|node| &**node).collect();
     let target = Target { tls: Some(trust.build().map_err(anyhow::Error::msg)?), ..nodes[0].target() };
-    let (dataset, receiver) = (Dataset::create_on(nodes[0], target, workload, progress).await?, Receiver::start().await?);
+    let dataset = Dataset::create_on(nodes[0], target, workload, progress).await?;
+    let receiver = Receiver::start().await?;
     let enabled: Vec<Feature> = Feature::ALL.into_iter().filter(|it| *it != Feature::Search || options.opensearch.is_some()).collect();
     let features = Features { enabled: &enabled, dataset: &dataset, nodes: nodes.clone(), target, receiver: &receiver };
 
@@ -144,7 +146,8 @@ async fn measure(
     tokio::time::sleep(SETTLE).await;
     let before_idle = Statements::sent_by(&nodes).await?;
     tokio::time::sleep(IDLE).await;
-    let (before, started) = (Statements::sent_by(&nodes).await?, Instant::now());
+    let before = Statements::sent_by(&nodes).await?;
+    let started = Instant::now();
     let idle_per_second = before.minus(before_idle).times(1.0 / IDLE.as_secs_f64());
 
     let loaded = connected.load().await?;
@@ -152,7 +155,8 @@ async fn measure(
     features.wait_until_delivered().await?;
     tokio::time::sleep(SETTLE).await;
     features.wait_until_idle().await?;
-    let (total, elapsed_s) = (Statements::sent_by(&nodes).await?.minus(before), started.elapsed().as_secs_f64());
+    let total = Statements::sent_by(&nodes).await?.minus(before);
+    let elapsed_s = started.elapsed().as_secs_f64();
 
     let report = loaded.verify().await?;
     let evidence = features.verify(&report).await?;

@@ -35,7 +35,9 @@ pub async fn run(dataset: &Dataset, enabled: &[Feature], options: &Options, clie
     let tls = trust.as_ref().map(Trust::build).transpose().map_err(anyhow::Error::msg)?;
     let features = Features { enabled, dataset, nodes: vec![&node], target: Target { tls, ..node.target() }, receiver: &receiver };
     measure(&features, &node, trust, clients, options.drain, progress).await.map_err(|error| {
-        let (name, users, log) = (variant::name(enabled), dataset.online.len(), node.log_tail());
+        let name = variant::name(enabled);
+        let users = dataset.online.len();
+        let log = node.log_tail();
         let log = if log.trim().is_empty() { String::new() } else { format!("\nend of the node's log:\n{log}") };
         anyhow!("the trial with {users} users and features `{name}` failed: {error:#}{log}")
     })
@@ -66,7 +68,8 @@ async fn measure(
     let lock_times = run::lock_times::Sample::take(node).await;
     let cpu_before_us = node.cpu_us()?;
     let loaded = connected.load().await?;
-    let (load_cpu_us, load_ended) = (node.cpu_us()? - cpu_before_us, Instant::now());
+    let load_cpu_us = node.cpu_us()? - cpu_before_us;
+    let load_ended = Instant::now();
     if let Some(before) = lock_times {
         before.print_share(node).await;
     }

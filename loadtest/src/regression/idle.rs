@@ -11,7 +11,8 @@ const USERS: usize = 5_000;
 const BYTES_MAX: f64 = 500.0;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
-    let (server, processors) = (options.server.clone(), options.processors);
+    let server = options.server.clone();
+    let processors = options.processors;
     let options = load::Options {
         server,
         echo: None,

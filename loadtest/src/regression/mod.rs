@@ -114,7 +114,8 @@ impl Node {
     async fn start(server: &Path) -> Result<Self> {
         let folder = tempfile::tempdir()?;
         let process = process::Process::start(server, folder.path(), &process::quiet_keys(), None).await?;
-        let (pid, target) = (process.pid(), process.target());
+        let pid = process.pid();
+        let target = process.target();
         Ok(Self { handle: MonitoredNode::started(process).await, pid, target, _folder: folder })
     }
 

@@ -24,7 +24,8 @@ pub fn check(options: &Options) -> Result<CheckResult> {
     })?;
     let results = headline::storm(&report);
     let reconnect_us = results.iter().find(|measurement| measurement.unit == "CPU µs").context("the node's CPU time is unavailable")?.value;
-    let (ratio, integrity) = (reconnect_us / handshake_us.max(1.0), &report.integrity);
+    let ratio = reconnect_us / handshake_us.max(1.0);
+    let integrity = &report.integrity;
     let summary = format!(
         "{reconnects} of {USERS} reconnected, {} of {} deliveries; a reconnect costs {ratio:.2} bare handshakes ({reconnect_us:.0} : \
          {handshake_us:.0} CPU µs)",

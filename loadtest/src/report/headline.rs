@@ -42,7 +42,8 @@ pub fn user_memory(report: &RunReport) -> Vec<Figure> {
     let Some(idle) = report.timeline.iter().rfind(|moment| moment.at_s <= idle_until_s && !moment.nodes.is_empty()) else {
         return Vec::new();
     };
-    let (after, users) = (idle.nodes.iter().map(|node| node.memory_bytes).sum::<u64>(), idle.connections.max(1));
+    let after = idle.nodes.iter().map(|node| node.memory_bytes).sum::<u64>();
+    let users = idle.connections.max(1);
     let mebibytes = |bytes: u64| bytes as f64 / 1_048_576.0;
     let nodes = report.server.nodes.len();
     let detail = format!(
@@ -93,17 +94,20 @@ pub fn soak(report: &RunReport) -> Vec<Figure> {
     }
     let mean = |samples: &[Moment], value_of: &dyn Fn(&Moment) -> f64| Samples::from_iter(samples.iter().map(value_of)).mean();
     // The first tenth is still warming up.
-    let (early, late) = (&timeline[tenth..2 * tenth], &timeline[timeline.len() - tenth..]);
+    let early = &timeline[tenth..2 * tenth];
+    let late = &timeline[timeline.len() - tenth..];
     let hours = (late[0].at_s - early[0].at_s) / 3600.0;
     let mut results = Vec::new();
     if hours > 0.0 && timeline.iter().any(|it| !it.nodes.is_empty()) {
         let memory = |moment: &Moment| moment.nodes.iter().map(|node| node.memory_bytes as f64).sum::<f64>() / 1_048_576.0;
-        let (first, last) = (mean(early, &memory), mean(late, &memory));
+        let first = mean(early, &memory);
+        let last = mean(late, &memory);
         let detail = format!("{first:.1} MiB in the second tenth of the run, {last:.1} MiB in the last");
         results.push(Figure::cost("memory of the nodes", (last - first) / hours, "MiB/hour").with_detail(detail));
     }
     let p99 = |moment: &Moment| moment.actions.get("deliver").map_or(0.0, |stats| stats.p99_us as f64 / 1000.0);
-    let (first, last) = (mean(early, &p99), mean(late, &p99));
+    let first = mean(early, &p99);
+    let last = mean(late, &p99);
     if first > 0.0 {
         let detail = format!("{first:.2} ms early in the run, {last:.2} ms at the end");
         results.push(Figure::cost("delivery p99, last tenth over second", last / first, "×").with_detail(detail));

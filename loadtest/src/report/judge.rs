@@ -96,7 +96,8 @@ pub(crate) fn measure(name: &str, actions: &[Action]) -> Result<Option<f64>, Str
     };
     let kinds =
         if subject == "all" { PERSONA_ACTIONS.to_vec() } else { vec![ActionKind::of(subject).ok_or_else(|| unknown_metric(name))?] };
-    let (mut errors, mut attempts) = (0_u64, 0_u64);
+    let mut errors = 0_u64;
+    let mut attempts = 0_u64;
     for action in actions.iter().filter(|action| kinds.iter().any(|kind| kind.text() == action.name)) {
         errors += action.refused + if rate == "error_percent" { action.put_off } else { 0 };
         attempts += action.done + action.refused + action.put_off;
@@ -166,7 +167,8 @@ pub fn failure_reason(phase: &Phase, limits: &[scenario::Threshold]) -> Option<S
     let mut reasons: Vec<_> = missed.iter().map(describe).collect();
     let with_errors = phase.actions.iter().filter(|action| action.refused + action.put_off > 0);
     reasons.extend(with_errors.map(|action| format!("{}: {} refused, {} retried", action.name, action.refused, action.put_off)));
-    let (lag_ms, cpu) = (phase.lag_p99_us as f64 / 1000.0, phase.generator_cpu_percent);
+    let lag_ms = phase.lag_p99_us as f64 / 1000.0;
+    let cpu = phase.generator_cpu_percent;
     let is_mostly_lag = |threshold: &Threshold| is_latency(&threshold.name) && threshold.found.is_some_and(|ms| lag_ms > ms / 2.0);
     if cpu > CPU_PERCENT_MAX || missed.iter().any(is_mostly_lag) {
         reasons.push(format!(

@@ -41,12 +41,14 @@ pub(crate) fn sentence_with(report: &RunReport, diagnosis: &Diagnosis) -> String
 
 /// Describes throughput, latency and whether the node reached its limit. Returns `None` if nothing was posted during measurement.
 pub(crate) fn throughput_with(report: &RunReport, diagnosis: &Diagnosis) -> Option<String> {
-    let (post, deliver) = (report.action("post")?, report.action("deliver")?);
+    let post = report.action("post")?;
+    let deliver = report.action("deliver")?;
     let latency = deliver.from_intended.as_ref()?;
     let limit = diagnosis.saturated.first().map_or_else(|| Limit::of(report).text(), |first| format!("the first to saturate was {first}"));
     // Latencies include harness lag, so in an uncertified run they are an upper bound.
     let lag_note = if report.generator.certified { "" } else { " at worst (includes harness lag)" };
-    let (posts, deliveries) = (rate(post.per_second), rate(deliver.per_second));
+    let posts = rate(post.per_second);
+    let deliveries = rate(deliver.per_second);
     let p99 = ms(latency.p99_us);
     let viewers = viewer_throughput(report, lag_note).unwrap_or_default();
     Some(format!("{posts} messages and {deliveries} deliveries per second, delivery p99 {p99} ms{lag_note}{viewers}; {limit}"))
@@ -85,7 +87,8 @@ fn write_details(report: &RunReport, out: &mut String) -> std::fmt::Result {
         grouped(integrity.delivered)
     )?;
     if let Some(resumed) = report.action("resume").and_then(|resume| resume.from_intended.as_ref()) {
-        let (median, max) = (resumed.p50_us as f64 / 1e6, resumed.max_us as f64 / 1e6);
+        let median = resumed.p50_us as f64 / 1e6;
+        let max = resumed.max_us as f64 / 1e6;
         writeln!(out, "{} connections resumed: median {median:.2} s, max {max:.2} s.", grouped(resumed.count))?;
     }
     if let (Some(node), true) = (report.server.nodes.first(), report.server.nodes.len() == 1) {
@@ -119,7 +122,8 @@ fn rate(per_second: f64) -> String {
 
 /// Wraps `text` at word boundaries to `LINE_WIDTH` columns.
 fn wrap(text: &str) -> String {
-    let (mut out, mut width) = (String::new(), 0);
+    let mut out = String::new();
+    let mut width = 0;
     for word in text.split_whitespace() {
         let word_width = word.chars().count();
         if width > 0 && width + 1 + word_width > LINE_WIDTH {

@@ -64,7 +64,8 @@ impl Accounts {
             return Ok(());
         }
         let TestUser { name, device, tokens } = self.get(account);
-        let (started, mut retries) = (Instant::now(), Retries::default());
+        let started = Instant::now();
+        let mut retries = Retries::default();
         let renewed = loop {
             // Boxed, because users who queue for a connection would otherwise each hold room for an HTTP request.
             let attempt = Box::pin(async {

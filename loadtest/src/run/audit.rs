@@ -29,7 +29,8 @@ const SAMPLE_TIME: Duration = Duration::from_secs(60);
 pub async fn heads(job: &Job, shared: &Shared) -> Result<Vec<(u32, u64)>> {
     let population = Population::for_worker(&job.scenario, job.worker, job.workers);
     let requests = (0..).zip(&population.rooms).filter(|(_, spec)| is_own_room(shared, spec)).map(|(room, spec)| {
-        let (owner, target) = (spec.members[0], shared.targets.for_user(&population, spec.members[0]));
+        let owner = spec.members[0];
+        let target = shared.targets.for_user(&population, spec.members[0]);
         async move { anyhow::Ok((room, fetch_page(room, job.rooms[room as usize].1, 1, owner, target, job, shared).await?.head)) }
     });
     stream::iter(requests).buffer_unordered(CONCURRENT_ROOMS).try_collect().await
@@ -50,8 +51,10 @@ pub async fn audit(job: &Job, users: &[u32], shared: &Shared) -> Result<BTreeSet
     }
     let audited = RefCell::new(BTreeSet::new());
     let reads = stream::iter(&rooms).map(|(room, user)| {
-        let (target, account) = (shared.targets.for_user(&population, *user), population.account(*user));
-        let (audited, population) = (&audited, &population);
+        let target = shared.targets.for_user(&population, *user);
+        let account = population.account(*user);
+        let audited = &audited;
+        let population = &population;
         async move {
             audit_room(job, population, *room, account, target, shared).await?;
             audited.borrow_mut().insert(*room);
@@ -64,7 +67,8 @@ pub async fn audit(job: &Job, users: &[u32], shared: &Shared) -> Result<BTreeSet
 
 /// Audits a sample of those `rooms` that are this worker's own, and returns their numbers.
 pub async fn audit_sample(job: &Job, rooms: impl Iterator<Item = u32>, shared: &Shared) -> Result<BTreeSet<u32>> {
-    let (population, started) = (&Population::for_worker(&job.scenario, job.worker, job.workers), Instant::now());
+    let population = &Population::for_worker(&job.scenario, job.worker, job.workers);
+    let started = Instant::now();
     let own = rooms.filter(|room| is_own_room(shared, &population.rooms[*room as usize]));
     let reads = own.take(SAMPLE_ROOMS_MAX).take_while(|_| started.elapsed() < SAMPLE_TIME).map(|room| async move {
         let owner = population.rooms[room as usize].members[0];

@@ -40,7 +40,8 @@ impl BatchSplitter {
         }
         let Ok(ServerEvent::Events(batch)) = ServerEvent::decode(format, body) else { return None };
         let singles = batch.events.into_iter().map(|event| {
-            let (room, seq) = (event.room, event.seq);
+            let room = event.room;
+            let seq = event.seq;
             let body = format.encode(&ServerEvent::Event(event)).to_vec();
             SingleEvent { room, seq, hash: xxh3_64(&body), body }
         });

@@ -23,7 +23,8 @@ pub(super) fn build_report(scenario: &Scenario, setup: &Setup, results: LoadResu
         .filter(|it| DELIVERY_ACTIONS.contains(&it.name.as_str()))
         .map(|it| it.done)
         .sum();
-    let (phases, actions) = (collector.phases(), collector.actions());
+    let phases = collector.phases();
+    let actions = collector.actions();
     let generator = collector.generator(u64::from(scenario.people.users + setup.prepared.viewers()));
     let (timeline, slices) = collector.into_timeline();
     RunReport {

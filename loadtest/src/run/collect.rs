@@ -41,7 +41,10 @@ impl Collector {
         let phases = vec![Tally::default(); scenario.phase.len()];
         let busy_us = vec![(0, 0); scenario.phase.len()];
         let measured_s = scenario.phase.iter().filter(|phase| phase.measured).map(|phase| phase.lasts.seconds()).sum();
-        let (scenario, seconds, timeline, slices) = (scenario.clone(), BTreeMap::new(), Vec::new(), Slices::new(measured_s));
+        let scenario = scenario.clone();
+        let seconds = BTreeMap::new();
+        let timeline = Vec::new();
+        let slices = Slices::new(measured_s);
         Self { scenario, workers, seconds, phases, timeline, slices, stopped_s: None, busy_us, workers_cpu_us: 0 }
     }
 
@@ -149,9 +152,12 @@ impl Collector {
     pub fn phases(&self) -> Vec<report::Phase> {
         let mut from_s = 0.0;
         let phases = self.scenario.phase.iter().zip(&self.phases).zip(&self.busy_us).map(|((phase, tally), busy)| {
-            let (name, measured, duration_s) = (phase.name.clone(), phase.measured, phase.lasts.seconds());
+            let name = phase.name.clone();
+            let measured = phase.measured;
+            let duration_s = phase.lasts.seconds();
             let to_s = (from_s + duration_s).min(self.duration_s());
-            let (lag_p99_us, generator_cpu_percent) = (tally.lag.at(0.99), percent(*busy));
+            let lag_p99_us = tally.lag.at(0.99);
+            let generator_cpu_percent = percent(*busy);
             let summary =
                 report::Phase { name, from_s, to_s, measured, actions: tally.actions(to_s - from_s), lag_p99_us, generator_cpu_percent };
             from_s = to_s;
@@ -183,7 +189,8 @@ impl Collector {
     }
 
     pub fn generator(&self, connections: u64) -> Generator {
-        let (lag, cpu_percent) = (self.total().lag.summary(), self.cpu_percent());
+        let lag = self.total().lag.summary();
+        let cpu_percent = self.cpu_percent();
         Generator { workers: self.workers, connections, lag, cpu_percent, ..Generator::default() }
     }
 

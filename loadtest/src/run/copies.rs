@@ -51,7 +51,8 @@ impl Copies {
         let target = target_config.build()?.node(options.addresses[0]);
         let api = deployment.server_api(target).context("a search for the user limit needs an API key")?;
         let (accounts, rooms) = self.size(count);
-        let (accounts_each, rooms_each) = (self.population.accounts() as usize, self.population.rooms.len());
+        let accounts_each = self.population.accounts() as usize;
+        let rooms_each = self.population.rooms.len();
 
         self.drop_old_tokens();
         let missing = self.accounts.len() as u32..accounts;
@@ -70,7 +71,8 @@ impl Copies {
 
         let first = self.rooms.len() as u32;
         let members_of = |number: u32| -> Vec<usize> {
-            let (copy, index) = (number as usize / rooms_each, number as usize % rooms_each);
+            let copy = number as usize / rooms_each;
+            let index = number as usize % rooms_each;
             self.population.rooms[index].members.iter().map(|account| copy * accounts_each + *account as usize).collect()
         };
         let members: Vec<_> = (first..rooms).map(members_of).collect();

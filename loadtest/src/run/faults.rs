@@ -42,12 +42,15 @@ pub enum Step {
 impl FaultInjector {
     pub fn new(scenario: &Scenario, options: &Options, clock: RunClock, start_us: u64) -> Self {
         let occurrences = |fault: &Fault| {
-            let (at, every, fault) = (fault.at.us(), fault.every.map_or(0, |every| every.us()), fault.clone());
+            let at = fault.at.us();
+            let every = fault.every.map_or(0, |every| every.us());
+            let fault = fault.clone();
             (0..u64::from(fault.times)).map(move |n| (at + n * every, fault.clone()))
         };
         let mut due: Vec<_> = scenario.fault.iter().flat_map(occurrences).collect();
         due.sort_by_key(|(at, _)| *at);
-        let (node, cluster) = (options.nodes.first().cloned(), options.group.clone());
+        let node = options.nodes.first().cloned();
+        let cluster = options.group.clone();
         Self { due: due.into(), node, cluster, node_faults: 0, clock, start_us, in_flight: None, records: Vec::new() }
     }
 
@@ -75,10 +78,13 @@ impl FaultInjector {
             self.records.push(record);
             return Ok(Step::Cut { share: fault.share, away_us: fault.away.us() });
         }
-        let (clock, duration, node_faults) = (self.clock, fault.away.duration(), self.node_faults);
+        let clock = self.clock;
+        let duration = fault.away.duration();
+        let node_faults = self.node_faults;
         self.node_faults += 1;
         record.detail = if fault.away.us() > 0 { format!("offline for {}", fault.away) } else { String::new() };
-        let (cluster, node) = (self.cluster.clone(), self.node.clone());
+        let cluster = self.cluster.clone();
+        let node = self.node.clone();
         let task = tokio::spawn(async move {
             match cluster {
                 Some(cluster) => cluster.inject(&fault, node_faults).await?,

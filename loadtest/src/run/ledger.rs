@@ -297,7 +297,8 @@ impl LedgerEntry {
     fn matches(&self, other: &Self, format: Option<Format>) -> bool {
         let contents = |it: &Self| (it.cmid, it.ordinal, it.marker);
         let bytes_differ = format.is_some_and(|format| {
-            let (own, other_hash) = (self.hashes[format_index(format)], other.hashes[format_index(format)]);
+            let own = self.hashes[format_index(format)];
+            let other_hash = other.hashes[format_index(format)];
             own != 0 && own != other_hash
         });
         contents(self) == contents(other) && !bytes_differ

@@ -180,7 +180,8 @@ pub(crate) fn fit_to_nodes(scenario: &Scenario, options: &Options, is_cluster: b
             None if options.nodes.first().is_some_and(MonitoredNode::is_managed) => (FaultRequirement::Node, "--cluster"),
             None => (FaultRequirement::Nothing, ""),
         };
-        let (name, required) = (crate::compat::spelling::SCENARIO_VALUES.standard(fault.kind.text()), fault.kind.requirement());
+        let name = crate::compat::spelling::SCENARIO_VALUES.standard(fault.kind.text());
+        let required = fault.kind.requirement();
         ensure!(
             required == FaultRequirement::Nothing || available != FaultRequirement::Nothing,
             "the fault `{name}` requires a node started by the harness: use --start"
@@ -251,7 +252,10 @@ async fn run_phases(
     fleet.broadcast(&CoordinatorMessage::Go { at_us, phases }).await;
     on_event(RunEvent::Begun { lasts_s: scenario.duration_us() as f64 / 1e6 });
     let mut faults = FaultInjector::new(scenario, options, clock, at_us);
-    let (mut collector, mut quiet_workers, mut stopped_s, mut fatal_error) = (Collector::new(scenario, fleet.workers()), 0, None, None);
+    let mut collector = Collector::new(scenario, fleet.workers());
+    let mut quiet_workers = 0;
+    let mut stopped_s = None;
+    let mut fatal_error = None;
     let has_no_node_faults = scenario.fault.iter().all(|fault| fault.kind.requirement() == FaultRequirement::Nothing);
     // The operator of a cluster may stop its nodes on purpose.
     let must_run = |node: &&MonitoredNode| has_no_node_faults && (node.is_managed() || !setup.prepared.target_config.together);

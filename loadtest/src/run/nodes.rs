@@ -33,7 +33,8 @@ pub struct MonitoredNode {
 
 pub async fn wait_until_all_idle(nodes: &[MonitoredNode], on_event: RunEventSink<'_>) -> anyhow::Result<()> {
     let report_progress = |done| on_event(RunEvent::Preparing { what: "waiting for idle", done, all: nodes.len() as u32 });
-    let (mut waits, mut done) = (nodes.iter().map(MonitoredNode::wait_until_idle).collect::<FuturesUnordered<_>>(), 0);
+    let mut waits = nodes.iter().map(MonitoredNode::wait_until_idle).collect::<FuturesUnordered<_>>();
+    let mut done = 0;
     report_progress(done);
     while waits.try_next().await?.is_some() {
         done += 1;
@@ -44,8 +45,10 @@ pub async fn wait_until_all_idle(nodes: &[MonitoredNode], on_event: RunEventSink
 
 impl MonitoredNode {
     pub async fn started(process: Process) -> Self {
-        let (pid, version) = (process.pid(), process.version().await);
-        let (name, pid) = (format!("node (process {pid})"), Arc::new(AtomicU32::new(pid)));
+        let pid = process.pid();
+        let version = process.version().await;
+        let name = format!("node (process {pid})");
+        let pid = Arc::new(AtomicU32::new(pid));
         Self { name, pid, process: Some(Arc::new(Mutex::new(process))), version }
     }
 
@@ -72,8 +75,10 @@ impl MonitoredNode {
     /// Waits until no room or session is active and memory has stopped falling. Returns at once unless the harness started the node.
     pub async fn wait_until_idle(&self) -> anyhow::Result<()> {
         let Some(process) = &self.process else { return Ok(()) };
-        let (process, started) = (process.lock().await, Instant::now());
-        let (mut min_bytes, mut since) = (u64::MAX, Instant::now());
+        let process = process.lock().await;
+        let started = Instant::now();
+        let mut min_bytes = u64::MAX;
+        let mut since = Instant::now();
         while since.elapsed() < SETTLE_TIME {
             tokio::time::sleep(Duration::from_millis(250)).await;
             let active = process.metric("hubbub_actors_sessions_awake").await? + process.metric("hubbub_actors_rooms_awake").await?;

@@ -50,11 +50,14 @@ pub(super) fn target_config(options: &Options, together: bool) -> TargetConfig {
 pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<Prepared> {
     let population = Population::of(scenario);
     let target_config = target_config(options, deployment.is_cluster);
-    let (targets, sources) = (target_config.build()?, target_config.sources);
+    let targets = target_config.build()?;
+    let sources = target_config.sources;
     let prefix = deployment.id.prefix();
     let mut accounts = vec![None; population.accounts() as usize];
     let mut rooms = vec![(RoomId::default(), 0); population.rooms.len()];
-    let (signed_up, rooms_created, created_at) = (AtomicU32::new(0), AtomicU32::new(0), Instant::now());
+    let signed_up = AtomicU32::new(0);
+    let rooms_created = AtomicU32::new(0);
+    let created_at = Instant::now();
     let progress = |step, count: &AtomicU32, total| {
         on_event(RunEvent::Preparing { what: step, done: count.fetch_add(1, Ordering::Relaxed) + 1, all: total })
     };
@@ -74,7 +77,8 @@ pub async fn prepare(scenario: &FullScenario, options: &Options, deployment: &De
         let index_of = |account: &u32| node_accounts.binary_search(account).unwrap_or_default();
         let numbers: Vec<_> = (0..population.rooms.len()).filter(|number| population.rooms[*number].node == node).collect();
         let members: Vec<Vec<_>> = numbers.iter().map(|number| population.rooms[*number].members.iter().map(index_of).collect()).collect();
-        let (users, has_viewers) = (&users[node as usize], scenario.has_action(|kind| kind == ActionKind::View));
+        let users = &users[node as usize];
+        let has_viewers = scenario.has_action(|kind| kind == ActionKind::View);
         let ids = match deployment.server_api(target(node)) {
             Some(api) => api.create_rooms(deployment.id, 0, users, &members, has_viewers, &on_room_created).await?,
             None => create_rooms(target(node), sources, users, &members, &on_room_created).await?,

@@ -51,13 +51,16 @@ struct Posted {
 
 impl ProductActions {
     pub fn new(job: &Job, shared: Rc<Shared>) -> Rc<Self> {
-        let (api_key, next_sender) = (job.settings.api_key.clone(), Cell::new(FIRST_SENDER + job.worker));
+        let api_key = job.settings.api_key.clone();
+        let next_sender = Cell::new(FIRST_SENDER + job.worker);
         Rc::new(Self { shared, api_key, next_sender, workers: job.workers, anchors: RefCell::default(), in_flight: Cell::new(0) })
     }
 
     /// Performs the action in a new task. Any failure is a violation.
     pub fn start(self: &Rc<Self>, user: &User, kind: ActionKind, room: u32, bytes: u32, timing: Timing) {
-        let (all, account, target) = (Rc::clone(self), user.account, user.target.clone());
+        let all = Rc::clone(self);
+        let account = user.account;
+        let target = user.target.clone();
         self.shared.accounting.borrow_mut().tally.record_start(kind);
         self.in_flight.update(|count| count + 1);
         tokio::task::spawn_local(async move {
@@ -65,7 +68,8 @@ impl ProductActions {
             let id = shared.accounting.borrow().ledger.id(room);
             let result = Action { all: &all, shared, account, target, kind, room, id, bytes, timing }.perform().await;
             all.in_flight.update(|count| count - 1);
-            let (mut accounting, now_us) = (shared.accounting.borrow_mut(), shared.clock.now_us().max(timing.actual_us));
+            let mut accounting = shared.accounting.borrow_mut();
+            let now_us = shared.clock.now_us().max(timing.actual_us);
             match result {
                 Ok(()) => accounting.tally.record_done(kind, now_us - timing.intended_us, now_us - timing.actual_us),
                 Err(error) => {
@@ -106,7 +110,8 @@ impl Action<'_> {
                 self.find(&path, "messages", |hit| hit["message"]["seq"] == seq).await.with_context(|| format!("message {seq}"))
             }
             ActionKind::Inbox => {
-                let (seq, id) = (self.last_message(), id.to_string());
+                let seq = self.last_message();
+                let id = id.to_string();
                 let found = self.find("/v1/inbox?limit=20", "rooms", |room| room["room"] == id && room["head"].as_u64() >= Some(seq)).await;
                 found.with_context(|| format!("the room at seq {seq}"))
             }
@@ -124,7 +129,8 @@ impl Action<'_> {
         let mut content = vec![0; UPLOAD_BYTES];
         // The leading zeros keep the server from taking the file for an image.
         rand::fill(&mut content[16..]);
-        let (content, path) = (Bytes::from(content), format!("/v1/rooms/{}/files?name=load.bin", self.id));
+        let content = Bytes::from(content);
+        let path = format!("/v1/rooms/{}/files?name=load.bin", self.id);
         let file: Value = from_json(&self.send(Method::POST, &path, Some(("application/octet-stream", content.clone()))).await?)?;
         let Posted { seq, .. } = self.post(json!({ "attachments": [file["attachment"]] })).await?;
         let downloaded = self.send(Method::GET, file["url"].as_str().context("the file has no `url`")?, None).await?;
@@ -147,7 +153,8 @@ impl Action<'_> {
     async fn view_once(&self, subscribe: Subscribe) -> Result<()> {
         let mut socket = Socket::open(self.target.get(), Format::Json).await?;
         socket.push(&ClientEvent::Subscribe(subscribe));
-        let (mut received, mut posted) = (0, u64::MAX);
+        let mut received = 0;
+        let mut posted = u64::MAX;
         while received < posted {
             let events = match timeout(VISIBLE_TIMEOUT, socket.next_event()).await.context("the viewer did not get the post")?? {
                 ServerEvent::Subscribed(subscribed) => {
@@ -210,7 +217,9 @@ impl Action<'_> {
 
     /// Reads the pages of a list until it has a matching item. Projections are asynchronous, so it starts again after the last page.
     async fn find(&self, path: &str, list: &str, matches: impl Fn(&Value) -> bool) -> Result<()> {
-        let (started, mut cursor, mut retries) = (Instant::now(), String::new(), Retries::default());
+        let started = Instant::now();
+        let mut cursor = String::new();
+        let mut retries = Retries::default();
         loop {
             let page = self.call(Method::GET, &format!("{path}{cursor}"), None).await?;
             if page[list].as_array().with_context(|| format!("the response has no `{list}`"))?.iter().any(&matches) {
@@ -230,7 +239,8 @@ impl Action<'_> {
 
     /// Sends a request with the API key or the user's token, as the route requires, and retries it under one idempotency key.
     async fn send(&self, method: Method, path: &str, body: Option<(&str, Bytes)>) -> Result<Bytes> {
-        let (key, mut retries) = (Uuid::now_v7(), Retries::default());
+        let key = Uuid::now_v7();
+        let mut retries = Retries::default();
         loop {
             let attempt = async {
                 let api = match self.all.api_key.as_ref().filter(|_| path.starts_with("/v1/server/")) {

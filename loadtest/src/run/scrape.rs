@@ -65,7 +65,8 @@ pub async fn check(admins: &[SocketAddr], users: u32) -> Result<Vec<String>> {
     let mut warnings = Vec::new();
     for admin in admins {
         let scrape = fetch(*admin).await.with_context(|| format!("cannot read metrics from {admin}; --admin takes `listen.admin`"))?;
-        let (free, needed) = (scrape.sum("process_max_fds") - scrape.sum("process_open_fds"), users.div_ceil(admins.len() as u32));
+        let free = scrape.sum("process_max_fds") - scrape.sum("process_open_fds");
+        let needed = users.div_ceil(admins.len() as u32);
         if free > 0.0 && free < f64::from(needed) {
             warnings.push(format!("node {admin} can open {free} more files, but will get {needed} connections; raise its `ulimit -n`"));
         }
@@ -81,14 +82,17 @@ pub async fn sample(nodes: &mut [NodeMetrics]) -> Infallible {
 }
 
 async fn sample_node(node: &mut NodeMetrics) {
-    let (started, mut timer) = (Instant::now(), interval(Duration::from_secs(1)));
+    let started = Instant::now();
+    let mut timer = interval(Duration::from_secs(1));
     timer.set_missed_tick_behavior(MissedTickBehavior::Delay);
-    let (mut previous, mut cpu) = (None::<(f64, Metrics)>, VecDeque::new());
+    let mut previous = None::<(f64, Metrics)>;
+    let mut cpu = VecDeque::new();
     loop {
         timer.tick().await;
         // A node that is down leaves a gap.
         let Ok(scrape) = fetch(node.address).await else { continue };
-        let (at_s, cpu_s) = (started.elapsed().as_secs_f64(), scrape.sum("process_cpu_seconds_total"));
+        let at_s = started.elapsed().as_secs_f64();
+        let cpu_s = scrape.sum("process_cpu_seconds_total");
         if let Some((before_s, before)) = &previous {
             let oldest = cpu.back().filter(|(_, from_cpu_s)| cpu.len() >= CPU_WINDOW / 2 && *from_cpu_s <= cpu_s);
             let cpu_percent = oldest.map(|(from_s, from_cpu_s)| (cpu_s - from_cpu_s) * 100.0 / (at_s - from_s));

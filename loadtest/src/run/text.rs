@@ -56,8 +56,11 @@ impl Marker {
         let (inner, _) = text.strip_prefix('[')?.split_once(']')?;
         let mut parts = inner.split('/');
         let mut next = || parts.next()?.parse::<u64>().ok();
-        let (room, sender, number) = (next()?, next()?, next()?);
-        let (intended_us, lag_us) = (next()?, next()?);
+        let room = next()?;
+        let sender = next()?;
+        let number = next()?;
+        let intended_us = next()?;
+        let lag_us = next()?;
         let to_u32 = |n: u64| u32::try_from(n).ok();
         Some(Self { room: to_u32(room)?, sender: to_u32(sender)?, number: to_u32(number)?, intended_us, lag_us })
     }

@@ -101,7 +101,8 @@ impl Worker {
             let credentials = shared.accounts.get(account);
             let rooms: Vec<_> = population.rooms_of(number).iter().map(|room| (*room, job.rooms[*room as usize].0)).collect();
             let recording = job.history.is_some();
-            let (user, device) = (credentials.tokens.user, credentials.device);
+            let user = credentials.tokens.user;
+            let device = credentials.device;
             let mut core = Core::new(number, user, device, format(&job.scenario, number), &rooms, recording);
             let is_sdk = plan.persona(number).is_sdk();
             core.sdk = is_sdk.then(|| Box::new(SdkTimers::new(rooms.len())));
@@ -183,7 +184,9 @@ impl Worker {
         for (_, user) in users {
             tokio::task::spawn_local(Rc::clone(user).run(Rc::clone(&self.shared)));
         }
-        let (total, mut best, mut progress_at) = (self.online + self.viewers.initial, 0, Instant::now());
+        let total = self.online + self.viewers.initial;
+        let mut best = 0;
+        let mut progress_at = Instant::now();
         let stall_timeout = self.job.settings.connect_stall_timeout.unwrap_or(CONNECT_STALL_TIMEOUT);
         loop {
             if let Some(violation) = self.viewers.status.lock().violation.clone() {
@@ -210,7 +213,8 @@ impl Worker {
     /// Runs the phases and then waits for outstanding responses, reporting statistics every second.
     async fn run_phases(&mut self, at_us: u64, phases: Range<usize>, commands: &mut mpsc::Receiver<CoordinatorMessage>) -> Result<()> {
         let start_of = |phase: usize| self.job.scenario.phase[..phase].iter().map(|phase| phase.lasts.us()).sum::<u64>();
-        let (from_us, to_us) = (start_of(phases.start), start_of(phases.end));
+        let from_us = start_of(phases.start);
+        let to_us = start_of(phases.end);
         let plan = self.plan.take().unwrap_or_else(|| Plan::for_worker(&self.job.scenario, self.job.worker, self.job.workers));
         let actions = plan
             .skip_while(move |action| action.at_us < from_us)
@@ -224,7 +228,8 @@ impl Worker {
         let start = Instant::from_std(self.shared.clock.at(at_us));
         let mut second_timer = interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
         let mut end = start + Duration::from_micros(to_us - from_us);
-        let (response_timeout, mut is_plan_done) = (Duration::from_micros(self.job.converge_us), false);
+        let response_timeout = Duration::from_micros(self.job.converge_us);
+        let mut is_plan_done = false;
         let mut poll_timer = interval_at(end, Duration::from_millis(50));
         let mut ramp_timer = interval_at(start, RAMP_INTERVAL);
         let mut is_ramping = !self.headcount.is_constant();
@@ -304,9 +309,12 @@ impl Worker {
     async fn report_second(&mut self) -> Result<()> {
         let mut tally = self.shared.accounting.borrow_mut().tally.take();
         tally.merge(&self.viewers.status.lock().tally.take());
-        let (number, connections, cpu_us) = (self.seconds, self.connections(), self.take_cpu_us());
+        let number = self.seconds;
+        let connections = self.connections();
+        let cpu_us = self.take_cpu_us();
         self.seconds += 1;
-        let (unanswered, offences) = (self.unanswered(), self.shared.accounting.borrow().ledger.violations.total());
+        let unanswered = self.unanswered();
+        let offences = self.shared.accounting.borrow().ledger.violations.total();
         let offences = offences + u64::from(self.viewers.status.lock().violation.is_some());
         self.send(WorkerMessage::Second(Box::new(SecondStats { number, tally, connections, cpu_us, unanswered, offences }))).await
     }
@@ -377,7 +385,8 @@ impl Worker {
             for user in &self.users[..self.joined] {
                 let core = user.core();
                 for (room, _, received) in core.room_progress().filter(|(room, _, received)| *received < heads[*room as usize]) {
-                    let (id, head) = (accounting.ledger.id(room), heads[room as usize]);
+                    let id = accounting.ledger.id(room);
+                    let head = heads[room as usize];
                     let description = format!("user {} never got seq {} to {head}", core.number, received + 1);
                     accounting.ledger.violations.add(Offending::Lost, id, Some(received + 1), description);
                 }
@@ -406,7 +415,8 @@ impl Worker {
     }
 
     fn outcome(&self, heads: &[u64], unknown: u64) -> Outcome {
-        let (mut due, mut delivered) = (0, 0);
+        let mut due = 0;
+        let mut delivered = 0;
         for user in &self.users[..self.joined] {
             for (room, base, received) in user.core().room_progress() {
                 due += heads[room as usize].saturating_sub(base);
@@ -414,7 +424,8 @@ impl Worker {
             }
         }
         let Accounting { counts, ledger, .. } = &*self.shared.accounting.borrow();
-        let (receivers, offences) = (self.joined as u64, ledger.violations.clone());
+        let receivers = self.joined as u64;
+        let offences = ledger.violations.clone();
         Outcome { counts: *counts, unknown, due, delivered, receivers, uncompared: ledger.uncompared, offences, ..Outcome::default() }
     }
 }

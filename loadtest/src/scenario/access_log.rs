@@ -111,11 +111,15 @@ fn parse_text_line(line: &str) -> Option<Request<'_>> {
 fn parse_timestamp(time: &str) -> Option<i64> {
     let (date, clock) = time.split_once(':')?;
     let mut date = date.split('/');
-    let (day, month, year) = (date.next()?.parse::<i64>().ok()?, date.next()?, date.next()?.parse::<i64>().ok()?);
+    let day = date.next()?.parse::<i64>().ok()?;
+    let month = date.next()?;
+    let year = date.next()?.parse::<i64>().ok()?;
     const MONTHS: [&str; 12] = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"];
     let month = MONTHS.iter().position(|name| *name == month)? as i64 + 1;
     let mut clock = clock.split(' ').next()?.split(':').map(|part| part.parse::<i64>().ok());
-    let (hour, minute, second) = (clock.next()??, clock.next()??, clock.next()??);
+    let hour = clock.next()??;
+    let minute = clock.next()??;
+    let second = clock.next()??;
     // Days since 1970 (Howard Hinnant, "chrono-compatible low-level date algorithms").
     let shifted = if month <= 2 { year - 1 } else { year };
     let era = shifted.div_euclid(400);

@@ -7,7 +7,9 @@ use crate::compat::spelling::SCENARIO_KEYS;
 /// Returns the line of a path such as `rooms.1.members`, or of its longest existing prefix, and the path as the text spells it.
 pub fn locate(text: &str, path: &str) -> (usize, String) {
     let root = DeTable::parse(text).ok().map(|table| DeValue::Table(table.into_inner()));
-    let (mut current, mut offset, mut spelled) = (root.as_ref(), 0, Vec::new());
+    let mut current = root.as_ref();
+    let mut offset = 0;
+    let mut spelled = Vec::new();
     for mut part in path.split('.') {
         let found = match current {
             Some(DeValue::Table(table)) => {

@@ -32,7 +32,8 @@ impl FromStr for Span {
     type Err = String;
     fn from_str(text: &str) -> Result<Self, String> {
         let invalid = || format!("`{text}` is not a duration; use a form such as 250ms, 15s, 2m or 1m30s");
-        let (mut rest, mut us) = (text.trim(), 0u64);
+        let mut rest = text.trim();
+        let mut us = 0u64;
         if rest.is_empty() {
             return Err(invalid());
         }
@@ -52,7 +53,8 @@ impl fmt::Display for Span {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let mut remaining = self.0;
         for (unit, unit_us) in UNITS {
-            let (count, rest) = (remaining / unit_us, remaining % unit_us);
+            let count = remaining / unit_us;
+            let rest = remaining % unit_us;
             if count > 0 {
                 write!(f, "{count}{unit}")?;
             }

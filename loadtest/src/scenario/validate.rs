@@ -77,7 +77,8 @@ fn is_weight(weight: f64) -> bool {
 
 impl Rooms {
     fn validate(&self, path: &str, people: &super::People, errors: &mut KeyErrors) {
-        let (accounts, nodes) = (people.accounts() / people.nodes(), people.nodes());
+        let accounts = people.accounts() / people.nodes();
+        let nodes = people.nodes();
         if self.members == 0 || self.members > accounts {
             let per_node = if nodes > 1 { format!(" on each of {nodes} nodes") } else { String::new() };
             errors.push((format!("{path}.members"), format!("cannot choose {} members from {accounts} accounts{per_node}", self.members)));

@@ -25,7 +25,8 @@ pub(crate) async fn add_all(node: &Process, names: Vec<String>, sign_in: bool, o
         command.args(["--tokens", "--label", "load"]);
     }
     let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).kill_on_drop(true).spawn()?;
-    let (stdin, stdout) = (child.stdin.take(), child.stdout.take());
+    let stdin = child.stdin.take();
+    let stdout = child.stdout.take();
     let count = names.len();
     let names = names.join("\n");
     let writer =

@@ -26,7 +26,8 @@ pub async fn create_rooms(
 ) -> Result<Vec<(RoomId, u64)>> {
     let mut by_owner: Vec<Vec<usize>> = vec![Vec::new(); users.len()];
     rooms.iter().enumerate().for_each(|(number, members)| by_owner[members[0]].push(number));
-    let (clock, done) = (Clock::start(), AtomicU32::new(0));
+    let clock = Clock::start();
+    let done = AtomicU32::new(0);
     let owners = by_owner.into_iter().enumerate().filter(|(_, numbers)| !numbers.is_empty());
     let created = stream::iter(owners).map(|(owner, numbers)| {
         let done = &done;

@@ -26,7 +26,8 @@ pub async fn sign_up(target: Target, sources: Option<u32>, prefix: &str, count: 
     let done = AtomicU32::new(0);
     let users = stream::iter(0..count)
         .map(|n| {
-            let (name, done) = (format!("{prefix}{n}"), &done);
+            let name = format!("{prefix}{n}");
+            let done = &done;
             let target = Target { source: sources.map(|first| source(first, n)), ..target };
             async move {
                 let user = sign_up_one(target, &name, PASSWORD).await.with_context(|| format!("cannot sign up {name}"))?;
@@ -40,8 +41,10 @@ pub async fn sign_up(target: Target, sources: Option<u32>, prefix: &str, count: 
 
 /// Retries while the node is busy hashing or is shutting down.
 pub(crate) async fn sign_up_one(target: Target, name: &str, password: &str) -> Result<TestUser> {
-    let (device, started) = (DeviceId(Uuid::now_v7()), Instant::now());
-    let (api, mut is_retry) = (Api::anonymous(target), false);
+    let device = DeviceId(Uuid::now_v7());
+    let started = Instant::now();
+    let api = Api::anonymous(target);
+    let mut is_retry = false;
     loop {
         let response = tokio::time::timeout(SETUP_TIMEOUT, api.sign_up(name, password, device)).await;
         let mut result = response.with_context(|| format!("{} did not respond within a minute", target.node))?;

@@ -97,7 +97,8 @@ impl Dashboard {
 
     /// Returns the current phase's name, its 1-based number and the number of phases.
     pub fn phase(&self) -> (String, usize, usize) {
-        let (at_s, mut until_s) = (self.latest().map_or(0.0, |moment| moment.at_s), 0.0);
+        let at_s = self.latest().map_or(0.0, |moment| moment.at_s);
+        let mut until_s = 0.0;
         let index = self.scenario.phase.iter().position(|phase| {
             until_s += phase.lasts.seconds();
             at_s < until_s

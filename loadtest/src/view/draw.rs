@@ -89,7 +89,8 @@ fn draw_sparkline(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
 
 fn draw_rate(frame: &mut Frame<'_>, area: Rect, dashboard: &Dashboard) {
     let Some(latest) = dashboard.latest() else { return frame.render_widget(Block::bordered().title(" load "), area) };
-    let (is_late, is_busy) = (latest.lag_p99_us > LAG_US_MAX, latest.generator_cpu_percent > CPU_PERCENT_MAX);
+    let is_late = latest.lag_p99_us > LAG_US_MAX;
+    let is_busy = latest.generator_cpu_percent > CPU_PERCENT_MAX;
     let warn = |is_bad: bool| if is_bad { Style::new().fg(Color::Yellow) } else { Style::new() };
     let lines = vec![
         Line::raw(format!("intended {:.0}/s, sent {}/s", dashboard.intended, dashboard.sent)),

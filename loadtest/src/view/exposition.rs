@@ -104,7 +104,8 @@ fn histogram(out: &mut String, name: &str, label: &str, latencies: &Latencies) -
     for us in BUCKETS_US {
         writeln!(out, "{name}_bucket{{{label}{comma}le=\"{}\"}} {}", us as f64 / 1e6, latencies.count_up_to(us))?;
     }
-    let (count, sum) = (latencies.count(), if latencies.is_empty() { 0.0 } else { latencies.mean() * latencies.count() as f64 / 1e6 });
+    let count = latencies.count();
+    let sum = if latencies.is_empty() { 0.0 } else { latencies.mean() * latencies.count() as f64 / 1e6 };
     writeln!(out, "{name}_bucket{{{label}{comma}le=\"+Inf\"}} {count}")?;
     let labels = if label.is_empty() { String::new() } else { format!("{{{label}}}") };
     writeln!(out, "{name}_sum{labels} {sum}\n{name}_count{labels} {count}")

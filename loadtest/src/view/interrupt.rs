@@ -15,7 +15,8 @@ pub fn handle_signals(stop: &StopSignal, has_started: Option<&Arc<AtomicBool>>) 
     for kind in [SignalKind::interrupt(), SignalKind::terminate()] {
         // If registration fails, the signal keeps its default behaviour.
         let Ok(mut signal) = signal(kind) else { continue };
-        let (stop, has_started) = (stop.clone(), has_started.cloned());
+        let stop = stop.clone();
+        let has_started = has_started.cloned();
         tokio::spawn(async move {
             while signal.recv().await.is_some() {
                 // A second signal, or one before the run has started, aborts immediately with its own error message.

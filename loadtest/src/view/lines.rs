@@ -59,7 +59,8 @@ pub fn fault_line(fault: &Fault) -> String {
 
 fn second_line(moment: &Moment) -> String {
     let stats = |name: &str| moment.actions.get(name).cloned().unwrap_or_default();
-    let (post, deliver) = (stats("post"), stats("deliver"));
+    let post = stats("post");
+    let deliver = stats("deliver");
     let viewers = moment.actions.get("viewer_deliver").map(|it| format!(", {} to viewers p99 {} ms", it.count, ms(it.p99_us)));
     let violations = if moment.offences > 0 { format!(", {} VIOLATIONS", moment.offences) } else { String::new() };
     format!(

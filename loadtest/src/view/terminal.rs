@@ -30,8 +30,10 @@ impl LiveScreen {
     pub fn open(dashboard: Dashboard, stop: StopSignal) -> io::Result<Self> {
         enable_raw_mode()?;
         let terminal = enter().inspect_err(|_| restore())?;
-        let (dashboard, is_closed) = (Arc::new(Mutex::new(dashboard)), Arc::new(AtomicBool::new(false)));
-        let (shared_dashboard, closed) = (Arc::clone(&dashboard), Arc::clone(&is_closed));
+        let dashboard = Arc::new(Mutex::new(dashboard));
+        let is_closed = Arc::new(AtomicBool::new(false));
+        let shared_dashboard = Arc::clone(&dashboard);
+        let closed = Arc::clone(&is_closed);
         let thread = std::thread::spawn(move || run_ui(terminal, &shared_dashboard, &stop, &closed));
         Ok(Self { dashboard, is_closed, thread: Some(thread) })
     }

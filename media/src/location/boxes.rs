@@ -13,7 +13,8 @@ pub struct Atom {
 impl Scanner<'_> {
     /// Reads the box at the start of `rest` and advances past it.
     pub fn next_box(&mut self, rest: &mut Span) -> Option<Atom> {
-        let (start, header) = (rest.start, self.take(rest, 8)?);
+        let start = rest.start;
+        let header = self.take(rest, 8)?;
         let length = match big_endian(&header[..4]) {
             0 => u64::MAX,
             1 => self.number(rest, 8)?.checked_sub(16)?,

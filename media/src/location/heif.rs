@@ -15,9 +15,11 @@ enum Item {
 
 /// `meta` holds the children of the `meta` box.
 pub fn items(scanner: &mut Scanner<'_>, file: &Span, meta: &Span) -> Option<()> {
-    let (items, inline) = (metadata_items(scanner, meta)?, scanner.find_box(meta, &[b"idat"]));
+    let items = metadata_items(scanner, meta)?;
+    let inline = scanner.find_box(meta, &[b"idat"]);
     let rest = &mut scanner.find_box(meta, &[b"iloc"])?;
-    let (version, widths) = (scanner.number(rest, 4)? >> 24, scanner.number(rest, 2)?);
+    let version = scanner.number(rest, 4)? >> 24;
+    let widths = scanner.number(rest, 2)?;
     let [offset_bytes, length_bytes, base_bytes, index_bytes] = [12, 8, 4, 0].map(|shift| widths >> shift & 15);
     let id_bytes = if version < 2 { 2 } else { 4 };
     for _ in 0..scanner.number(rest, id_bytes)? {
@@ -28,10 +30,12 @@ pub fn items(scanner: &mut Scanner<'_>, file: &Span, meta: &Span) -> Option<()> 
             (1, _) => inline.as_ref(),
             _ => None,
         };
-        let (base, extents) = (scanner.number(rest, base_bytes)?, scanner.number(rest, 2)?);
+        let base = scanner.number(rest, base_bytes)?;
+        let extents = scanner.number(rest, 2)?;
         for _ in 0..extents {
             *rest = after(rest, if version == 0 { 0 } else { index_bytes });
-            let (offset, length) = (scanner.number(rest, offset_bytes)?, scanner.number(rest, length_bytes)?);
+            let offset = scanner.number(rest, offset_bytes)?;
+            let length = scanner.number(rest, length_bytes)?;
             let Some((item, container)) = item.zip(container) else { continue };
             let extent = within(container, base.saturating_add(offset), length);
             match item {
@@ -52,10 +56,12 @@ fn exif(scanner: &mut Scanner<'_>, item: Span) -> Option<()> {
 
 fn metadata_items(scanner: &mut Scanner<'_>, meta: &Span) -> Option<BTreeMap<u64, Item>> {
     let list = scanner.find_box(meta, &[b"iinf"])?;
-    let (mut rest, mut items) = (after(&list, if scanner.head(&list, 1)? == [0] { 6 } else { 8 }), BTreeMap::new());
+    let mut rest = after(&list, if scanner.head(&list, 1)? == [0] { 6 } else { 8 });
+    let mut items = BTreeMap::new();
     while let Some(mut entry) = scanner.next_box(&mut rest).filter(|_| items.len() < ITEMS_MAX) {
         let id_bytes = if scanner.number(&mut entry.body, 4)? >> 24 < 3 { 2 } else { 4 };
-        let (id, description) = (scanner.number(&mut entry.body, id_bytes)?, scanner.head(&after(&entry.body, 2), 1024)?);
+        let id = scanner.number(&mut entry.body, id_bytes)?;
+        let description = scanner.head(&after(&entry.body, 2), 1024)?;
         if description.starts_with(b"Exif") {
             items.insert(id, Item::Exif);
         } else if mentions(&description, &[b"application/rdf+xml"]) {
@@ -73,8 +79,12 @@ pub fn header(scanner: &mut Scanner<'_>) -> Option<Header> {
     let known = [(b"avi", "image/avif"), (b"hei", "image/heic"), (b"mif", "image/heif")];
     let (_, content_type) = known.into_iter().find(|(brand, _)| has(*brand))?;
     let meta = after(&scanner.find_box(&whole, &[b"meta"])?, 4);
-    let (indexes, mut rest) = (primary_properties(scanner, &meta)?, scanner.find_box(&meta, &[b"iprp", b"ipco"])?);
-    let (mut size, mut is_turned, mut colour, mut has_profile) = (None, false, None, false);
+    let indexes = primary_properties(scanner, &meta)?;
+    let mut rest = scanner.find_box(&meta, &[b"iprp", b"ipco"])?;
+    let mut size = None;
+    let mut is_turned = false;
+    let mut colour = None;
+    let mut has_profile = false;
     for index in 1..=*indexes.iter().max()? {
         let mut property = scanner.next_box(&mut rest)?;
         let mut number = |bytes| scanner.number(&mut property.body, bytes);
@@ -101,7 +111,8 @@ fn primary_properties(scanner: &mut Scanner<'_>, meta: &Span) -> Option<Vec<u64>
     let flags = scanner.number(rest, 4)?;
     let (index_bytes, mask) = if flags & 1 == 0 { (1, 0x7f) } else { (2, 0x7fff) };
     for _ in 0..scanner.number(rest, 4)? {
-        let (id, count) = (scanner.number(rest, id_bytes(flags))?, scanner.number(rest, 1)?);
+        let id = scanner.number(rest, id_bytes(flags))?;
+        let count = scanner.number(rest, 1)?;
         if id == primary {
             return (0..count).map(|_| Some(scanner.number(rest, index_bytes)? & mask)).collect();
         }

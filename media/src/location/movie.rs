@@ -29,7 +29,8 @@ pub fn file(scanner: &mut Scanner<'_>) -> Option<()> {
 
 /// Offsets in the boxes count from the start of `file`.
 pub fn top_level(scanner: &mut Scanner<'_>, file: &Span) {
-    let (mut rest, mut tracks) = (file.clone(), Tracks::new(file.clone()));
+    let mut rest = file.clone();
+    let mut tracks = Tracks::new(file.clone());
     while let Some(atom) = scanner.next_box(&mut rest) {
         match &atom.kind {
             b"ftyp" if atom.start > file.start => break,

@@ -25,7 +25,8 @@ impl Patches {
 
     /// Patches the block that starts at `offset` in the file. Returns whether it changed.
     pub fn apply(&self, offset: u64, block: &mut [u8]) -> bool {
-        let (end, mut changed) = (offset + block.len() as u64, false);
+        let end = offset + block.len() as u64;
+        let mut changed = false;
         for (range, fill) in self.overlapping(offset..end) {
             let bytes = &mut block[range.start.saturating_sub(offset) as usize..(range.end.min(end) - offset) as usize];
             changed = changed || bytes.iter().any(|byte| byte != fill);

@@ -57,9 +57,11 @@ pub fn png(scanner: &mut Scanner<'_>) -> Option<()> {
 /// Returns the image's header and what follows the image. `None` unless `file` is a PNG.
 pub fn png_chunks(scanner: &mut Scanner<'_>, file: &Span) -> Option<(Option<Header>, Span)> {
     scanner.head(file, 4).filter(|magic| magic.starts_with(b"\x89PNG"))?;
-    let (mut image, mut rest) = (None, after(file, 8));
+    let mut image = None;
+    let mut rest = after(file, 8);
     while let Some(header) = scanner.head(&rest, 8).filter(|header| header.len() == 8 && header[4..].iter().all(u8::is_ascii_alphabetic)) {
-        let (kind, body) = (&header[4..], within(&rest, 8, big_endian(&header[..4])));
+        let kind = &header[4..];
+        let body = within(&rest, 8, big_endian(&header[..4]));
         let label = scanner.head(&body, LABEL_BYTES)?;
         rest = after(&(body.end..rest.end), 4);
         match kind {
@@ -75,7 +77,8 @@ pub fn png_chunks(scanner: &mut Scanner<'_>, file: &Span) -> Option<(Option<Head
 /// The checksum extends to `end`, so a truncated chunk has less of it.
 fn erase_chunk(scanner: &mut Scanner<'_>, body: Span, end: u64) -> Option<()> {
     scanner.spend(body.end - body.start)?;
-    let (mut checksum, zeros) = (crc32fast::Hasher::new(), [0; 4096]);
+    let mut checksum = crc32fast::Hasher::new();
+    let zeros = [0; 4096];
     checksum.update(PNG_PADDING);
     for offset in body.clone().step_by(zeros.len()) {
         checksum.update(&zeros[..zeros.len().min((body.end - offset) as usize)]);

@@ -62,7 +62,8 @@ fn header(scanner: &mut Scanner<'_>) -> Option<Header> {
 /// `span` starts at the TIFF header.
 pub fn exif(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
     let tiff = Tiff::open(scanner, span)?;
-    let (mut pending, mut seen) = (vec![tiff.first], BTreeSet::new());
+    let mut pending = vec![tiff.first];
+    let mut seen = BTreeSet::new();
     while let Some(offset) = pending.pop() {
         let Some(directory) = tiff.directory(scanner, offset) else { continue };
         let mut follow = |offset| pending.extend((seen.len() < DIRECTORIES_MAX && seen.insert(offset)).then_some(offset));
@@ -115,7 +116,8 @@ impl Tiff {
     /// `None` if the first entry is invalid: a wrong pointer must not lead to overwritten pixels.
     fn directory(&self, scanner: &mut Scanner<'_>, offset: u64) -> Option<Directory> {
         let mut rest = Some(after(&self.span, offset)).filter(|_| offset >= 8)?;
-        let (start, count) = (rest.start, self.number(scanner, &mut rest, if self.offset_bytes == 8 { 8 } else { 2 })?);
+        let start = rest.start;
+        let count = self.number(scanner, &mut rest, if self.offset_bytes == 8 { 8 } else { 2 })?;
         self.entry(scanner, &mut rest.clone()).filter(|first| first.unit_bytes > 0)?;
         let entries = (0..u16::try_from(count).ok()?).map_while(|_| self.entry(scanner, &mut rest)).collect();
         Some(Directory { span: start..rest.start, entries, next: self.number(scanner, &mut rest, self.offset_bytes) })
@@ -131,7 +133,8 @@ impl Tiff {
             _ => 0,
         };
         let length = self.number(scanner, rest, self.offset_bytes)?.saturating_mul(unit_bytes);
-        let (inline, offset) = (within(rest, 0, length), self.number(scanner, rest, self.offset_bytes)?);
+        let inline = within(rest, 0, length);
+        let offset = self.number(scanner, rest, self.offset_bytes)?;
         Some(Entry { tag, unit_bytes, value: if length <= self.offset_bytes { inline } else { within(&self.span, offset, length) } })
     }
 

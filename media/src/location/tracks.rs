@@ -71,10 +71,13 @@ impl Tracks {
 
     fn sample_table(&self, scanner: &mut Scanner<'_>, table: &Span, content: &mut Content) -> Option<()> {
         let mut entries = |kind, skip| scanner.find_box(table, &[kind]).map(|body| after(&body, skip));
-        let (mut sizes, mut runs) = (entries(b"stsz", 4)?, entries(b"stsc", 8)?);
+        let mut sizes = entries(b"stsz", 4)?;
+        let mut runs = entries(b"stsc", 8)?;
         let (mut offsets, offset_bytes) = entries(b"stco", 8).zip(Some(4)).or_else(|| entries(b"co64", 8).zip(Some(8)))?;
-        let (fixed_size, mut remaining) = (scanner.number(&mut sizes, 4)?, scanner.number(&mut sizes, 4)?);
-        let (mut chunk, mut per_chunk) = (0, 0);
+        let fixed_size = scanner.number(&mut sizes, 4)?;
+        let mut remaining = scanner.number(&mut sizes, 4)?;
+        let mut chunk = 0;
+        let mut per_chunk = 0;
         while *content != Content::Harmless {
             let mut offset = scanner.number(&mut offsets, offset_bytes)?;
             chunk += 1;
@@ -95,7 +98,8 @@ impl Tracks {
     pub fn fragment(&mut self, scanner: &mut Scanner<'_>, fragment: &Atom) -> Option<()> {
         scanner.spend(self.by_id.len() as u64)?;
         self.by_id.values().find(|track| track.content != Content::Harmless)?;
-        let (mut rest, start) = (fragment.body.clone(), fragment.start - self.file.start);
+        let mut rest = fragment.body.clone();
+        let start = fragment.start - self.file.start;
         let mut data_end = start;
         while let Some(atom) = scanner.next_box(&mut rest) {
             if atom.kind == *b"traf" {
@@ -117,7 +121,8 @@ impl Tracks {
         let mut offset = base;
         while let Some(mut run) = scanner.find_box(&rest, &[b"trun"]) {
             rest.start = run.end;
-            let (flags, count) = (scanner.number(&mut run, 4)?, scanner.number(&mut run, 4)?);
+            let flags = scanner.number(&mut run, 4)?;
+            let count = scanner.number(&mut run, 4)?;
             if let [Some(relative), _first_flags] = optional_fields(scanner, &mut run, flags, [0x1, 0x4])? {
                 offset = base.checked_add_signed(i64::from(relative as i32))?;
             }
@@ -142,8 +147,10 @@ fn optional_fields<const N: usize>(scanner: &mut Scanner<'_>, rest: &mut Span, f
 }
 
 fn classify(scanner: &mut Scanner<'_>, track: &Span, table: &Span) -> Option<Content> {
-    let (handler, descriptions) = (scanner.find_box(track, &[b"mdia", b"hdlr"])?, scanner.find_box(table, &[b"stsd"])?);
-    let (handler, description) = (scanner.head(&after(&handler, 8), 4)?, scanner.head(&after(&descriptions, 12), TEXT_BYTES_MAX)?);
+    let handler = scanner.find_box(track, &[b"mdia", b"hdlr"])?;
+    let descriptions = scanner.find_box(table, &[b"stsd"])?;
+    let handler = scanner.head(&after(&handler, 8), 4)?;
+    let description = scanner.head(&after(&descriptions, 12), TEXT_BYTES_MAX)?;
     Some(match (&handler[..], description.get(..4).unwrap_or_default()) {
         (_, b"mebx") if names_location(&description) => Content::BoxedTelemetry,
         // Orientation, focus, HDR and time codes.

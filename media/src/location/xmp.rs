@@ -21,7 +21,8 @@ pub fn packet(scanner: &mut Scanner<'_>, span: Span) -> Option<()> {
     while let Some(colon) = memchr(b':', &text[done..]).map(|index| done + index) {
         let start = colon - text[done..colon].iter().rev().take_while(is_in_name).count();
         done = colon + 1 + text[colon + 1..].iter().take_while(is_in_name).count();
-        let (prefix, name) = (&text[start..colon], &text[colon + 1..done]);
+        let prefix = &text[start..colon];
+        let name = &text[colon + 1..done];
         if prefix != b"xmlns"
             && (names_location(name) || PLACES.contains(&name))
             && let Some(found) = property(&text, start..done)

@@ -64,7 +64,8 @@ fn render(png: &Path, header: Header) -> Option<Converted> {
     if let Some(colour) = header.colour {
         colour.convert_to_srgb(&mut pixels);
     }
-    let (short, long) = (header.width.min(header.height), header.width.max(header.height));
+    let short = header.width.min(header.height);
+    let long = header.width.max(header.height);
     // libvips has applied the orientation.
     let upright = if pixels.width() < pixels.height() { (short, long) } else { (long, short) };
     let image = DynamicImage::from(pixels);

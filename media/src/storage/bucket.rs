@@ -58,7 +58,8 @@ fn builder_of(bucket: &Bucket<'_>, virtual_hosted: bool) -> AmazonS3Builder {
         key => AmazonS3Builder::new().with_access_key_id(key).with_secret_access_key(bucket.secret),
     };
     if !bucket.endpoint.is_empty() {
-        let (endpoint, host) = (bucket.endpoint.trim_end_matches('/'), format!("://{}.", bucket.name));
+        let endpoint = bucket.endpoint.trim_end_matches('/');
+        let host = format!("://{}.", bucket.name);
         let lacks_name = virtual_hosted && !endpoint.contains(&host);
         builder = builder.with_endpoint(if lacks_name { endpoint.replacen("://", &host, 1) } else { endpoint.to_owned() });
     }

@@ -38,7 +38,8 @@ impl Storage {
     /// Returns the identity, after writing a marker if there is none.
     pub async fn mark(&self) -> io::Result<Uuid> {
         if self.marker().await?.is_none() {
-            let (path, marker) = (Path::from(MARKER), format!("{}\n", Uuid::new_v4()));
+            let path = Path::from(MARKER);
+            let marker = format!("{}\n", Uuid::new_v4());
             match self.objects.put_opts(&path, marker.clone().into(), PutMode::Create.into()).await {
                 Ok(_) | Err(object_store::Error::AlreadyExists { .. }) => {}
                 // Some network file systems and S3 services have no exclusive write.

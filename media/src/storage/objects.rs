@@ -30,7 +30,8 @@ impl PartName {
 impl Storage {
     /// Every stored part.
     pub async fn parts(&self) -> io::Result<Vec<PartName>> {
-        let (mut listing, mut parts) = (self.objects.list(None), Vec::new());
+        let mut listing = self.objects.list(None);
+        let mut parts = Vec::new();
         while let Some(object) = listing.try_next().await? {
             parts.extend(PartName::parse(&object.location).map(|(name, _)| name));
         }

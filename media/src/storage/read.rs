@@ -23,10 +23,12 @@ impl Storage {
     /// `parts` lists the id and plain length of each part, in order. If a damaged part is encrypted or lies wholly in the range, the
     /// stream fails before that part ends.
     pub fn read(&self, file: Uuid, parts: &[(u64, u32)], range: Range<u64>) -> ByteStream {
-        let (mut start, mut wanted) = (0, Vec::new());
+        let mut start = 0;
+        let mut wanted = Vec::new();
         for &(part, length) in parts {
             let end = start + u64::from(length);
-            let (from, to) = (range.start.max(start), range.end.min(end));
+            let from = range.start.max(start);
+            let to = range.end.min(end);
             if from < to {
                 wanted.push((PartName { file, part }, from - start..to - start, to - from == u64::from(length)));
             }
@@ -44,15 +46,18 @@ impl Storage {
     async fn open_part(&self, name: PartName, range: Range<u64>, is_whole: bool) -> io::Result<PartReader> {
         let remaining = (range.end - range.start) as usize;
         if let Some(cipher) = self.cipher(name) {
-            let (plain, sealed) = (CHUNK_BYTES as u64, SEALED_CHUNK_BYTES as u64);
-            let (chunk, skip) = (range.start / plain, (range.start % plain) as usize);
+            let plain = CHUNK_BYTES as u64;
+            let sealed = SEALED_CHUNK_BYTES as u64;
+            let chunk = range.start / plain;
+            let skip = (range.start % plain) as usize;
             match self.open_object(&name.path(true), chunk * sealed..range.end.div_ceil(plain) * sealed).await {
                 Err(error) if error.kind() == io::ErrorKind::NotFound => {}
                 source => return Ok(PartReader { source: source?, cipher: Some(cipher), checksum: None, chunk, skip, remaining }),
             }
         }
         let end = range.end + if is_whole { TRAILER_BYTES as u64 } else { 0 };
-        let (source, checksum) = (self.open_object(&name.path(false), range.start..end).await?, is_whole.then(|| (name, Hasher::new())));
+        let source = self.open_object(&name.path(false), range.start..end).await?;
+        let checksum = is_whole.then(|| (name, Hasher::new()));
         Ok(PartReader { source, cipher: None, checksum, chunk: 0, skip: 0, remaining })
     }
 

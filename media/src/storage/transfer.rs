@@ -26,7 +26,9 @@ impl Storage {
     /// Parts are decrypted with this storage's key and encrypted with the target's. Without keys they are copied as they are. If both
     /// storages are the same location, each plain part is replaced by its encrypted copy.
     pub async fn copy_to(&self, target: &Self, only: Option<BTreeSet<Uuid>>, progress: &mut (dyn FnMut(u64) + Send)) -> io::Result<u64> {
-        let (source, target, only) = (self.clone(), target.clone(), only.map(Arc::new));
+        let source = self.clone();
+        let target = target.clone();
+        let only = only.map(Arc::new);
         let copies = self.objects.list(None).map(move |object| source.clone().copy_part(target.clone(), only.clone(), object));
         let mut copies = copies.buffer_unordered(PARALLEL_PARTS).boxed();
         let mut total = 0;

@@ -119,8 +119,9 @@ fn role_allows(action: Action, role: Role, is_manager: bool, has_peer: bool, kin
     use Action::*;
     let is = |other| kind == Some(other);
     // Both members of a direct room are stored as owners, but neither moderates the other.
-    let (is_member, is_moderator, is_owner) =
-        (role >= Role::Member, role >= Role::Moderator && !has_peer, role == Role::Owner && !has_peer);
+    let is_member = role >= Role::Member;
+    let is_moderator = role >= Role::Moderator && !has_peer;
+    let is_owner = role == Role::Owner && !has_peer;
     let outranks = |other| is_owner || is_moderator && role > other;
     match action {
         Read | View | Export | Report | Signal | AnnounceDevices | React | RemoveReaction | UseAssistant | Join | CreateRoom => true,

@@ -155,7 +155,8 @@ struct Writer<W> {
 
 impl<W: Write> Writer<W> {
     fn seal(&mut self) -> io::Result<()> {
-        let (mut chunk, nonce) = (std::mem::take(&mut self.chunk), nonce(self.number));
+        let mut chunk = std::mem::take(&mut self.chunk);
+        let nonce = nonce(self.number);
         self.number += 1;
         self.key.seal_in_place_append_tag(nonce, Aad::empty(), &mut chunk).map_err(invalid)?;
         self.output.write_all(&chunk)

@@ -35,7 +35,8 @@ impl Positions {
 
     /// The first document that is not newer than `at`.
     fn first_at(&self, at: u64) -> DocId {
-        let (mut low, mut high) = (0, self.0[0].num_docs());
+        let mut low = 0;
+        let mut high = self.0[0].num_docs();
         while low < high {
             let middle = low + (high - low) / 2;
             if self.0[0].first(middle) > Some(at) { low = middle + 1 } else { high = middle }
@@ -57,7 +58,8 @@ pub fn newest(searcher: &Searcher, lookup: &Lookup, extra: &Condition) -> Result
         }
     }
     segments.sort_by_key(|segment| Reverse(segment.0));
-    let (mut page, mut since) = (BTreeSet::<Position>::new(), lookup.since);
+    let mut page = BTreeSet::<Position>::new();
+    let mut since = lookup.since;
     for (newest, first, positions, segment) in segments {
         if newest < since {
             break;

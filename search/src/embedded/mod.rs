@@ -256,7 +256,8 @@ pub fn count_terms(path: &Path, key: Option<[u8; 32]>, word: &str) -> Result<u64
     if !path.join(META_FILE).exists() {
         return Ok(0);
     }
-    let (index, word) = (Index::open(directory(path, key)?)?, normalize(word));
+    let index = Index::open(directory(path, key)?)?;
+    let word = normalize(word);
     let mut count = 0;
     for entry in std::fs::read_dir(path)? {
         let name = PathBuf::from(entry?.file_name());

@@ -107,7 +107,8 @@ impl OpenSearch {
 
     /// Oldest first, so the last one takes the writes.
     pub(super) async fn indices(&self) -> Result<Vec<String>> {
-        let (uuids, first) = (self.uuids().await?, self.first_index());
+        let uuids = self.uuids().await?;
+        let first = self.first_index();
         let mut names: Vec<String> =
             uuids.as_object().into_iter().flat_map(|all| all.keys()).filter(|name| name.starts_with(&first)).cloned().collect();
         names.sort_unstable();

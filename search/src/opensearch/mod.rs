@@ -77,7 +77,8 @@ impl OpenSearch {
     }
 
     async fn write(&self, changes: &[&Change], older_indices: &[String]) -> Result<()> {
-        let (mut body, mut actions) = (String::new(), 0);
+        let mut body = String::new();
+        let mut actions = 0;
         for change in changes {
             for lines in bulk_actions(change, older_indices) {
                 body += &lines;
@@ -108,7 +109,8 @@ impl OpenSearch {
         // A message that was indexed again after a rollover is in two indices.
         let mut found: Vec<Position> = Vec::new();
         loop {
-            let (Position { at, room, seq }, size) = (found.last().copied().unwrap_or(lookup.before), lookup.limit - found.len());
+            let Position { at, room, seq } = found.last().copied().unwrap_or(lookup.before);
+            let size = lookup.limit - found.len();
             let query = json!({ "query": filter, "size": size, "search_after": [at, room, seq] });
             let page = self.search(query).await?;
             found.extend(page.iter().copied().take(size));

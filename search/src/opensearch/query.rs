@@ -9,7 +9,8 @@ use crate::document::{Position, document_id};
 pub fn translate(condition: &Condition) -> Value {
     match condition {
         Condition::All(parts) => {
-            let (mut required, mut excluded) = (Vec::new(), Vec::new());
+            let mut required = Vec::new();
+            let mut excluded = Vec::new();
             for part in parts {
                 match part {
                     Condition::Not(inner) => excluded.push(translate(inner)),
@@ -20,7 +21,8 @@ pub fn translate(condition: &Condition) -> Value {
         }
         Condition::Any(parts) => {
             // Single terms share a clause, because a query may have only 1,024.
-            let (mut terms, mut clauses) = (Vec::new(), Vec::new());
+            let mut terms = Vec::new();
+            let mut clauses = Vec::new();
             for part in parts {
                 match part {
                     Condition::Terms(text) if !text.trim().contains(' ') => terms.push(text.trim()),

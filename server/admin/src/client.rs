@@ -56,7 +56,8 @@ pub async fn connect(data_dir: &Path) -> io::Result<Option<AdminClient>> {
 }
 
 fn unresponsive_message(data_dir: &Path) -> String {
-    let (path, timeout_s) = (display_path(data_dir), LIVENESS_TIMEOUT.as_secs());
+    let path = display_path(data_dir);
+    let timeout_s = LIVENESS_TIMEOUT.as_secs();
     format!("the node on {path} has not responded for {timeout_s} s and may be hung or suspended; see docs/runbooks/HubbubNodeAway.md")
 }
 

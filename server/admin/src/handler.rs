@@ -243,7 +243,8 @@ impl AdminHandler {
         let user = self.find_user(name).await?;
         let origin = Origin { address: IpAddr::V4(Ipv4Addr::LOCALHOST), device: DeviceId(Uuid::now_v7()), label };
         let signed_in = self.auth.start_login(user, origin).await?;
-        let (access, refresh) = (signed_in.access, signed_in.refresh);
+        let access = signed_in.access;
+        let refresh = signed_in.refresh;
         Ok(AdminResponse::Token { user, access, expires_in_s: auth::ACCESS_S, refresh })
     }
 

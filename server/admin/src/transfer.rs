@@ -76,7 +76,8 @@ impl Transfers {
             TransferCommand::InviteAuthors(request) => output_of(&self.service.invite(UserId::SYSTEM, &request).await?),
         };
         let bytes = output.recv().await.transpose().map_err(|error| Error::new(ErrorCode::Unavailable, error.to_string()))?;
-        let (id, mut outputs) = (Uuid::now_v7(), self.outputs.lock());
+        let id = Uuid::now_v7();
+        let mut outputs = self.outputs.lock();
         outputs.extend(bytes.is_some().then_some((id, output)));
         if let Some(oldest) = outputs.keys().min().copied().filter(|_| outputs.len() > OUTPUTS_MAX) {
             outputs.remove(&oldest);

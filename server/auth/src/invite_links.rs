@@ -40,7 +40,8 @@ impl Auth {
             self.delete_link(oldest_used_up).await?;
         }
         let code = secret::generate_scoped(PREFIX, workspace.0)?;
-        let (code_hash, created_at) = (secret::hash(&code), self.now());
+        let code_hash = secret::hash(&code);
+        let created_at = self.now();
         let link = InviteLink {
             workspace,
             id: id_of(&code_hash),

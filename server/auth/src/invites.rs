@@ -27,8 +27,10 @@ impl Auth {
             return Err(Error::Rule(format!("the limit of {INVITES_MAX} invitations is reached; revoke some first")));
         }
         let code = format!("{PREFIX}{}", secret::generate()?);
-        let (code_hash, created_at) = (secret::hash(&code), self.now());
-        let (id, expires_at) = (id_of(&code_hash), created_at + u64::from(days) * DAY_MS);
+        let code_hash = secret::hash(&code);
+        let created_at = self.now();
+        let id = id_of(&code_hash);
+        let expires_at = created_at + u64::from(days) * DAY_MS;
         let note = clean_label(&note);
         let invite = Invite { id, code_hash, note, made_by: by, created_at, expires_at, uses: 0, uses_max: uses };
         let issuer = match by {

@@ -46,7 +46,8 @@ impl Auth {
         let now = self.now();
         // A session from another issuer, or with other rights, is a different session.
         let is_reusable = |session: &Granted<Login>| {
-            let (login, is_same) = (&session.record, Grant { proved_at: grant.proved_at, ..grant_of(session) } == grant);
+            let login = &session.record;
+            let is_same = Grant { proved_at: grant.proved_at, ..grant_of(session) } == grant;
             login.device == origin.device && login.token_hash == NO_REFRESH_TOKEN && !login.revoked && is_same
         };
         let sessions = self.records().list::<Granted<Login>>(logins_of(user)).await?;

@@ -41,7 +41,8 @@ impl Auth {
         if name.len() > 256 || name::is_password_too_long(password) {
             return Err(Error::WrongPassword);
         }
-        let (account, address) = (name.to_lowercase().into_bytes(), address_key(address));
+        let account = name.to_lowercase().into_bytes();
+        let address = address_key(address);
         self.count_attempt(&account, &address).await?;
         let outcome = attempt.await;
         metrics().refused.increment(outcome.is_err().into());

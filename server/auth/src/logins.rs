@@ -54,7 +54,9 @@ impl Auth {
     pub async fn refresh(&self, token: &str, ip: std::net::IpAddr, device: Option<DeviceId>) -> Result<SignedIn, Error> {
         let claim = refresh::parse(token).ok_or(Error::Unauthenticated)?;
         let (session, version) = self.login(claim.user, claim.login).await?.ok_or(Error::Unauthenticated)?;
-        let (grant, login, now) = (grant_of(&session), session.record, self.now());
+        let grant = grant_of(&session);
+        let login = session.record;
+        let now = self.now();
         if login.revoked {
             return Err(Error::LoginRevoked);
         }
@@ -76,7 +78,8 @@ impl Auth {
         let previous = PreviousToken { token_hash: login.token_hash, salt: secret::salt()?, at: now };
         let next = refresh::encode(refresh::Claim { rotation, ..claim }, &secret::derive(token, &previous.salt));
         let address = ip.to_canonical().to_string();
-        let (token_hash, expires_at) = (secret::hash(&next), now + self.refresh_ms());
+        let token_hash = secret::hash(&next);
+        let expires_at = now + self.refresh_ms();
         let rotated = Login { rotation, token_hash, address, last_used: now, expires_at, previous: Some(previous), ..login };
         let rotated = Granted::with_grant(rotated, grant);
         match self.put_rotated(&rotated, version).await? {
@@ -105,7 +108,8 @@ impl Auth {
 
     /// Returns the valid token if it directly succeeds `token`, the grace period is not over, and `device` is the login's own.
     fn successor(&self, token: &str, device: Option<DeviceId>, login: &Login) -> Option<String> {
-        let (claim, previous) = (refresh::parse(token)?, login.previous.as_ref()?);
+        let claim = refresh::parse(token)?;
+        let previous = login.previous.as_ref()?;
         let is_in_time = self.now().saturating_sub(previous.at) <= self.0.config.refresh_grace_ms;
         let is_predecessor = device == Some(login.device) && secret::hash(token) == previous.token_hash;
         let next = refresh::encode(refresh::Claim { rotation: login.rotation, ..claim }, &secret::derive(token, &previous.salt));

@@ -31,7 +31,8 @@ impl Auth {
         }
         self.user(user).await?.ok_or(Error::NotFound)?;
         self.check_not_erased(user).await?;
-        let (code, expires_at) = (secret::generate_scoped(PREFIX, user.0)?, self.now() + lifetime_ms);
+        let code = secret::generate_scoped(PREFIX, user.0)?;
+        let expires_at = self.now() + lifetime_ms;
         let (code_hash, _) = self.bind_to_password(user, &code).await?;
         let issuer = if by == UserId::SYSTEM { Issuer::Server } else { Issuer::Admin(self.basis(by).await?) };
         let grant = code_grant(Some(self.basis(user).await?), issuer);

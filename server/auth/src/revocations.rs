@@ -159,7 +159,8 @@ impl Auth {
     }
 
     async fn revocation_rows(&self, partition: Key) -> Result<Vec<Row>, Error> {
-        let (mut found, mut from) = (Vec::new(), Vec::new());
+        let mut found = Vec::new();
+        let mut from = Vec::new();
         loop {
             let rows = self.records().scan(Range::all(partition.clone(), PAGE).from(from)).await?;
             let next = next_page(&rows);

@@ -88,7 +88,8 @@ impl Auth {
             return Err(Error::NameTaken);
         }
         let password_hash = self.hash_password(&new.password).await?;
-        let (id, created_at) = (id(), self.now());
+        let id = id();
+        let created_at = self.now();
         if is_sign_up {
             self.check_new_names(id, &[new.name.clone(), display.clone()]).await?;
         }

@@ -16,7 +16,8 @@ impl Auth {
     /// Issues a ticket for one `hello`. Errors: `Busy` if too many tickets are outstanding.
     pub async fn ticket(&self, identity: Identity) -> Result<String, Error> {
         let ticket = format!("{PREFIX}{}", secret::generate()?);
-        let (hash, until) = (secret::hash(&ticket), self.now() + u64::from(LIFE_S) * 1000);
+        let hash = secret::hash(&ticket);
+        let until = self.now() + u64::from(LIFE_S) * 1000;
         let sealed = self.0.keys.load().seals().seal(&hash, identity, until);
         let stored = self.0.ephemeral.leave(hash, sealed, Duration::from_secs(LIFE_S.into())).await;
         stored.map(|()| ticket).map_err(|_| Error::Busy)

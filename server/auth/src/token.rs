@@ -81,7 +81,8 @@ impl Keyring {
         validation.set_audience(&[AUDIENCE]);
         validation.validate_nbf = true;
         validation.leeway = LEEWAY_S;
-        let (signing, access_header) = (key_pair(newest)?, encode_header(TYPE, &newest.kid)?);
+        let signing = key_pair(newest)?;
+        let access_header = encode_header(TYPE, &newest.kid)?;
         let seals = Seals::new(newest, keys);
         Ok(Self { kid: newest.kid.clone(), signing, access_header, verifying, validation, issuer: issuer.to_owned(), seals })
     }
@@ -103,7 +104,8 @@ impl Keyring {
     pub fn sign(&self, identity: Identity, now: u64, resume_until: Option<u64>) -> Result<String, Error> {
         let iat = now / 1000;
         let Identity { user: sub, login, device } = identity;
-        let (iss, aud) = (self.issuer.clone(), AUDIENCE.to_owned());
+        let iss = self.issuer.clone();
+        let aud = AUDIENCE.to_owned();
         self.encode(&Claims { sub, login, device, iss, aud, iat, nbf: iat, exp: iat + LIFE_S, resume_until })
     }
 

@@ -23,7 +23,8 @@ impl Auth {
 
     /// Returns the profiles that exist among the first `PROFILES_MAX` ids, in request order.
     pub async fn profiles(&self, users: &[UserId]) -> Result<Vec<rest::Profile>, Error> {
-        let (mut seen, mut found) = (HashSet::new(), Vec::new());
+        let mut seen = HashSet::new();
+        let mut found = Vec::new();
         for user in users.iter().take(PROFILES_MAX).filter(|user| seen.insert(**user)) {
             found.extend(self.user(*user).await?.map(profile));
         }
@@ -69,7 +70,8 @@ impl Auth {
 
     /// Returns users with the versions of their rows.
     pub(super) async fn scan_versioned_names(&self, prefix: &[u8], after: &[u8], limit: usize) -> Result<Vec<(User, u64)>, Error> {
-        let (mut users, mut after) = (Vec::new(), after.to_vec());
+        let mut users = Vec::new();
+        let mut after = after.to_vec();
         while users.len() < limit {
             let wanted = limit - users.len();
             let claims = self.scan_claims(prefix, &after, wanted).await?;
@@ -89,8 +91,10 @@ impl Auth {
     async fn scan_claims(&self, prefix: &[u8], after: &[u8], limit: usize) -> Result<Vec<Username>, Error> {
         let can_match = |head: &[u8; 2]| head.starts_with(&prefix[..prefix.len().min(2)]) && head[..] >= after[..after.len().min(2)];
         let mut heads = partition_prefixes().filter(can_match).collect::<Vec<_>>().into_iter();
-        let (from, to) = (Bytes::from(prefix.max(&successor(after)).to_vec()), Bytes::from(prefix_end(prefix)));
-        let (mut claims, mut width) = (Vec::new(), 1);
+        let from = Bytes::from(prefix.max(&successor(after)).to_vec());
+        let to = Bytes::from(prefix_end(prefix));
+        let mut claims = Vec::new();
+        let mut width = 1;
         while claims.len() < limit && !heads.as_slice().is_empty() {
             let wanted = limit - claims.len();
             let range =

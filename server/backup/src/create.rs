@@ -69,7 +69,8 @@ impl Backups {
         };
         let open = Destination::open(&request.to, &s3, self.config.store.reserve_bytes);
         let Location::Path(path) = &request.to else {
-            let (destination, staging) = (open.await?, Staging::new(&self.config.node.data_dir)?);
+            let destination = open.await?;
+            let staging = Staging::new(&self.config.node.data_dir)?;
             let rows = self.write_rows(&staging.path()).await?;
             return self.complete(&staging.path(), rows, destination, previous, request).await;
         };
@@ -87,7 +88,8 @@ impl Backups {
 
     /// Returns the store's manifest, which is withheld until the files are there.
     async fn write_rows(&self, to: &Path) -> anyhow::Result<(String, Report)> {
-        let (rows, to) = ((self.rows)(to.to_owned()), to.to_owned());
+        let rows = (self.rows)(to.to_owned());
+        let to = to.to_owned();
         // The store finishes its part even if the command is interrupted, so the manifest must be removed in that case too.
         let write = async move {
             let summary = rows.await?;
@@ -171,7 +173,9 @@ impl Backups {
             None => records,
         });
         let copies = stream::iter(plan.parts.clone()).map(|part| copy_part(part, source, to, records.as_deref()));
-        let (mut copies, mut progress, mut bytes) = (copies.buffer_unordered(PARALLEL_PARTS).boxed(), Progress::new("copying"), 0);
+        let mut copies = copies.buffer_unordered(PARALLEL_PARTS).boxed();
+        let mut progress = Progress::new("copying");
+        let mut bytes = 0;
         while let Some(copied) = copies.try_next().await? {
             match copied {
                 Copied::Object(name, checksum) => {

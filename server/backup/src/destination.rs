@@ -69,7 +69,8 @@ impl Destination {
         let mut reused = Vec::new();
         match (self, previous) {
             (Self::Directory(to, _), Location::Path(from)) => {
-                let (from, to) = (from.join(DIRECTORY), to.join(DIRECTORY));
+                let from = from.join(DIRECTORY);
+                let to = to.join(DIRECTORY);
                 reused = tokio::task::spawn_blocking(move || link_all(&from, &to, objects)).await??;
             }
             (Self::Bucket(to, bucket), Location::Bucket { prefix: from, .. }) => {
@@ -115,7 +116,8 @@ pub async fn previous_index(to: &Location, previous: &Location, s3: &config::Bac
 fn link_all(from: &Path, to: &Path, mut objects: Vec<(String, Checksum)>) -> io::Result<Vec<(String, Checksum)>> {
     let mut directories = BTreeSet::new();
     objects.retain(|(name, checksum)| {
-        let (source, link) = (from.join(name), to.join(name));
+        let source = from.join(name);
+        let link = to.join(name);
         let directory = link.parent().unwrap_or(to);
         let is_whole = std::fs::metadata(&source).is_ok_and(|found| found.len() == checksum.bytes);
         let is_linked = is_whole && std::fs::create_dir_all(directory).and_then(|()| std::fs::hard_link(&source, &link)).is_ok();

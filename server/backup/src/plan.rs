@@ -25,7 +25,8 @@ pub struct Plan {
 
 impl Plan {
     pub async fn read(backup: &Path, config: &Config) -> anyhow::Result<Self> {
-        let (backup, master) = (backup.to_owned(), config.encryption.master_key()?);
+        let backup = backup.to_owned();
+        let master = config.encryption.master_key()?;
         let read = move || {
             let mut plan = Self::default();
             let keys = store::embedded::visit_backup_rows(&backup, Table::Files, master.as_ref(), |key, value| {

@@ -35,7 +35,8 @@ impl Source {
     /// A bucket's rows, and all of an archive, are copied to a temporary directory in `node.data_dir`.
     pub async fn open(from: &Location, config: &Config) -> anyhow::Result<Self> {
         boxed(async move {
-            let (mut staging, mut bucket) = (None, None);
+            let mut staging = None;
+            let mut bucket = None;
             let reserve_bytes = config.store.reserve_bytes;
             let mut stage = || anyhow::Ok(staging.insert(Staging::new(&config.node.data_dir)?).path());
             let directory = match from {
@@ -48,7 +49,8 @@ impl Source {
                     unpack(io::stdin(), stage()?, reserve_bytes).await?
                 }
                 Location::Bucket { name, prefix } => {
-                    let (objects, directory) = (open_bucket(name, &config.backup_service())?, stage()?);
+                    let objects = open_bucket(name, &config.backup_service())?;
+                    let directory = stage()?;
                     for name in [MANIFEST].into_iter().chain(STORE_FILES) {
                         let downloaded = download(&objects, &format!("{prefix}{name}"), &directory.join(name), reserve_bytes).await;
                         downloaded.map_err(|error| anyhow!("cannot read a complete backup from {from}: {error}"))?;
@@ -71,7 +73,8 @@ impl Source {
 
     /// Verifies the files, and copies the intact objects as they are to `target`.
     pub async fn read_files(&self, config: &Config, target: Option<&Storage>) -> anyhow::Result<Report> {
-        let (mut report, mut found) = (Report { rows: self.rows, ..Report::default() }, Index::default());
+        let mut report = Report { rows: self.rows, ..Report::default() };
+        let mut found = Index::default();
         match &self.index {
             _ if !self.has_files => report.warnings.push("the backup has no files, because files.backup was false".into()),
             Some(index) => {
@@ -119,7 +122,8 @@ impl Source {
 
     /// Compares the files of an earlier release's backup with their records. Returns the warnings.
     async fn read_unindexed(&self, config: &Config, target: Option<&Storage>, found: &mut Index) -> anyhow::Result<Vec<String>> {
-        let (mut plan, directory) = (Plan::read(&self.directory, config).await?, self.directory.join(DIRECTORY));
+        let mut plan = Plan::read(&self.directory, config).await?;
+        let directory = self.directory.join(DIRECTORY);
         if !std::fs::read_dir(&directory).is_ok_and(|mut entries| entries.next().is_some()) {
             found.missing.extend(plan.files().into_iter().map(|file| (file, "missing".to_owned())));
             return Ok(Vec::new());
@@ -159,7 +163,9 @@ async fn read_all(
         }
         anyhow::Ok((name, read))
     });
-    let (mut reads, mut progress, mut bytes) = (reads.buffer_unordered(PARALLEL_PARTS), Progress::new("reading"), 0);
+    let mut reads = reads.buffer_unordered(PARALLEL_PARTS);
+    let mut progress = Progress::new("reading");
+    let mut bytes = 0;
     while let Some((name, read)) = reads.try_next().await? {
         match read {
             Ok((object, stored)) => {
@@ -175,7 +181,8 @@ async fn read_all(
 
 /// Unpacks the regular files of a tar archive, which may be compressed with gzip. Returns the directory that has the manifest.
 async fn unpack(input: impl Read + Send + 'static, into: PathBuf, reserve_bytes: u64) -> anyhow::Result<PathBuf> {
-    let (directory, disk) = (into.clone(), open_directory(&into, reserve_bytes)?);
+    let directory = into.clone();
+    let disk = open_directory(&into, reserve_bytes)?;
     let unpacked = tokio::task::spawn_blocking(move || unpack_files(input, &into, &disk)).await?;
     // The library's errors quote the input.
     let manifest = unpacked.map_err(|error| match error.kind() {
@@ -191,7 +198,9 @@ fn unpack_files(input: impl Read, into: &Path, disk: &Storage) -> io::Result<Opt
     let mut input = BufReader::with_capacity(1 << 20, input);
     let is_gzip = input.fill_buf()?.starts_with(&[0x1f, 0x8b]);
     let input: Box<dyn Read> = if is_gzip { Box::new(flate2::bufread::MultiGzDecoder::new(input)) } else { Box::new(input) };
-    let (mut archive, mut progress, mut root) = (tar::Archive::new(input), Progress::new("unpacking"), None);
+    let mut archive = tar::Archive::new(input);
+    let mut progress = Progress::new("unpacking");
+    let mut root = None;
     for entry in archive.entries()? {
         let mut entry = entry?;
         disk.check_space(entry.size())?;

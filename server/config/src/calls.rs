@@ -66,7 +66,8 @@ impl Calls {
 
     /// Errors: the key, and what to change.
     pub fn check(&self) -> Result<(), (&'static str, &'static str)> {
-        let (has_turn, has_livekit) = (!self.turn_urls.is_empty(), !self.livekit_url.is_empty());
+        let has_turn = !self.turn_urls.is_empty();
+        let has_livekit = !self.livekit_url.is_empty();
         let rules = [
             (are_ice_urls(&self.stun_urls, "stun"), "calls.stun_urls", "expected URLs such as \"stun:turn.example.org:3478\""),
             (are_ice_urls(&self.turn_urls, "turn"), "calls.turn_urls", "expected URLs such as \"turn:turn.example.org:3478\""),

@@ -66,7 +66,8 @@ impl Config {
     }
 
     fn check_store(&self) -> Result<(), Problem> {
-        let (store, points) = (&self.store, &self.cql.contact_points);
+        let store = &self.store;
+        let points = &self.cql.contact_points;
         if store.backend == Backend::Cql {
             reject_if(points.is_empty(), "cql.contact_points", "list at least one database node, such as [\"10.0.0.1:9042\"]")?;
             let is_named = |point: &String| has_port(point);
@@ -85,7 +86,8 @@ impl Config {
     }
 
     fn check_data(&self) -> Result<(), Problem> {
-        let (store, rooms) = (&self.store, &self.rooms);
+        let store = &self.store;
+        let rooms = &self.rooms;
         for (key, value, minimum) in [
             ("store.queue_bytes", store.queue_bytes as u64, MIB),
             ("store.reserve_bytes", store.reserve_bytes, 16 * MIB),
@@ -119,7 +121,8 @@ impl Config {
             reject_if(value == 0, key, "must be greater than 0, or no client could connect")?;
         }
         reject_if(limits.read_window_us > 50_000, "limits.read_window_us", "must be at most 50000 (50 ms)")?;
-        let (soft, hard) = (limits.memory_soft_percent, limits.memory_hard_percent);
+        let soft = limits.memory_soft_percent;
+        let hard = limits.memory_hard_percent;
         reject_if(soft < 10, "limits.memory_soft_percent", "must be at least 10, or no client could connect")?;
         reject_if(soft >= hard || hard > 97, "limits.memory_hard_percent", "must be above limits.memory_soft_percent and at most 97")?;
         reject_if(

@@ -71,7 +71,8 @@ impl Default for Files {
 impl Files {
     /// Errors: the key, and what to change.
     pub fn check(&self) -> Result<(), (String, String)> {
-        let (has_bucket, has_endpoint) = (!self.s3_bucket.is_empty(), !self.s3_endpoint.is_empty());
+        let has_bucket = !self.s3_bucket.is_empty();
+        let has_endpoint = !self.s3_endpoint.is_empty();
         let problems = [
             (has_bucket && !self.dir.as_os_str().is_empty(), "dir", "set either files.dir or files.s3_bucket"),
             (!has_bucket && (has_endpoint || !self.s3_access_key.is_empty()), "s3_bucket", "is required with the other S3 settings"),

@@ -111,7 +111,8 @@ impl Loader {
                 return Err(invalid(section.span().start, format!("\"{name}\" is a section: write [{name}] above its keys")));
             };
             for key in entries.keys() {
-                let (at, typed) = (key.span().start, key.get_ref().as_ref());
+                let at = key.span().start;
+                let typed = key.get_ref().as_ref();
                 let key = released_key(name, typed);
                 if !known.contains_key(key) {
                     return Err(invalid(at, unknown(typed, known.keys().map(|key| standard_key(name, key)), &format!("[{name}] key"))));

@@ -90,12 +90,15 @@ impl Default for Mail {
 impl super::Config {
     /// Errors: the key, and what to do.
     pub(super) fn check_notifications(&self) -> Result<(), (String, String)> {
-        let (push, mail) = (&self.push, &self.mail);
+        let push = &self.push;
+        let mail = &self.mail;
         let has_scheme = |url: &str, schemes: &[&str]| Url::parse(url).is_ok_and(|url| schemes.contains(&url.scheme()));
-        let (has_apns, has_mail) = (!push.apns_key.as_os_str().is_empty(), !mail.smtp_url.is_empty());
+        let has_apns = !push.apns_key.as_os_str().is_empty();
+        let has_mail = !mail.smtp_url.is_empty();
         let relay = has_mail.then(|| Relay::parse(&mail.smtp_url)).transpose();
         let relay = relay.map_err(|problem| ("mail.smtp_url".to_owned(), problem.to_owned()))?;
-        let (is_exposed, has_oauth) = (relay.is_some_and(|relay| relay.would_expose_credentials()), !mail.oauth_token_url.is_empty());
+        let is_exposed = relay.is_some_and(|relay| relay.would_expose_credentials());
+        let has_oauth = !mail.oauth_token_url.is_empty();
         let problems = [
             (
                 !push.contact.is_empty() && !has_scheme(&push.contact, &["mailto", "https"]),

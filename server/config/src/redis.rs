@@ -27,7 +27,8 @@ impl Redis {
     /// Returns `None` if Redis is not configured.
     pub fn settings(&self, installation: InstallationId) -> Option<RedisConfig> {
         let authority = Some(self.tls_ca.clone()).filter(|file| !file.as_os_str().is_empty());
-        let (url, password) = (self.url.clone(), self.password.clone());
+        let url = self.url.clone();
+        let password = self.password.clone();
         (!url.is_empty()).then_some(RedisConfig { url, password, authority, cluster: self.cluster, installation })
     }
 

@@ -84,7 +84,9 @@ pub struct Outbox {
 
 impl Outbox {
     pub fn new(now: Tick, held: bool) -> Self {
-        let (chunks, pulls, deferred) = (VecDeque::new(), BTreeMap::new(), VecDeque::new());
+        let chunks = VecDeque::new();
+        let pulls = BTreeMap::new();
+        let deferred = VecDeque::new();
         Self { chunks, bytes: 0, frames: 0, written: 0, since: now, held, has_initial_sync: false, pulls, deferred }
     }
     pub fn bytes(&self) -> usize {
@@ -293,9 +295,11 @@ impl Outbox {
         }
     }
 
-    fn retain(&mut self, keep: impl FnMut(&Chunk) -> bool) {
-        let (mut keep, mut first, written) = (keep, true, self.written);
-        let (bytes, frames) = (&mut self.bytes, &mut self.frames);
+    fn retain(&mut self, mut keep: impl FnMut(&Chunk) -> bool) {
+        let mut first = true;
+        let written = self.written;
+        let bytes = &mut self.bytes;
+        let frames = &mut self.frames;
         self.chunks.retain(|chunk| {
             let is_partial = std::mem::take(&mut first) && written > 0;
             let stays = is_partial || keep(chunk);

@@ -139,7 +139,8 @@ impl Rooms {
 
     /// The connection's entry in the room, if it subscribes to it.
     pub fn find(&mut self, slab: &mut Slab, index: u32, room: u32) -> Option<&mut Subscriber> {
-        let (subscriptions, members) = (slab.at(index).subscriptions.as_slice(), &mut self.rooms[room as usize].members);
+        let subscriptions = slab.at(index).subscriptions.as_slice();
+        let members = &mut self.rooms[room as usize].members;
         // Searches the shorter list, so that connecting with many rooms does not take quadratic time.
         let position = if members.len() < subscriptions.len() {
             members.iter().position(|member| member.index() == index)?

@@ -219,7 +219,8 @@ impl Prepared {
         });
         let mut threads = Vec::new();
         for (number, poll) in polls.into_iter().enumerate() {
-            let (shared, handle) = (shared.clone(), handles[number].clone());
+            let shared = shared.clone();
+            let handle = handles[number].clone();
             let name = format!("io-worker-{number}");
             threads.push(std::thread::Builder::new().name(name).spawn(move || IoWorker::new(number as u16, shared, handle, poll).run())?);
         }

@@ -26,7 +26,8 @@ pub async fn set_access(
     key: Key,
     Body(body): Body<RoomAccessSettings>,
 ) -> Result<Ack, Problem> {
-    let (access, settings) = (body.access(), body.settings());
+    let access = body.access();
+    let settings = body.settings();
     if access.is_open() && !http.0.auth.is_admin_session(who).await? {
         http.permit(who.user, room, Action::SetAccess).await?;
         return Err(Problem::new(ErrorCode::Forbidden, "only a server administrator or an API key can open a room to viewers"));
@@ -50,7 +51,8 @@ pub async fn online(
     Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<OnlineMembers>, Problem> {
-    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
+    let limit = list.limit()?;
+    let after = list.after()?.map(UserId);
     let (users, last) = http.0.node.online_members(who.user, room, after, limit).await?;
     Ok(Json(OnlineMembers { users, cursor: last.map(|user| cursor_after(user.0)) }))
 }

@@ -32,7 +32,8 @@ impl FromRequestParts<Http> for ClientInfo {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, http: &Http) -> Result<Self, Problem> {
-        let (peer, headers) = (Peer::of(parts, http), parts.headers.clone());
+        let peer = Peer::of(parts, http);
+        let headers = parts.headers.clone();
         let is_cross_origin = headers.get("sec-fetch-site").is_some_and(|site| site == "cross-site" || site == "same-site");
         let is_from_wildcard = !http.allows_origin_exactly(&headers);
         let is_native = is_cross_origin || is_from_wildcard || headers.get(CLIENT).is_some_and(|client| client == "native");

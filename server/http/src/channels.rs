@@ -23,7 +23,8 @@ pub async fn list(
     QueryParams(query): QueryParams<Query>,
 ) -> Result<Json<Channels>, Problem> {
     let list = List { cursor: query.cursor, limit: query.limit };
-    let (limit, after) = (list.limit()?, list.after()?.map(RoomId));
+    let limit = list.limit()?;
+    let after = list.after()?.map(RoomId);
     let channels = match query.all {
         true => http.0.node.all_channels(who.user, workspace, after, limit).await?,
         false => http.0.node.channels(who.user, workspace, after, limit).await?,

@@ -27,6 +27,7 @@ pub fn clear(peer: Peer) -> Option<HeaderValue> {
 }
 
 fn set(value: &str, age_s: u64, peer: Peer) -> Option<HeaderValue> {
-    let (name, secure) = (NAMES[usize::from(peer.tls)], if peer.tls { "; Secure" } else { "" });
+    let name = NAMES[usize::from(peer.tls)];
+    let secure = if peer.tls { "; Secure" } else { "" };
     HeaderValue::from_str(&format!("{name}={value}; Path=/; Max-Age={age_s}; HttpOnly; SameSite=Strict{secure}")).ok()
 }

@@ -33,7 +33,8 @@ pub async fn page(
     QueryParams(params): QueryParams<HistoryQuery>,
 ) -> Result<impl IntoResponse, Problem> {
     let HistoryQuery { before, after, around, at, limit, compact, level } = params;
-    let (node, query) = (&http.0.node, PageQuery { room, before, after, around, at, limit });
+    let node = &http.0.node;
+    let query = PageQuery { room, before, after, around, at, limit };
     let bytes = match compact {
         true => Format::Json.encode(&node.compact_page(who.user, query).await?),
         false => node.page(who.user, query, Format::Json).await?.bytes,
@@ -56,8 +57,10 @@ pub async fn pins(
     Params(room): Params<RoomId>,
     QueryParams(query): QueryParams<PinsQuery>,
 ) -> Result<Json<Pins>, Problem> {
-    let (level, list) = (query.level.max(1), List { cursor: query.cursor, limit: query.limit });
-    let (limit, after) = (list.limit()?, list.after()?.map_or(0, |last| last.as_u64_pair().1));
+    let level = query.level.max(1);
+    let list = List { cursor: query.cursor, limit: query.limit };
+    let limit = list.limit()?;
+    let after = list.after()?.map_or(0, |last| last.as_u64_pair().1);
     let pinned = http.0.node.pins(who.user, room, after, limit).await?;
     let cursor = pinned.next.and_then(|seq| cursor(Some(Uuid::from_u64_pair(0, seq)), limit, limit));
     let annotations = pinned.marks.into_iter().filter(|annotation| annotation.body.protocol_level() <= level).collect();

@@ -130,7 +130,8 @@ pub async fn unread(
     Caller(who): Caller,
     QueryParams(params): QueryParams<UnreadParams>,
 ) -> Result<Json<UnreadCounts>, Problem> {
-    let (after, limit) = (parse_cursor(&params.cursor)?, page_limit(params.limit)?);
+    let after = parse_cursor(&params.cursor)?;
+    let limit = page_limit(params.limit)?;
     let query = InboxQuery { after, limit, unread: UnreadFilter::AboveMarker, ..InboxQuery::default() };
     let node = &http.0.node;
     let (entries, next) = if params.timeline { node.timeline_inbox(who.user, query).await? } else { node.inbox(who.user, query).await? };

@@ -119,7 +119,8 @@ async fn add_member(http: &Http, link: &InviteLink, room: RoomId, user: UserId, 
         return Ok(());
     }
     let act = if role == Role::Member { RoomCommand::Invite { user } } else { RoomCommand::Role { user, role } };
-    let (host, creator) = (Host::new(http.0.node.clone()), link.created_by);
+    let host = Host::new(http.0.node.clone());
+    let creator = link.created_by;
     let mut cmid = Key::internal(format!("invite {} {user}", link.id)).cmid(creator, room, None);
     // Release 0.2.0 used the unmarked id, and a second id for the same join would undo a removal.
     if !host.has_committed(creator, room, cmid).await? {

@@ -147,7 +147,8 @@ impl Http {
         let pages = pages::Pages::new(config.web_dir.clone());
         // An invalid origin would disable the whole list, but the configuration check rules that out.
         let origins = Origins::new(config.origins.iter().chain(&config.nodes).cloned()).unwrap_or_default();
-        let (policy, rates) = (OnceLock::new(), limits::Rates::new(config.events_per_minute));
+        let policy = OnceLock::new();
+        let rates = limits::Rates::new(config.events_per_minute);
         Self(Arc::new(Inner {
             auth,
             node,

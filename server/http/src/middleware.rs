@@ -59,9 +59,11 @@ fn is_api(request: &Request) -> bool {
 }
 
 async fn respond(http: Http, request: Request, next: Next, id: RequestId, route: String) -> Response {
-    let (start, is_api) = (Instant::now(), is_api(&request));
+    let start = Instant::now();
+    let is_api = is_api(&request);
     let (parts, body) = request.into_parts();
-    let (peer, method) = (Peer::of(&parts, &http), parts.method.clone());
+    let peer = Peer::of(&parts, &http);
+    let method = parts.method.clone();
     let allowed_origin = check_origin(&http, &parts.headers);
     let body = SharedBody::new(body, parts.headers.contains_key(header::EXPECT));
     let response = match &allowed_origin {

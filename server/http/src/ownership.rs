@@ -36,7 +36,8 @@ pub async fn assign(
     key: Key,
     Body(AssignOwner { user }): Body<AssignOwner>,
 ) -> Result<Ack, Problem> {
-    let (auth, reader) = (&http.0.auth, http.0.node.reader());
+    let auth = &http.0.auth;
+    let reader = http.0.node.reader();
     if http.view(room).await?.kind != RoomKind::Workspace {
         return Err(ErrorCode::NotFound.into());
     }

@@ -114,7 +114,9 @@ fn safe_relative_path(path: &str) -> Option<PathBuf> {
 }
 
 fn percent_decode(text: &str) -> Option<String> {
-    let (bytes, mut decoded, mut at) = (text.as_bytes(), Vec::with_capacity(text.len()), 0);
+    let bytes = text.as_bytes();
+    let mut decoded = Vec::with_capacity(text.len());
+    let mut at = 0;
     while at < bytes.len() {
         if bytes[at] == b'%' {
             let digits = text.get(at + 1..at + 3)?;

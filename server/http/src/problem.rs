@@ -99,7 +99,8 @@ impl From<Refusal> for Problem {
 
 impl From<auth::Error> for Problem {
     fn from(error: auth::Error) -> Self {
-        let (code, retry_after_ms) = (error.code(), error.retry_after_ms());
+        let code = error.code();
+        let retry_after_ms = error.retry_after_ms();
         if code == ErrorCode::Internal {
             tracing::error!(%error, "account operation failed");
             return code.into();

@@ -25,7 +25,8 @@ pub async fn receipts(
     Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Receipts>, Problem> {
-    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
+    let limit = list.limit()?;
+    let after = list.after()?.map(UserId);
     let receipts = http.0.node.receipts(who.user, room, after, limit).await?;
     let cursor = cursor(receipts.last().map(|receipt| receipt.user.0), receipts.len(), limit);
     Ok(Json(Receipts { receipts, cursor }))

@@ -77,7 +77,8 @@ pub async fn measure_runtime_lag() {
     let busy_time = || (0..runtime.num_workers()).map(|worker| runtime.worker_total_busy_duration(worker)).sum::<Duration>();
     let mut is_idle = false;
     loop {
-        let (started, busy_before) = (Instant::now(), busy_time());
+        let started = Instant::now();
+        let busy_before = busy_time();
         // Frequent probes would be most of an idle node's wake-ups. A blocked thread counts as busy, so it brings them back.
         let due = if is_idle { actors::tick::next(IDLE_LAG_PROBE_INTERVAL) } else { started + LAG_PROBE_INTERVAL };
         tokio::time::sleep_until(due).await;

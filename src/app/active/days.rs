@@ -47,7 +47,8 @@ pub struct Merged {
 
 /// `stored` must contain all rows, with their versions. Fails if a row is corrupt.
 pub fn merge(seen: &Seen, stored: Vec<(ActiveDay, u64)>, hashed_by: u64, today: u32) -> Result<Merged, Error> {
-    let (mut days, mut merged) = (BTreeMap::new(), Merged::default());
+    let mut days = BTreeMap::new();
+    let mut merged = Merged::default();
     for (row, version) in stored {
         if row.day + DAYS <= today {
             merged.expired.push(row.key());

@@ -56,7 +56,8 @@ impl ActiveUserTracker {
     pub fn record(&self, users: impl IntoIterator<Item = UserId>) {
         let hashes: Vec<u64> = users.into_iter().filter(|user| !is_canary(*user)).map(|user| self.hash(user)).collect();
         if !hashes.is_empty() {
-            let (today, mut seen) = (day_of(now_ms()), self.0.seen.lock());
+            let today = day_of(now_ms());
+            let mut seen = self.0.seen.lock();
             hashes.into_iter().for_each(|hash| seen.add(today, hash));
         }
     }

@@ -31,7 +31,8 @@ impl Sketch {
 
     /// Idempotent.
     pub fn add(&mut self, hash: u64) {
-        let (index, rest) = ((hash >> (u64::BITS - INDEX_BITS)) as usize, hash << INDEX_BITS);
+        let index = (hash >> (u64::BITS - INDEX_BITS)) as usize;
+        let rest = hash << INDEX_BITS;
         let register = (rest.leading_zeros() as u8 + 1).min(REGISTER_MAX);
         self.0[index] = self.0[index].max(register);
     }
@@ -58,7 +59,9 @@ fn sigma(mut empty: f64) -> f64 {
     if empty == 1.0 {
         return f64::INFINITY;
     }
-    let (mut sum, mut before, mut factor) = (empty, f64::NAN, 1.0);
+    let mut sum = empty;
+    let mut before = f64::NAN;
+    let mut factor = 1.0;
     while sum != before {
         empty *= empty;
         before = sum;
@@ -73,7 +76,9 @@ fn tau(mut others: f64) -> f64 {
     if others == 0.0 || others == 1.0 {
         return 0.0;
     }
-    let (mut sum, mut before, mut factor) = (1.0 - others, f64::NAN, 1.0);
+    let mut sum = 1.0 - others;
+    let mut before = f64::NAN;
+    let mut factor = 1.0;
     while sum != before {
         others = others.sqrt();
         before = sum;

@@ -115,7 +115,8 @@ pub(super) async fn start_without_slots(
 
 /// Adds the cluster's health checks. A removed node is not ready; a node without a quorum keeps serving its slots.
 pub fn add_health_checks(member: &Arc<Member>, health: &Health) {
-    let (removed, quorum) = (member.clone(), member.clone());
+    let removed = member.clone();
+    let quorum = member.clone();
     health.ready_while("group", move || match removed.is_removed() {
         true => Err("this node was removed from the cluster; shutting down".into()),
         false => Ok(()),

@@ -42,7 +42,8 @@ pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
     let retargeted = Arc::new(Notify::new());
     features::task::spawn(end_moves(member.clone(), prepared_rx, moving.clone(), retargeted.clone()));
     features::task::spawn(async move {
-        let (mut state, mut before) = (member.membership().watch(), before);
+        let mut state = member.membership().watch();
+        let mut before = before;
         loop {
             let table = state.borrow_and_update().table();
             // The task of `Membership::ring` also updates the ring, but may not have run yet. `apply_table` reads the ring.
@@ -53,7 +54,8 @@ pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
                 if let Some(to) = placement.moving
                     && moving.lock().insert(slot)
                 {
-                    let (node, prepared) = (node.clone(), prepared.clone());
+                    let node = node.clone();
+                    let prepared = prepared.clone();
                     features::task::spawn(async move {
                         prepare_handover(&node, slot).await;
                         let _ = prepared.send((slot, to)).await;
@@ -140,7 +142,8 @@ async fn raise_stale_grants(member: Arc<Member>, records: Arc<dyn Records>) {
 
 /// Moves this node's slots to other nodes, if there are any, before shutdown. Returns whether all slots have moved.
 pub async fn drain_slots(member: &Member) -> bool {
-    let (membership, local) = (member.membership(), member.membership().node());
+    let membership = member.membership();
+    let local = member.membership().node();
     // Another draining node takes no slots, but must learn that this node takes none either.
     if !has_other_node(&membership.state(), local, &[Status::Active, Status::Draining]) {
         return false;
@@ -166,7 +169,8 @@ pub async fn drain_slots(member: &Member) -> bool {
 
 /// Returns whether this node has handed all of its slots to nodes that remain active.
 pub fn is_drained(member: &Member) -> bool {
-    let (state, local) = (member.membership().state(), member.membership().node());
+    let state = member.membership().state();
+    let local = member.membership().node();
     has_other_node(&state, local, &[Status::Active]) && state.has_status(local, Status::Draining) && state.slot_count_of(local) == 0
 }
 

@@ -63,7 +63,8 @@ impl Core {
     pub fn update(&mut self, used_bytes: u64) -> Measures {
         let above =
             |margin: u64| LEVELS.into_iter().rev().find(|level| used_bytes >= self.threshold_bytes(*level, margin)).unwrap_or_default();
-        let (up_to, down_to) = (above(0), above(HYSTERESIS_PERCENT));
+        let up_to = above(0);
+        let down_to = above(HYSTERESIS_PERCENT);
         self.level = self.level.clamp(up_to, down_to.max(up_to));
         let hard = self.threshold_bytes(Level::ShedPresence, HYSTERESIS_PERCENT);
         let close_bytes = if self.level >= Level::ShedPresence { used_bytes.saturating_sub(hard) } else { 0 };
@@ -72,7 +73,8 @@ impl Core {
 
     /// Returns a level's threshold minus the margin. Three levels divide the range between the hard threshold and the limit equally.
     fn threshold_bytes(&self, level: Level, margin_percent: u64) -> u64 {
-        let (soft, hard) = (u64::from(self.thresholds.soft_percent), u64::from(self.thresholds.hard_percent));
+        let soft = u64::from(self.thresholds.soft_percent);
+        let hard = u64::from(self.thresholds.hard_percent);
         let third = 100u64.saturating_sub(hard) / 3;
         let percent = match level {
             Level::Calm => 0,

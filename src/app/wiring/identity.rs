@@ -13,12 +13,14 @@ use crate::auth::issuer::{JwtIssuers, OidcProviders};
 use crate::auth::{Auth, LinkData};
 
 pub fn start(cx: &Wiring<'_>) -> anyhow::Result<(Arc<OidcProviders>, Arc<JwtIssuers>)> {
-    let (config, client) = (cx.config, cx.outbound.trusted().clone());
+    let config = cx.config;
+    let client = cx.outbound.trusted().clone();
     let providers = OidcProviders::new(&config.oidc, &client, &cx.secret("oidc nonce"))?;
     let providers = Arc::new(providers.with_discovery_urls(cx.additions.oidc.discovery_urls(&config.oidc)));
     let issuers = Arc::new(JwtIssuers::new(&config.jwt, &client));
     if !providers.list().is_empty() || !config.jwt.all().is_empty() {
-        let (providers, issuers) = (providers.clone(), issuers.clone());
+        let providers = providers.clone();
+        let issuers = issuers.clone();
         cx.health.note_while("sign_in", move || providers.check().and(issuers.check()));
     }
     Ok((providers, issuers))
@@ -42,7 +44,8 @@ impl PersonalData for SignInData {
 
     fn export(&self, user: UserId) -> BoxFuture<'_, anyhow::Result<Value>> {
         Box::pin(async move {
-            let (identities, totp) = (self.auth.identities(user).await?, self.auth.has_totp(user).await?);
+            let identities = self.auth.identities(user).await?;
+            let totp = self.auth.has_totp(user).await?;
             let changes = self.auth.recovery(user).await?.changes;
             Ok(json!({ "identities": identities, "totp": totp, "changes": changes }))
         })

@@ -18,7 +18,9 @@ use crate::config::Push;
 const NO_CONTACT: &str = "mailto:hubbub@example.org";
 
 pub fn start(cx: &mut Wiring<'_>, moderation: &Moderation) -> anyhow::Result<Arc<Notifier>> {
-    let (push, mail, public_url) = (&cx.config.push, &cx.config.mail, cx.config.node.public_url.trim_end_matches('/'));
+    let push = &cx.config.push;
+    let mail = &cx.config.mail;
+    let public_url = cx.config.node.public_url.trim_end_matches('/');
     let contact = match push.contact.as_str() {
         "" if public_url.starts_with("https://") => public_url,
         "" => NO_CONTACT,

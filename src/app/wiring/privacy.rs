@@ -26,7 +26,8 @@ pub struct Privacy {
 }
 
 pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files) -> anyhow::Result<Privacy> {
-    let (host, data_dir) = (cx.host.clone(), cx.config.node.data_dir.clone());
+    let host = cx.host.clone();
+    let data_dir = cx.config.node.data_dir.clone();
     let ledger = cx.config.privacy.ledger(&data_dir);
     ledger.add(Vec::new()).await.context("privacy.ledger")?;
 
@@ -36,7 +37,8 @@ pub async fn start(cx: &mut Wiring<'_>, auth: &Auth, files: &Files) -> anyhow::R
     personal_data.push(accounts.clone());
     personal_data.push(Arc::new(DeviceData(auth.clone())));
     let exports = Exports::new(host.clone(), files.clone(), personal_data.clone(), data_dir);
-    let (retention, erasures) = (Retention::new(host.clone()), Erasures::new(host.clone()));
+    let retention = Retention::new(host.clone());
+    let erasures = Erasures::new(host.clone());
 
     cx.tasks.spawn(feed::run(host.clone(), Indexer::new(host.clone(), retention.clone()), feed::Limits::default()).boxed());
     cx.tasks.spawn(retention.clone().work().boxed());

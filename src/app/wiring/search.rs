@@ -34,7 +34,8 @@ pub async fn start(cx: &mut Wiring<'_>) -> anyhow::Result<(Search, Threads)> {
 }
 
 fn configured(cx: &Wiring<'_>) -> Search {
-    let (config, host) = (cx.config.search.clone(), cx.host.clone());
+    let config = cx.config.search.clone();
+    let host = cx.host.clone();
     if !config.index || (!cx.config.cluster.listen.is_empty() && config.opensearch_url.is_empty()) {
         return Search::without_index(host);
     }

@@ -29,7 +29,8 @@ pub async fn offline(config: &Config, host: Host, auth: Auth, files_key: Option<
 }
 
 fn build(config: &Config, host: Host, auth: Auth, files: Files) -> anyhow::Result<Transfers> {
-    let (outbound, scratch_dir) = (config.outbound.client(&config.outbound.allow)?, config.node.data_dir.clone());
+    let outbound = config.outbound.client(&config.outbound.allow)?;
+    let scratch_dir = config.node.data_dir.clone();
     let context =
         Context { host, accounts: Box::new(Users(auth)), files, outbound, scratch_dir, reserve_bytes: config.store.reserve_bytes };
     Ok(Transfers::new(context).with_public_url(&config.node.public_url))

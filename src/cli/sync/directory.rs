@@ -100,7 +100,8 @@ impl Directory {
     /// Creates the parents of `to`, and fails if `to` is anything but an empty directory. The move is durable on success.
     pub fn rename(&self, from: &Path, to: &Path) -> anyhow::Result<()> {
         let parent = self.create_parents(to)?;
-        let (from, to) = (self.root.join(from), self.root.join(to));
+        let from = self.root.join(from);
+        let to = self.root.join(to);
         let _ = fs::remove_dir(&to);
         if renameat_with(CWD, &from, CWD, &to, RenameFlags::NOREPLACE).is_err() {
             ensure!(!to.is_dir(), "the name is taken locally by a directory, which may hold ignored files; move or delete it");
@@ -128,7 +129,9 @@ impl Directory {
     /// Removes a directory tree that holds only files such as `.DS_Store`, which go to the trash. Leaves anything else alone.
     pub fn clear_abandoned(&self, path: &Path, started_ms: u64) -> anyhow::Result<()> {
         self.create_parents(path)?;
-        let (mut pending, mut directories, mut files) = (vec![path.to_owned()], Vec::new(), Vec::new());
+        let mut pending = vec![path.to_owned()];
+        let mut directories = Vec::new();
+        let mut files = Vec::new();
         while let Some(path) = pending.pop() {
             if self.root.join(&path).symlink_metadata().is_ok_and(|metadata| metadata.is_dir()) {
                 for entry in fs::read_dir(self.root.join(&path))? {

@@ -156,7 +156,8 @@ impl Engine {
     }
 
     async fn list_remote(&mut self) -> anyhow::Result<BTreeMap<String, RemoteFile>> {
-        let (mut files, mut query) = (BTreeMap::new(), String::new());
+        let mut files = BTreeMap::new();
+        let mut query = String::new();
         loop {
             let page: FolderPage = self.api.get(&format!("/v1/rooms/{}/folder{query}", self.room)).await?;
             for version in page.files {
@@ -187,7 +188,8 @@ impl Engine {
             return Ok(synced.hash.clone());
         }
         self.report.progress("reading", path);
-        let (absolute, is_settled) = (self.directory.root.join(&file.location), file.stamp.is_settled());
+        let absolute = self.directory.root.join(&file.location);
+        let is_settled = file.stamp.is_settled();
         let hash = scan::hash(&absolute).await;
         file.stamp.verify(&absolute)?;
         let hash = hash?;
@@ -204,7 +206,8 @@ impl Engine {
         let paths: BTreeSet<&String> = pass.hashes.keys().chain(pass.remote.keys()).chain(self.state.files.keys()).collect();
         let mut steps = Vec::new();
         for path in paths {
-            let (hash, remote) = (pass.hashes.get(path), pass.remote.get(path).map(|remote| remote.file));
+            let hash = pass.hashes.get(path);
+            let remote = pass.remote.get(path).map(|remote| remote.file);
             if pass.local.covers(path) && hash.is_some() == pass.local.files.contains_key(path) {
                 steps.extend(plan::decide(hash, self.state.files.get(path), remote).map(|step| (step, path.clone())));
             } else if remote.is_some() && !pass.local.files.contains_key(path) {

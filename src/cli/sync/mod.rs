@@ -52,7 +52,8 @@ pub async fn run(FilesCommand::Sync(args): FilesCommand, json: bool) -> anyhow::
         missing,
         is_watching: args.watch,
     };
-    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    let mut terminate = signal(SignalKind::terminate())?;
+    let mut interrupt = signal(SignalKind::interrupt())?;
     let stopped = || if args.watch { Ok(()) } else { Err(anyhow!("interrupted; run the same command again to continue")) };
     let result = tokio::select! {
         result = work(&mut engine) => result,

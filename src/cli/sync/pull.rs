@@ -18,7 +18,8 @@ use super::state::Synced;
 impl Engine {
     /// With `is_edited`, a local file that differs is kept under a conflict name.
     pub async fn download(&mut self, path: &str, pass: &mut Pass, is_edited: bool) -> anyhow::Result<()> {
-        let (remote, location) = (pass.remote[path], pass.local.locate(path));
+        let remote = pass.remote[path];
+        let location = pass.local.locate(path);
         let fetched = match pass.trashed.remove(&remote.file) {
             Some(trashed) => trashed,
             None => self.fetch(path, remote).await?,
@@ -95,7 +96,8 @@ impl Engine {
         let info: FileInfo = self.api.get(&format!("/v1/files/{}", remote.file)).await?;
         let request = self.api.request(Method::GET, &info.url);
         let mut response = self.api.send(request).await?;
-        let ((temporary, mut file), mut received) = (self.directory.start_download()?, 0_u64);
+        let (temporary, mut file) = self.directory.start_download()?;
+        let mut received = 0_u64;
         while received <= remote.size
             && let Some(chunk) = response.chunk().await.map_err(ApiError::from)?
         {

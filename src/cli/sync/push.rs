@@ -23,7 +23,8 @@ const QUIET_MS: u64 = 700;
 
 impl Engine {
     pub async fn upload(&mut self, path: &str, pass: &Pass) -> anyhow::Result<()> {
-        let (local, hash) = (&pass.local.files[path], &pass.hashes[path]);
+        let local = &pass.local.files[path];
+        let hash = &pass.hashes[path];
         let replaces = pass.remote.get(path).map(|remote| remote.file);
         let reused = match pass.deleted.get(hash) {
             Some(&file) => unless_refused(self.add_version(path, Some(file), replaces).await)?.map(|number| (file, number)),
@@ -93,7 +94,8 @@ impl Engine {
     async fn send_content(&mut self, path: &str, local: &LocalFile, hash: &str) -> anyhow::Result<FileId> {
         let is_being_written = self.is_watching && local.stamp.was_written_within(QUIET_MS);
         ensure!(!is_being_written, Changed);
-        let (absolute, size) = (self.directory.root.join(&local.location), local.stamp.size);
+        let absolute = self.directory.root.join(&local.location);
+        let size = local.stamp.size;
         local.stamp.verify(&absolute)?;
         let source = File::open(&absolute)?;
         let (file, mut offset) = self.start_upload(path, size, hash).await?;

@@ -34,7 +34,8 @@ pub struct Stamp {
 
 impl Stamp {
     pub fn of(metadata: &Metadata) -> Self {
-        let (modified, changed) = ((metadata.mtime(), metadata.mtime_nsec()), (metadata.ctime(), metadata.ctime_nsec()));
+        let modified = (metadata.mtime(), metadata.mtime_nsec());
+        let changed = (metadata.ctime(), metadata.ctime_nsec());
         Self { size: metadata.len(), inode: metadata.ino(), modified, changed }
     }
 
@@ -131,7 +132,9 @@ pub fn parents(path: &str) -> impl Iterator<Item = &str> {
 }
 
 pub async fn hash(path: &Path) -> io::Result<String> {
-    let (mut file, mut digest, mut block) = (File::open(path)?, Context::new(&SHA256), vec![0; BLOCK_BYTES]);
+    let mut file = File::open(path)?;
+    let mut digest = Context::new(&SHA256);
+    let mut block = vec![0; BLOCK_BYTES];
     loop {
         match file.read(&mut block)? {
             0 => return Ok(HEXLOWER.encode(digest.finish().as_ref())),

@@ -7,7 +7,8 @@ use url::Url;
 
 /// Returns the server's base URL, if one was given, and the room's id or name.
 pub fn parse(room: &str, url: Option<&str>) -> anyhow::Result<(Option<String>, String)> {
-    let (mut server, mut room) = (url, room.trim());
+    let mut server = url;
+    let mut room = room.trim();
     if room.starts_with("http://") || room.starts_with("https://") {
         let (base, rest) = room.rsplit_once("/r/").context("ROOM is not a room's address; open the room in the browser and copy it")?;
         (server, room) = (server.or(Some(base)), rest.split(['/', '?', '#']).next().unwrap_or(rest));
@@ -24,7 +25,8 @@ fn base_url(text: &str) -> anyhow::Result<String> {
 /// Among rooms of the same name, the one that the directory is already synced with wins.
 pub fn find_room(rooms: &Rooms, wanted: &str, bound: Option<RoomId>) -> anyhow::Result<RoomId> {
     let fold = |name: &str| name.trim_start_matches('#').to_lowercase();
-    let (id, name) = (wanted.parse::<RoomId>().ok(), fold(wanted));
+    let id = wanted.parse::<RoomId>().ok();
+    let name = fold(wanted);
     let candidates = rooms.rooms.iter().filter(|room| room.kind != RoomKind::Workspace);
     let found = candidates.filter(|room| id == Some(room.room) || (!name.is_empty() && fold(&room.settings.name) == name));
     let found: Vec<RoomId> = found.map(|room| room.room).collect();

@@ -36,7 +36,8 @@ pub async fn run(engine: &mut Engine) -> anyhow::Result<()> {
 }
 
 async fn wait_for_change(engine: &mut Engine, last: &Pass) -> anyhow::Result<()> {
-    let (since, mut pause) = (Instant::now(), POLL_INTERVAL);
+    let since = Instant::now();
+    let mut pause = POLL_INTERVAL;
     loop {
         tokio::time::sleep(pause).await;
         let started = Instant::now();

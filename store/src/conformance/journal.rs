@@ -171,7 +171,8 @@ struct Outcomes {
 
 /// Takes over the slot repeatedly. After an unknown outcome, the owner abandons its epoch.
 async fn compete(store: impl AsRef<dyn Journal>, owner: u64) -> Outcomes {
-    let (store, mut outcomes) = (store.as_ref(), Outcomes::default());
+    let store = store.as_ref();
+    let mut outcomes = Outcomes::default();
     for round in 0..40 {
         let epoch = round * 2 + owner + 1;
         let mut head = match store.fence(SLOT, epoch).await {
@@ -206,8 +207,10 @@ pub async fn two_owners_in_a_duel_lose_and_double_nothing(subject: impl Subject)
         let store: std::sync::Arc<dyn Journal> = subject.store();
         tokio::spawn(compete(store, owner))
     };
-    let (one, two) = (owner(0), owner(1));
-    let (one, two) = (one.await.expect("the first owner finishes"), two.await.expect("the second owner finishes"));
+    let one = owner(0);
+    let two = owner(1);
+    let one = one.await.expect("the first owner finishes");
+    let two = two.await.expect("the second owner finishes");
     let text = |id: &u128| format!("batch {id}");
     let mut log = texts(&read_all(&*subject.store(), SLOT).await);
     assert!(log.iter().zip(1..).all(|((number, _), expected)| *number == expected), "{log:?}");

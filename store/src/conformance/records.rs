@@ -51,7 +51,9 @@ pub async fn an_absent_row_is_none(subject: impl Subject) {
 }
 
 pub async fn the_higher_stamp_wins_in_both_orders(subject: impl Subject) {
-    let (store, rising, falling) = (subject.store(), stamped(b"p", b"rising"), stamped(b"p", b"falling"));
+    let store = subject.store();
+    let rising = stamped(b"p", b"rising");
+    let falling = stamped(b"p", b"falling");
     put(&*store, &rising, 1, "old").await;
     put(&*store, &rising, 2, "new").await;
     put(&*store, &falling, 2, "new").await;
@@ -61,7 +63,8 @@ pub async fn the_higher_stamp_wins_in_both_orders(subject: impl Subject) {
 }
 
 pub async fn a_late_lower_stamp_changes_nothing(subject: impl Subject) {
-    let (store, key) = (subject.store(), stamped(b"p", b"s"));
+    let store = subject.store();
+    let key = stamped(b"p", b"s");
     put(&*store, &key, 5, "five").await;
     put(&*store, &key, 4, "four").await;
     delete(&*store, &key, 4).await;
@@ -69,7 +72,9 @@ pub async fn a_late_lower_stamp_changes_nothing(subject: impl Subject) {
 }
 
 pub async fn a_delete_wins_a_tie_in_both_orders(subject: impl Subject) {
-    let (store, first, last) = (subject.store(), stamped(b"p", b"first"), stamped(b"p", b"last"));
+    let store = subject.store();
+    let first = stamped(b"p", b"first");
+    let last = stamped(b"p", b"last");
     delete(&*store, &first, 3).await;
     put(&*store, &first, 3, "put").await;
     put(&*store, &last, 3, "put").await;
@@ -91,7 +96,9 @@ pub async fn a_deleted_row_comes_back_only_above_its_stamp(mut subject: impl Sub
 }
 
 pub async fn repeating_a_batch_changes_nothing(subject: impl Subject) {
-    let (store, one, two) = (subject.store(), stamped(b"p", b"1"), stamped(b"p", b"2"));
+    let store = subject.store();
+    let one = stamped(b"p", b"1");
+    let two = stamped(b"p", b"2");
     let batch = vec![write(&one, 1, "one"), Write::delete(two.clone(), 1)];
     for _ in 0..3 {
         store.put_many(batch.clone()).await.unwrap();
@@ -104,13 +111,15 @@ pub async fn repeating_a_batch_changes_nothing(subject: impl Subject) {
 }
 
 pub async fn a_batch_that_names_a_row_twice_keeps_the_higher_stamp(subject: impl Subject) {
-    let (store, key) = (subject.store(), stamped(b"p", b"s"));
+    let store = subject.store();
+    let key = stamped(b"p", b"s");
     store.put_many(vec![write(&key, 2, "two"), write(&key, 1, "one"), write(&key, 3, "three"), write(&key, 2, "two")]).await.unwrap();
     assert_eq!(text_and_stamp(&*store, &key).await, Some(("three".into(), 3)));
 }
 
 pub async fn a_maximum_only_rises(subject: impl Subject) {
-    let (store, key) = (subject.store(), maximum());
+    let store = subject.store();
+    let key = maximum();
     for (stamp, expected) in [(3, 3), (2, 3), (3, 3), (7, 7), (1, 7)] {
         store.put_max(key.clone(), bytes(&stamp.to_string()), stamp).await.unwrap();
         assert_eq!(text_and_stamp(&*store, &key).await, Some((expected.to_string(), expected)));
@@ -131,14 +140,16 @@ pub async fn maximums_in_one_call_only_rise(subject: impl Subject) {
 }
 
 pub async fn absent_is_put_once(subject: impl Subject) {
-    let (store, key) = (subject.store(), conditional("name"));
+    let store = subject.store();
+    let key = conditional("name");
     assert_eq!(store.put(key.clone(), bytes("ada"), Expect::Absent).await.unwrap(), Put::Done { version: 1 });
     assert_eq!(store.put(key.clone(), bytes("bob"), Expect::Absent).await.unwrap(), Put::Conflict { version: 1 });
     assert_eq!(text_and_stamp(&*store, &key).await, Some(("ada".into(), 1)));
 }
 
 pub async fn a_version_must_match(subject: impl Subject) {
-    let (store, key) = (subject.store(), conditional("name"));
+    let store = subject.store();
+    let key = conditional("name");
     for version in [0, 1] {
         assert_eq!(store.put(key.clone(), bytes("x"), Expect::Version(version)).await.unwrap(), Put::Conflict { version: 0 });
     }
@@ -151,14 +162,16 @@ pub async fn a_version_must_match(subject: impl Subject) {
 }
 
 pub async fn any_is_put_over_everything(subject: impl Subject) {
-    let (store, key) = (subject.store(), conditional("name"));
+    let store = subject.store();
+    let key = conditional("name");
     for version in 1..4 {
         assert_eq!(store.put(key.clone(), bytes("x"), Expect::Any).await.unwrap(), Put::Done { version });
     }
 }
 
 pub async fn a_deleted_conditional_row_is_absent(subject: impl Subject) {
-    let (store, key) = (subject.store(), conditional("name"));
+    let store = subject.store();
+    let key = conditional("name");
     store.delete(key.clone()).await.unwrap();
     store.put(key.clone(), bytes("ada"), Expect::Absent).await.unwrap();
     store.delete(key.clone()).await.unwrap();
@@ -173,7 +186,8 @@ pub async fn one_of_many_at_once_wins_a_name(subject: impl Subject) {
         let store = subject.store();
         tokio::spawn(async move { store.put(conditional("name"), bytes(&number.to_string()), Expect::Absent).await })
     };
-    let (mut winners, mut unknown) = (Vec::new(), Vec::new());
+    let mut winners = Vec::new();
+    let mut unknown = Vec::new();
     for (number, claimed) in (0..50).map(claim).collect::<Vec<_>>().into_iter().enumerate() {
         match claimed.await.expect("the claim task finishes") {
             Ok(Put::Done { version }) => winners.push((number.to_string(), version)),
@@ -290,7 +304,8 @@ pub async fn tables_do_not_leak_into_each_other(subject: impl Subject) {
 }
 
 pub async fn a_row_without_a_sort_key_is_found(subject: impl Subject) {
-    let (store, key) = (subject.store(), stamped(b"p", b""));
+    let store = subject.store();
+    let key = stamped(b"p", b"");
     put(&*store, &key, 1, "only").await;
     assert_eq!(text(&*store, &key).await.as_deref(), Some("only"));
     assert_eq!(sort_keys(&*store, all()).await, [""]);
@@ -298,7 +313,8 @@ pub async fn a_row_without_a_sort_key_is_found(subject: impl Subject) {
 
 pub async fn a_row_that_is_too_large_is_refused_whole(subject: impl Subject) {
     let store = subject.store();
-    let (small, long) = (stamped(b"p", b"s"), stamped(&[b'p'; KEY_BYTES_MAX], b"s"));
+    let small = stamped(b"p", b"s");
+    let long = stamped(&[b'p'; KEY_BYTES_MAX], b"s");
     let large = Write { key: stamped(b"p", b"large"), stamp: 1, value: Some(vec![0; VALUE_BYTES_MAX + 1].into()) };
     for writes in [vec![write(&small, 1, "row"), large], vec![write(&small, 1, "row"), write(&long, 1, "row")]] {
         assert!(matches!(store.put_many(writes).await, Err(Error::Unusable(_))));
@@ -327,7 +343,8 @@ pub async fn reopening_keeps_what_was_synced(mut subject: impl Subject) {
 }
 
 pub async fn reopening_keeps_conditional_rows_without_a_sync(mut subject: impl Subject) {
-    let (retained, deleted) = (conditional("kept"), conditional("gone"));
+    let retained = conditional("kept");
+    let deleted = conditional("gone");
     subject.store().put(retained.clone(), bytes("ada"), Expect::Absent).await.unwrap();
     subject.store().put(deleted.clone(), bytes("bob"), Expect::Absent).await.unwrap();
     subject.store().delete(deleted.clone()).await.unwrap();

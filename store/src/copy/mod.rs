@@ -65,7 +65,9 @@ pub async fn copy(from: &Embedded, to: &dyn Records, done: Option<Key>, mut on_p
 
 /// Reads every row of `from` in both stores and returns the checksums of `from` and `to`. Equal checksums mean a complete, exact copy.
 pub async fn compare(from: &Embedded, to: &dyn Records, mut on_progress: impl FnMut(usize)) -> Result<(Sums, Sums), Error> {
-    let (mut source, mut destination, mut after) = (Sums::new(), Sums::new(), None);
+    let mut source = Sums::new();
+    let mut destination = Sums::new();
+    let mut after = None;
     loop {
         let rows = from.rows(after, PAGE_ROWS).await?;
         let Some(last) = rows.last().map(|row| row.key.clone()) else { return Ok((source, destination)) };
@@ -138,7 +140,8 @@ fn is_same_partition(one: &Key, next: &Key) -> bool {
 
 /// Returns the range that spans `rows`, which must be sorted and in one partition.
 fn range_of(rows: &[Row]) -> Range {
-    let (first, last) = (&rows[0].key, &rows[rows.len() - 1].key);
+    let first = &rows[0].key;
+    let last = &rows[rows.len() - 1].key;
     Range::all(first.clone(), rows.len() + 1).from(first.sort.clone()).to([&last.sort[..], &[0]].concat())
 }
 

@@ -84,7 +84,9 @@ impl Cql {
         {
             return last.clone();
         }
-        let (started, state, data_center) = (Instant::now(), self.link.session().get_cluster_state(), &self.config.data_center);
+        let started = Instant::now();
+        let state = self.link.session().get_cluster_state();
+        let data_center = &self.config.data_center;
         let mut queries = Vec::new();
         for node in state.get_nodes_info() {
             if node.datacenter.as_ref() == Some(data_center) {

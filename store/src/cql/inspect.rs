@@ -43,7 +43,8 @@ async fn node_findings(session: &Session, node: &Arc<Node>) -> Vec<String> {
 }
 
 async fn check_node(session: &Session, node: &Arc<Node>) -> Result<Vec<String>, Error> {
-    let (address, mut warnings) = (node.address.ip(), Vec::new());
+    let address = node.address.ip();
+    let mut warnings = Vec::new();
     // ScyllaDB always syncs conditional writes, and so the journal. The write barrier covers the rest.
     let syncs_journal = is_scylla(session, node).await?;
     match setting(session, Some(node), "commitlog_sync").await?.as_deref() {

@@ -111,7 +111,8 @@ pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'stati
     for log in [TABLE, ADDITIONS] {
         run(&session, &format!("CREATE TABLE IF NOT EXISTS {} {definition}", config.table(log))).await?;
     }
-    let (missing, mut done) = (read(&session, config).await?.missing, Vec::new());
+    let missing = read(&session, config).await?.missing;
+    let mut done = Vec::new();
     for migration in &steps(|table| config.table(table)) {
         if missing.contains(&migration.name) && claim(&session, config, migration).await.map_err(explain_tablets)? {
             for statement in &migration.statements {

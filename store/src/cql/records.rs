@@ -34,7 +34,9 @@ impl Cql {
         if !fits(&key) {
             return Ok(None);
         }
-        let (get, partition, sort) = (&self.table(key.table).await?.get, key.partition.clone(), key.sort.clone());
+        let get = &self.table(key.table).await?.get;
+        let partition = key.partition.clone();
+        let sort = key.sort.clone();
         let found: Vec<RawRow> = match key.table {
             Table::RequestKeys => self.select(get, (partition, own_partition(&key), sort)).await?,
             _ => self.select(get, (partition, sort)).await?,
@@ -84,7 +86,8 @@ impl Cql {
 
     async fn replace(&self, key: &Key, value: &Bytes, version: u64) -> Result<Put, Error> {
         let statement = self.table(key.table).await?.replace.as_ref().expect("the table is written conditionally");
-        let (old, new) = (version as i64, version as i64 + 1);
+        let old = version as i64;
+        let new = version as i64 + 1;
         let refusal = self.conditional_on(key, statement, (value, new, &key.partition, &key.sort, old)).await?;
         Ok(refusal.map_or(Put::Done { version: version + 1 }, conflict))
     }
@@ -98,7 +101,8 @@ impl Cql {
         self.metrics.writes.increment(1);
         self.metrics.rows.increment(writes.len() as u64);
         let Some(first) = writes.first() else { return Ok(()) };
-        let (statements, deletes) = (self.table(first.key.table).await?, first.value.is_none());
+        let statements = self.table(first.key.table).await?;
+        let deletes = first.value.is_none();
         let statement = if deletes { &statements.delete } else { &statements.put };
         let mut batch = Batch::new(BatchType::Unlogged);
         batch.set_is_idempotent(true);
@@ -141,7 +145,8 @@ fn batches(writes: Vec<Write>) -> Vec<Vec<Write>> {
     }
     let mut batches = Vec::new();
     for writes in partitions.into_values() {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         for write in writes {
             let size = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len);
             let is_full = write.key.table == Table::RequestKeys && batch.len() == REQUEST_KEYS_PER_BATCH;

@@ -27,7 +27,9 @@ impl Cql {
             return Ok(self.get_row(first).await?.into_iter().collect());
         }
         let page_max = self.statements.paging.rows;
-        let (mut rows, mut pending, mut page) = (Vec::new(), vec![(from, to)], limit.min(page_max));
+        let mut rows = Vec::new();
+        let mut pending = vec![(from, to)];
+        let mut page = limit.min(page_max);
         while rows.len() < limit {
             let Some((from, to)) = pending.pop() else { break };
             let part = Range { partition: partition.clone(), from: from.clone(), to: to.clone(), limit: page, newest_first };
@@ -35,7 +37,8 @@ impl Cql {
                 // Deletions by older releases have no page markers.
                 Err(error) if is_tombstone_overflow(&error) => {
                     let middle = midpoint(&from, &to).ok_or(error)?;
-                    let (low, high) = ((from, middle.clone()), (middle, to));
+                    let low = (from, middle.clone());
+                    let high = (middle, to);
                     pending.extend(if newest_first { [low, high] } else { [high, low] });
                     continue;
                 }
@@ -57,7 +60,8 @@ impl Cql {
     pub(super) async fn list_partitions(&self, after: Key, limit: usize) -> Result<Vec<Key>, Error> {
         let Key { table, partition, .. } = after;
         let filter = if partition.is_empty() { "" } else { " WHERE token(partition_key) > token(?)" };
-        let (name, limit) = (self.config.table(&table_name(table)), limit.clamp(1, self.statements.paging.rows));
+        let name = self.config.table(&table_name(table));
+        let limit = limit.clamp(1, self.statements.paging.rows);
         let text = format!("SELECT DISTINCT partition_key FROM {name}{filter} LIMIT {limit}");
         let mut statement = self.link.session().prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
         statement.set_is_idempotent(true);
@@ -86,7 +90,8 @@ fn successor(sort: &[u8]) -> Bytes {
 /// The mean of two keys read as base-256 fractions, if it lies strictly between them. An empty `to` has no end.
 fn midpoint(from: &[u8], to: &[u8]) -> Option<Bytes> {
     let digit = |key: &[u8], at: usize| u16::from(key.get(at).copied().unwrap_or(0));
-    let (mut middle, mut carry) = (vec![0_u8; SPLIT_BYTES], 0_u16);
+    let mut middle = vec![0_u8; SPLIT_BYTES];
+    let mut carry = 0_u16;
     for (at, byte) in middle.iter_mut().enumerate().rev() {
         let sum = digit(from, at) + carry + if to.is_empty() { 255 } else { digit(to, at) };
         (*byte, carry) = (sum as u8, sum >> 8);

@@ -117,7 +117,8 @@ impl Cql {
         R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata>,
     {
         // ScyllaDB limits the memory of unpaged reads, and may return short or empty pages.
-        let (mut found, mut state) = (Vec::new(), PagingState::start());
+        let mut found = Vec::new();
+        let mut state = PagingState::start();
         loop {
             let (page, next) = self.record(self.link.session().execute_single_page(statement, &values, state).await)?;
             found.extend(rows::<R>(page)?);

@@ -81,7 +81,8 @@ impl Statements {
 impl JournalStatements {
     async fn prepare(preparer: &Preparer<'_>) -> Result<Self, Error> {
         const SEGMENT: &str = "WHERE slot = ? AND segment = ?";
-        let (journal, segments) = (preparer.config.table("journal"), preparer.config.table("journal_segments"));
+        let journal = preparer.config.table("journal");
+        let segments = preparer.config.table("journal_segments");
         let list = format!("SELECT segment, opened_at, dropped FROM {segments} WHERE slot = ?");
         Ok(Self {
             segments: preparer.plain(&list).await?,
@@ -116,7 +117,8 @@ impl JournalStatements {
 impl TableStatements {
     async fn prepare(preparer: &Preparer<'_>, table: Table, marker_ttl_s: i32) -> Result<Self, Error> {
         const ROW: &str = "WHERE partition_key = ? AND sort_key = ?";
-        let (name, is_conditional) = (preparer.config.table(&table_name(table)), table.mode() == Mode::Conditional);
+        let name = preparer.config.table(&table_name(table));
+        let is_conditional = table.mode() == Mode::Conditional;
         let stamp = if is_conditional { "version" } else { "WRITETIME(value)" };
         let scan = |newest_first: bool, has_end: bool| {
             let end = if has_end { " AND sort_key < ?" } else { "" };

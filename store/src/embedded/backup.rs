@@ -192,7 +192,8 @@ impl Part<BufReader<File>> {
             return if is_intact { Ok(None) } else { Err(damaged(path)) };
         }
         let value_length = u32::from_be_bytes(self.take(path, 4)?.try_into().expect("four bytes"));
-        let (key, value) = (self.take(path, key_length)?, self.take(path, value_length)?);
+        let key = self.take(path, key_length)?;
+        let value = self.take(path, value_length)?;
         self.count += 1;
         Ok(Some((key, value)))
     }
@@ -225,7 +226,8 @@ pub fn restore_with_storage(from: &Path, to: &Path, file_storage: Option<Uuid>) 
     for (name, keyspace) in PARTS.iter().zip([&tables.journal, &tables.records]) {
         read_part(&tables, keyspace, &from.join(name))?;
     }
-    let (id, now) = (InstallationId(Uuid::now_v7()), now_ms());
+    let id = InstallationId(Uuid::now_v7());
+    let now = now_ms();
     let mut batch = tables.db.batch();
     let mut unrecorded = None;
     rewrite(&tables, &mut batch, &Installation::key_of(), |previous: Option<Installation>| {
@@ -260,7 +262,8 @@ pub fn check_finished(folder: &Path) -> Result<(), Error> {
 fn read_part(tables: &Tables, keyspace: &Keyspace, path: &Path) -> Result<(), Error> {
     let mut part = Part::open(path)?;
     let restoring = |error| storage_error("restoring", error);
-    let (mut batch, mut bytes) = (tables.db.batch(), 0);
+    let mut batch = tables.db.batch();
+    let mut bytes = 0;
     while let Some((key, value)) = part.read_row(path)? {
         check_row(keyspace, &key, &value)?;
         bytes += key.len() + value.len();

@@ -30,8 +30,11 @@ pub fn visit_backup_rows(
     master: Option<&MasterKey>,
     mut visit: impl FnMut(Key, Option<Bytes>) -> Result<(), Error>,
 ) -> Result<Option<Keys>, Error> {
-    let (path, keyring_key) = (backup.join(PARTS[1]), layout::record_key(&Keyring::key_of()));
-    let (mut part, mut is_encrypted, mut keys) = (Part::open(&path)?, false, None);
+    let path = backup.join(PARTS[1]);
+    let keyring_key = layout::record_key(&Keyring::key_of());
+    let mut part = Part::open(&path)?;
+    let mut is_encrypted = false;
+    let mut keys = None;
     while let Some((key, value)) = part.read_row(&path)? {
         if key.first() != Some(&(table as u8)) && key != keyring_key {
             continue;

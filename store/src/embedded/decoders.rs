@@ -42,7 +42,8 @@ pub fn journal_log(store: &Path, acknowledged: u64) -> Result<u64, Error> {
 
 /// Reads one backup file to its end and returns its row count.
 pub fn backup_part(path: &Path) -> Result<u64, Error> {
-    let (mut part, mut rows) = (Part::open(path)?, 0);
+    let mut part = Part::open(path)?;
+    let mut rows = 0;
     while part.read_row(path)?.is_some() {
         rows += 1;
     }

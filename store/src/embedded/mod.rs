@@ -102,7 +102,8 @@ impl Embedded {
         let queue = Arc::new(queue::Queue::new(config.queue_bytes));
         let used_tables = Arc::new(UsedTables::load(&tables.records));
         let writer = writer::Writer::new(tables.clone(), used_tables.clone(), journals.clone(), disk, metrics, config.group_bytes);
-        let (writer_queue, on_fatal) = (queue.clone(), config.on_fatal);
+        let writer_queue = queue.clone();
+        let on_fatal = config.on_fatal;
         let writer = std::thread::Builder::new()
             .name("store-write".into())
             .spawn(move || writer.run(&writer_queue, on_fatal))
@@ -158,7 +159,10 @@ impl Embedded {
     pub async fn backup(&self, to: impl Into<PathBuf>) -> Result<BackupSummary, Error> {
         let running = self.backup_permit.clone().try_acquire_owned();
         let running = running.map_err(|_| unusable("a backup is already running; wait for it to finish".into()))?;
-        let (to, tables, journals, space) = (to.into(), self.tables.clone(), self.journals.clone(), self.space.clone());
+        let to = to.into();
+        let tables = self.tables.clone();
+        let journals = self.journals.clone();
+        let space = self.space.clone();
         let (reply, result) = tokio::sync::oneshot::channel();
         let thread = std::thread::Builder::new().name("store-backup".into()).spawn(move || {
             let written = backup::backup(&tables, &journals, &to, &space);

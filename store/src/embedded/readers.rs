@@ -39,7 +39,9 @@ impl Readers {
     pub fn start(threads: usize, tables: &Tables, metrics: &Metrics) -> std::io::Result<Self> {
         let queue = Arc::new(Queue { state: NodeMutex::default(), permits: Semaphore::new(QUEUE_MAX) });
         let spawn = |number| {
-            let (queue, tables, metrics) = (queue.clone(), tables.clone(), metrics.clone());
+            let queue = queue.clone();
+            let tables = tables.clone();
+            let metrics = metrics.clone();
             std::thread::Builder::new().name(format!("store-read-{number}")).spawn(move || queue.run(&tables, &metrics))
         };
         let threads = (0..threads.max(1)).map(spawn).collect::<Result<_, _>>()?;

@@ -105,7 +105,8 @@ pub(super) fn replace_installation(tables: &Tables, batch: &mut OwnedWriteBatch)
     let old: Installation = records::decode(&row)?;
     let halt = layout::record_key(&halt_key(old.id));
     batch.insert(&tables.records, &halt[..], layout::encode_cell(&halt, 1, Some(REPAIRED.as_bytes())));
-    let (id, now) = (InstallationId(Uuid::now_v7()), now_ms());
+    let id = InstallationId(Uuid::now_v7());
+    let now = now_ms();
     backup::rewrite(tables, batch, &Installation::key_of(), |_| Installation { id, created_at: now, slots: old.slots })?;
     backup::rewrite(tables, batch, &Restored::key_of(), |first: Option<Restored>| first.unwrap_or(Restored { seqs_reused_after: now }))?;
     Ok(Some(id))

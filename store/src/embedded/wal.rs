@@ -152,7 +152,8 @@ struct Log {
 
 impl Log {
     fn batch(&mut self, scan: &mut Scan) -> std::io::Result<Parsed> {
-        let (mut tag, mut start) = ([0], [0; 12]);
+        let mut tag = [0];
+        let mut start = [0; 12];
         if !self.fill(&mut tag)? {
             return Ok(Parsed::End);
         }
@@ -163,7 +164,8 @@ impl Log {
             return Ok(Parsed::Torn);
         }
         let items = u32::from_le_bytes(start[..4].try_into().expect("four bytes"));
-        let (mut hash, mut group) = (Xxh3::new(), None);
+        let mut hash = Xxh3::new();
+        let mut group = None;
         for _ in 0..items {
             match self.item(&mut hash)? {
                 Some(found) => group = found.or(group),

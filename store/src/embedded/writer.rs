@@ -73,8 +73,12 @@ impl Writer {
         metrics: Metrics,
         group_bytes_max: usize,
     ) -> Self {
-        let (rows, group_bytes_max) = (RowWriter::new(tables.records.clone(), used_tables), group_bytes_max.min(log::GROUP_BYTES_MAX));
-        let (urgent, plain, logged, others) = (VecDeque::new(), VecDeque::new(), Vec::new(), Vec::new());
+        let rows = RowWriter::new(tables.records.clone(), used_tables);
+        let group_bytes_max = group_bytes_max.min(log::GROUP_BYTES_MAX);
+        let urgent = VecDeque::new();
+        let plain = VecDeque::new();
+        let logged = Vec::new();
+        let others = Vec::new();
         let memory = TableMemory::new(tables.clone());
         Self {
             tables,
@@ -107,7 +111,8 @@ impl Writer {
     }
 
     fn write_all(&mut self, queue: &Arc<Queue>) -> Result<(), Error> {
-        let (mut jobs, journals) = (Vec::new(), self.journals.clone());
+        let mut jobs = Vec::new();
+        let journals = self.journals.clone();
         while queue.drain_into(&mut jobs, self.waiting_jobs() > 0) {
             for job in jobs.drain(..) {
                 match &job.op {
@@ -140,7 +145,8 @@ impl Writer {
         {
             self.admit(&mut group, job);
         }
-        let (appends, urgent_bytes) = (self.logged.len(), group.bytes);
+        let appends = self.logged.len();
+        let urgent_bytes = group.bytes;
         if appends > 0 {
             self.write_log(group.journals)?;
         }
@@ -216,7 +222,8 @@ impl Writer {
             Op::PutMany(writes) => writes.iter().any(|write| write.key.table == Table::Watermarks),
             _ => false,
         };
-        let (Group { journals, batch, now_ms, .. }, rows) = (group, &mut self.rows);
+        let Group { journals, batch, now_ms, .. } = group;
+        let rows = &mut self.rows;
         match op {
             Op::Fence { slot, epoch } => Ok(Done::Fenced(journals.fence(batch, slot, epoch))),
             Op::Append(append) => {

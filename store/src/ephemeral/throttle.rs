@@ -23,7 +23,8 @@ impl Throttle {
 
     /// Counts an attempt. `Err(ms)` rejects it without counting it: the next attempt is allowed in `ms` milliseconds.
     pub fn take(&mut self, key: &[u8], now: u64) -> Result<(), u32> {
-        let (interval, debt_max) = (self.interval_ms, self.burst * self.interval_ms);
+        let interval = self.interval_ms;
+        let debt_max = self.burst * self.interval_ms;
         let slot = self.slot(key);
         // Debt above the maximum means that the clock was set back. Clamping it avoids a lockout until the clock catches up.
         slot.cap(debt_max, now);

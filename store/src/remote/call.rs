@@ -124,7 +124,8 @@ pub fn to_call(op: Op) -> Option<Call> {
 
 /// Splits a batch, in order, into parts that each fit a frame. This is safe because any part of a batch is idempotent.
 pub fn split_writes(writes: Vec<Write>) -> Vec<Vec<Write>> {
-    let (mut parts, mut bytes): (Vec<Vec<Write>>, usize) = (Vec::new(), 0);
+    let mut parts: Vec<Vec<Write>> = Vec::new();
+    let mut bytes: usize = 0;
     for write in writes {
         let size = write.key.partition.len() + write.key.sort.len() + write.value.as_ref().map_or(0, Bytes::len) + 64;
         match parts.last_mut() {
@@ -141,7 +142,8 @@ pub fn split_writes(writes: Vec<Write>) -> Vec<Vec<Write>> {
 
 /// Returns the longest prefix that fits a response, but at least one item, and whether items were cut off.
 pub fn page<T>(items: Vec<T>, bytes: impl Fn(&T) -> usize) -> (Vec<T>, bool) {
-    let (count, mut total) = (items.len(), 0);
+    let count = items.len();
+    let mut total = 0;
     let mut items: Vec<T> = items
         .into_iter()
         .enumerate()

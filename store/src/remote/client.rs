@@ -230,7 +230,8 @@ impl Records for Remote {
             if !fits(&range.partition) {
                 return Ok(Vec::new());
             }
-            let (deadline, mut found) = (Instant::now() + self.urgent_timeout, Vec::new());
+            let deadline = Instant::now() + self.urgent_timeout;
+            let mut found = Vec::new();
             while found.len() < range.limit {
                 let Range { partition, from, to, limit, newest_first } = range.clone();
                 let limit = u32::try_from(limit - found.len()).unwrap_or(u32::MAX);
@@ -247,7 +248,8 @@ impl Records for Remote {
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         Box::pin(async move {
-            let (table, limit) = (after.table, u32::try_from(limit).unwrap_or(u32::MAX));
+            let table = after.table;
+            let limit = u32::try_from(limit).unwrap_or(u32::MAX);
             match self.query(Call::Partitions { after: after.into(), limit }, Instant::now() + self.urgent_timeout).await? {
                 Response::Partitions { partitions } => {
                     Ok(partitions.into_iter().map(|partition| Key { table, partition, sort: Bytes::new() }).collect())

@@ -133,7 +133,8 @@ impl Connection {
     }
 
     async fn write_loop(&self, mut write: WriteHalf<Box<dyn Stream>>) -> io::Error {
-        let (mut frames, mut bytes): (Vec<Frame>, Vec<u8>) = (Vec::new(), Vec::new());
+        let mut frames: Vec<Frame> = Vec::new();
+        let mut bytes: Vec<u8> = Vec::new();
         loop {
             self.core.lock().take_frames(self.now_ms(), CHUNK_BYTES, |waiter: &Waiter| !waiter.is_closed(), &mut frames);
             if frames.is_empty() {

@@ -138,7 +138,8 @@ impl<T> Core<T> {
         let mut sent: Vec<(u64, InFlight<T>)> = self.sent.drain().collect();
         // Requeue the newest first, so that the oldest ends up at the front.
         sent.sort_unstable_by_key(|(id, _)| std::cmp::Reverse(*id));
-        let (mut completions, mut resent) = (Vec::new(), 0);
+        let mut completions = Vec::new();
+        let mut resent = 0;
         for (id, InFlight { call, bytes, deadline_ms, waiter, .. }) in sent {
             match (call, waiter) {
                 (Some(call), Some(waiter)) => {
@@ -155,7 +156,8 @@ impl<T> Core<T> {
 
     /// Queues a call. `waiter` is completed exactly once: in the returned error if the queue is full, or else later.
     pub fn enqueue(&mut self, call: Call, deadline_ms: u64, waiter: T) -> Result<(), Completion<T>> {
-        let (limits, bytes) = (self.limits, call.bytes());
+        let limits = self.limits;
+        let bytes = call.bytes();
         let window = if call.is_plain() { &mut self.plain } else { &mut self.urgent };
         if window.waiting.len() >= limits.waiting_calls_max || window.waiting_bytes + bytes > limits.waiting_bytes_max {
             return Err((waiter, Err(RequestError::QueueFull)));

@@ -180,13 +180,16 @@ impl<S: Journal + Records> Service<S> {
     }
 
     async fn read_loop(&self, connection: &NodeConnection, mut decoder: Decoder, mut read: ReadHalf<Box<dyn Stream>>) -> io::Error {
-        let (mut bytes, mut in_flight) = (vec![0; CHUNK_BYTES], FuturesUnordered::new());
-        let (mut urgent, mut plain) = (Window::default(), Window::default());
+        let mut bytes = vec![0; CHUNK_BYTES];
+        let mut in_flight = FuturesUnordered::new();
+        let mut urgent = Window::default();
+        let mut plain = Window::default();
         loop {
             loop {
                 match decoder.frame() {
                     Ok(Some(Frame::Ask { id, within_ms, call })) => {
-                        let (is_plain, call_bytes) = (call.is_plain(), call.bytes());
+                        let is_plain = call.is_plain();
+                        let call_bytes = call.bytes();
                         let window = if is_plain { &mut plain } else { &mut urgent };
                         let work = match window.acquire(&self.config, call_bytes).and_then(|()| call.work()) {
                             Ok(work) => work,

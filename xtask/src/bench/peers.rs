@@ -128,7 +128,8 @@ fn debian(cache: &Path, name: &str, packages: &[&str]) -> Result<PathBuf> {
     let needed: Vec<_> = planned.lines().filter_map(|line| line.strip_prefix("Inst ")?.split(' ').next()).collect();
     // If the packages are already installed, apt lists nothing, so download them explicitly.
     let needed = if needed.is_empty() { packages.to_vec() } else { needed };
-    let (downloads, unpacked) = (cache.join(format!("{name}.parts")), cache.join(format!("{name}.new")));
+    let downloads = cache.join(format!("{name}.parts"));
+    let unpacked = cache.join(format!("{name}.new"));
     for folder in [&downloads, &unpacked] {
         fs::remove_dir_all(folder).ok();
         fs::create_dir_all(folder)?;

@@ -109,7 +109,9 @@ impl ClusterSettings {
         let Self { nodes, port, storage_port, .. } = self;
         // Every node is a seed. They start together, and a non-seed exits if no seed responds at once.
         let seeds: Vec<_> = (1..=*nodes).map(|seed| format!("{}:{storage_port}", self::address(seed))).collect();
-        let (address, seeds, token) = (address(number), seeds.join(","), self.token(number));
+        let address = address(number);
+        let seeds = seeds.join(",");
+        let token = self.token(number);
         // Tests run with a low limit, so that a read over many tombstones fails there first.
         let tombstones = if self.quick_tables { 100 } else { 100_000 };
         format!(

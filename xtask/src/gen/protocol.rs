@@ -156,7 +156,8 @@ fn routes() -> String {
 fn errors() -> String {
     let mut out = "| number | code | REST status | temporary | message |\n|---|---|---|---|---|\n".to_owned();
     for code in ErrorCode::ALL {
-        let (number, status) = (code.number().to_string(), code.http_status().to_string());
+        let number = code.number().to_string();
+        let status = code.http_status().to_string();
         let temporary = if code.is_temporary() { "yes" } else { "" };
         row(&mut out, &[&number, &format!("`{}`", code.text()), &status, temporary, code.sentence()]);
     }
@@ -199,7 +200,9 @@ fn hash() -> String {
 }
 
 fn example() -> Vec<Event> {
-    let (room, ann, bob) = (RoomId::from_bytes([0x10; 16]), UserId::from_bytes([0x0a; 16]), UserId::from_bytes([0x0b; 16]));
+    let room = RoomId::from_bytes([0x10; 16]);
+    let ann = UserId::from_bytes([0x0a; 16]);
+    let bob = UserId::from_bytes([0x0b; 16]);
     let members = vec![Member { user: ann, role: Role::Owner }, Member { user: bob, role: Role::Member }];
     let settings = RoomSettings { name: "tea".into(), ..RoomSettings::default() };
     let bodies = [

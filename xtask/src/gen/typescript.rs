@@ -64,8 +64,11 @@ fn write_codes(out: &mut String) {
     out.push_str("  /** Resend the same request, verbatim, later. */\n  readonly temporary: boolean;\n  readonly sentence: string;\n}\n");
     out.push_str("\nexport const ERRORS: Readonly<Record<ErrorCode, ErrorInfo>> = {\n");
     for code in ErrorCode::ALL {
-        let (text, number, status) = (code.text(), code.number(), code.http_status());
-        let (temporary, sentence) = (code.is_temporary(), code.sentence());
+        let text = code.text();
+        let number = code.number();
+        let status = code.http_status();
+        let temporary = code.is_temporary();
+        let sentence = code.sentence();
         writeln!(out, "  {text}: {{ number: {number}, status: {status}, temporary: {temporary}, sentence: {sentence:?} }},")
             .expect("writing to a String cannot fail");
     }
@@ -76,8 +79,10 @@ fn write_codes(out: &mut String) {
     out.push_str("\n/** By close code. One that is not here (1006: the line broke): connect again. */\n");
     out.push_str("export const CLOSES: Readonly<Record<number, CloseInfo>> = {\n");
     for code in CloseCode::ALL {
-        let (number, name) = (code.number(), super::tables::close_name(*code));
-        let (reconnect, sentence) = (code.may_reconnect(), code.sentence());
+        let number = code.number();
+        let name = super::tables::close_name(*code);
+        let reconnect = code.may_reconnect();
+        let sentence = code.sentence();
         writeln!(out, "  {number}: {{ name: {name:?}, reconnect: {reconnect}, sentence: {sentence:?} }},")
             .expect("writing to a String cannot fail");
     }

@@ -31,7 +31,8 @@ pub fn name_variants(schemas: &mut Schemas) {
 /// The variants exclude each other, but generators ignore the keyword that makes the last one do so. With `oneOf`, their clients would
 /// find two matches and fail. With `anyOf`, they take the first.
 fn union(name: &str, strings: &[Value], objects: Vec<Value>, added: &mut Vec<(String, Value)>) -> Value {
-    let (mut variants, mut tags) = (Vec::new(), Vec::new());
+    let mut variants = Vec::new();
+    let mut tags = Vec::new();
     for mut variant in objects {
         let tag = variant["required"][0].as_str().expect("an object variant has one required field").to_owned();
         let variant_name = format!("{name}{}", pascal_case(&tag));

@@ -23,7 +23,8 @@ pub fn render(name: &str, dashboard: &Dashboard, names: &[&str]) -> Result<Value
             "gridPos": { "h": 1, "w": COLUMNS, "x": 0, "y": top },
         }));
         top += 1;
-        let (mut left, mut height) = (0, 0);
+        let mut left = 0;
+        let mut height = 0;
         for panel in &row.panels {
             if left + panel.width() > COLUMNS {
                 (left, top, height) = (0, top + height, 0);

@@ -135,7 +135,8 @@ impl Objective {
 
     /// Only the five-minute rules read raw series. Reading three days of them at every evaluation would be too expensive.
     fn recording(&self) -> Vec<Rule> {
-        let (bad, all) = (format!("hubbub:{}_bad:rate5m", self.name), format!("hubbub:{}_all:rate5m", self.name));
+        let bad = format!("hubbub:{}_bad:rate5m", self.name);
+        let all = format!("hubbub:{}_all:rate5m", self.name);
         let mut rules = vec![
             recorded(format!("hubbub:{}:budget", self.name), format!("0 * hubbub:nodes_up:count + {}", self.budget())),
             recorded(all.clone(), sum(&self.all)),

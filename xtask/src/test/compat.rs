@@ -106,7 +106,8 @@ impl Release {
 
     fn use_current_profile(&self, manifest: &Path) -> Result<()> {
         let read = |path: &Path| anyhow::Ok(std::fs::read_to_string(path)?.parse::<Table>()?);
-        let (mut released, mut profile) = (read(manifest)?, read(Path::new("Cargo.toml"))?["profile"].clone());
+        let mut released = read(manifest)?;
+        let mut profile = read(Path::new("Cargo.toml"))?["profile"].clone();
         let packages = profile["dev"]["package"].as_table_mut().context("`profile.dev.package` is not a table")?;
         let members =
             released["workspace"]["members"].as_array().into_iter().flatten().filter_map(|path| path.as_str()?.rsplit('/').next());

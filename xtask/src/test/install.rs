@@ -18,7 +18,8 @@ pub fn run() -> Result<Tally> {
 
 /// Installs the last commit of `repository` under `root`, and returns the path of the binary.
 fn install_head(cargo: impl Fn() -> Command, repository: &Path, root: &Path) -> Result<PathBuf> {
-    let (target, url) = (root.join("target"), format!("file://{}", repository.display()));
+    let target = root.join("target");
+    let url = format!("file://{}", repository.display());
     let head = run::capture(Command::new("git").args(["rev-parse", "HEAD"]).current_dir(repository))?;
     let stamp = root.join("commit");
     // Cargo ignores modification times in its git checkouts, so it would reuse the libraries of an earlier commit.

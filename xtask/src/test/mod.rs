@@ -188,7 +188,9 @@ fn measure(name: &'static str, run: impl FnOnce() -> Result<Tally>) -> Row {
 
 fn conclude(rows: &[Row], resumed: usize) -> Result<()> {
     let total = |count: fn(&Tally) -> usize| rows.iter().map(|row| count(&row.tally)).sum::<usize>();
-    let (passed, failed, skipped) = (total(|t| t.passed), total(|t| t.failed), total(|t| t.skipped.len()));
+    let passed = total(|t| t.passed);
+    let failed = total(|t| t.failed);
+    let skipped = total(|t| t.skipped.len());
     if skipped == 0 {
         println!("\n{passed} passed, {failed} failed");
     } else {

@@ -104,7 +104,8 @@ pub fn clients() -> Result<Tally> {
 }
 
 pub fn deploy() -> Result<Tally> {
-    let (node, python) = (build::server()?, venv::python("tests/deploy/requirements.txt")?);
+    let node = build::server()?;
+    let python = venv::python("tests/deploy/requirements.txt")?;
     let mut tally = run_and_tally(browser_suite("deploy")?.env("HUBBUB_BIN", &node))?;
     for name in [
         "machine",

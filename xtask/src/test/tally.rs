@@ -136,7 +136,8 @@ fn count_python(ran: usize, verdict: &str, tally: &mut Tally) {
         let pieces = verdict.split(['(', ',', ')']).map(str::trim);
         pieces.filter_map(|piece| piece.strip_prefix(word)?.strip_prefix('=')?.parse::<usize>().ok()).sum::<usize>()
     };
-    let (failed, skipped) = (count("failures") + count("errors"), count("skipped"));
+    let failed = count("failures") + count("errors");
+    let skipped = count("skipped");
     tally.passed += ran.saturating_sub(failed + skipped);
     tally.failed += failed;
     tally.skipped.extend((0..skipped).map(|_| "Marked as skipped.".to_owned()));

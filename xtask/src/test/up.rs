@@ -54,7 +54,8 @@ impl Fixture {
 
 /// Runs the steps with the server that the tests built. They depend on each other, so the first failure ends the stage.
 pub fn run_stage(directory: &str, steps: &[Step]) -> Result<Tally> {
-    let (node, home) = (build::server()?, std::path::absolute(run::target_folder()?.join(directory))?);
+    let node = build::server()?;
+    let home = std::path::absolute(run::target_folder()?.join(directory))?;
     if home.exists() {
         std::fs::remove_dir_all(&home)?;
     }
@@ -83,7 +84,9 @@ struct Up {
 
 impl Up {
     fn spawn(fixture: &Fixture, extra_args: &[&str]) -> Result<Self> {
-        let (port, home, node) = (fixture.port.to_string(), fixture.home.as_os_str(), fixture.node.as_os_str());
+        let port = fixture.port.to_string();
+        let home = fixture.home.as_os_str();
+        let node = fixture.node.as_os_str();
         let arguments = ["up", "--port", &port, "--home"].map(OsStr::new).into_iter().chain([home, OsStr::new("--node"), node]);
         let task = TaskProcess::start(arguments.chain(extra_args.iter().map(OsStr::new)))?;
         Ok(Self { task, api: Api::new(fixture.address()) })
@@ -118,7 +121,9 @@ impl Up {
         let room = match room {
             Some(room) => room,
             None => {
-                let (room, kind, members) = (Some(RoomId(Uuid::now_v7())), RoomKind::Group, Vec::new());
+                let room = Some(RoomId(Uuid::now_v7()));
+                let kind = RoomKind::Group;
+                let members = Vec::new();
                 let settings = RoomSettings { name: text.into(), ..RoomSettings::default() };
                 let created: Committed = self.api.call(&request("/v1/rooms".into()), &CreateRoom { room, kind, settings, members })?;
                 created.room
@@ -136,7 +141,9 @@ fn first_start(fixture: &Fixture) -> Result<()> {
         up.log_in(&user.name)?;
     }
     let request = Request { method: "POST", path: "/v1/auth/signup".into(), token: "", key: None };
-    let (name, password, device) = ("guest".into(), talk::PASSWORD.into(), DeviceId(Uuid::now_v7()));
+    let name = "guest".into();
+    let password = talk::PASSWORD.into();
+    let device = DeviceId(Uuid::now_v7());
     let _: Tokens =
         up.api.call(&request, &SignUp { name, display: String::new(), password, device, label: String::new(), invite: None })?;
     up.ctrl_c()

@@ -74,7 +74,8 @@ fn first_segments(path: &str) -> Vec<&str> {
     if !path.starts_with('{') {
         return vec![identifier(path)];
     }
-    let (mut names, mut depth) = (Vec::new(), 0);
+    let mut names = Vec::new();
+    let mut depth = 0;
     for (at, c) in path.char_indices() {
         depth += i32::from(c == '{') - i32::from(c == '}');
         match (depth, c) {
@@ -95,7 +96,8 @@ fn is_separator(c: char) -> bool {
 }
 
 fn shortest_path(graph: &Graph<'_>, from: &str, to: &str) -> Option<String> {
-    let (mut seen, mut queue) = (BTreeSet::from([from]), VecDeque::from([(from, from.to_owned())]));
+    let mut seen = BTreeSet::from([from]);
+    let mut queue = VecDeque::from([(from, from.to_owned())]);
     while let Some((module, path)) = queue.pop_front() {
         if module == to {
             return Some(path);

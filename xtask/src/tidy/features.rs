@@ -28,7 +28,8 @@ fn packages(tree: &str) -> BTreeSet<(&str, &str)> {
 }
 
 fn differences(path: &str, tree: &str, test_tree: &str) -> Vec<Finding> {
-    let (selected, tested) = (packages(tree), packages(test_tree));
+    let selected = packages(tree);
+    let tested = packages(test_tree);
     let describe = |(package, features): &(&str, &str)| {
         let wanted: Vec<_> = tested.iter().filter(|(name, _)| name == package).map(|(_, features)| *features).collect();
         let message = format!("{package} compiles twice: its features here are [{features}]; select [{}]", wanted.join("] or ["));

@@ -1,7 +1,8 @@
 //! `cargo xtask tidy`: checks the repository's rules and that generated files are up to date. Each rule is one module, with a test that
-//! injects a violation. All but `interface` match text instead of parsing it, which is fast and catches accidental violations. Style and
+//! injects a violation. All but `bindings` and `interface` match text instead of parsing it, which is fast and catches accidental violations. Style and
 //! the accuracy of comments are left to review.
 
+mod bindings;
 mod cycles;
 mod features;
 mod header;
@@ -46,6 +47,7 @@ impl Finding {
 type Rule = fn(&Source) -> Vec<Finding>;
 
 const RULES: &[Rule] = &[
+    bindings::check,
     imports::check,
     length::check,
     names::check,

@@ -32,7 +32,8 @@ impl Observability {
     pub fn start(home: &Path, program: &Path, supervisor: &Supervisor, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
         let folder = home.join("prometheus");
         std::fs::create_dir_all(&folder)?;
-        let (port, load_port) = (ports::free()?, ports::free()?);
+        let port = ports::free()?;
+        let load_port = ports::free()?;
         for file in FILES {
             let text = std::fs::read_to_string(Path::new(MONITORING).join("prometheus").join(file))?;
             // Short intervals make the user's actions visible at once.
@@ -90,7 +91,8 @@ fn start_grafana(home: &Path, prometheus: &str) -> Result<Option<(Child, String)
     if Command::new("grafana").arg("--version").output().is_err() {
         return Ok(None);
     }
-    let (port, config_dir) = (ports::free()?, std::path::absolute("grafana")?);
+    let port = ports::free()?;
+    let config_dir = std::path::absolute("grafana")?;
     let data: PathBuf = std::path::absolute(home)?.join("grafana");
     let mut grafana = Command::new("grafana");
     grafana

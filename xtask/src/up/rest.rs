@@ -66,7 +66,8 @@ impl Api {
 
     /// Signs in as a demo user, on a new device each time.
     pub fn log_in(&self, name: &str) -> Result<Tokens> {
-        let (device, label) = (DeviceId(uuid::Uuid::now_v7()), String::new());
+        let device = DeviceId(uuid::Uuid::now_v7());
+        let label = String::new();
         let request = Request { method: "POST", path: "/v1/auth/login".into(), token: "", key: None };
         self.call(&request, &LogIn { name: name.into(), password: talk::PASSWORD.into(), device, label })
     }
@@ -92,7 +93,8 @@ fn read_response(mut stream: impl BufRead) -> Result<Response> {
     let mut line = String::new();
     stream.read_line(&mut line)?;
     let status = line.split(' ').nth(1).and_then(|status| status.parse().ok()).context("invalid HTTP response")?;
-    let (mut length, mut retry_after) = (None, None);
+    let mut length = None;
+    let mut retry_after = None;
     loop {
         line.clear();
         stream.read_line(&mut line)?;

@@ -31,7 +31,8 @@ pub struct Process {
 impl Store {
     /// Returns `None` if a stop was requested before the process was ready.
     pub fn process(program: &Path, home: &Path, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
-        let (address, data) = (SocketAddr::from(([127, 0, 0, 1], ports::free()?)), home.join("data"));
+        let address = SocketAddr::from(([127, 0, 0, 1], ports::free()?));
+        let data = home.join("data");
         let admin = ports::free()?;
         let mut command = Command::new(program);
         command.args(["store", "serve", "--listen", &address.to_string(), "--admin", &format!("127.0.0.1:{admin}"), "--data"]).arg(&data);
@@ -111,7 +112,8 @@ impl Process {
 
     /// Waits until the process accepts connections. It may not serve yet, but nodes wait for that themselves.
     fn wait_ready(&mut self, stop: &mpsc::Receiver<()>) -> Result<Startup> {
-        let (address, secret) = (self.address, self.secret());
+        let address = self.address;
+        let secret = self.secret();
         self.child.wait_ready(stop, || secret.exists() && TcpStream::connect_timeout(&address, CONNECT_TIMEOUT).is_ok())
     }
 }

@@ -42,7 +42,8 @@ pub struct Supervisor {
 impl Supervisor {
     /// Returns `false` if a stop was requested first. For `is_first_start`, see [`node::NodeConfig`].
     pub fn start(&mut self, plan: &Plan, is_first_start: bool, stop: &mpsc::Receiver<()>) -> Result<bool> {
-        let (program, home) = (&plan.program, plan.home.path());
+        let program = &plan.program;
+        let home = plan.home.path();
         self.store = match plan.store {
             StoreKind::Embedded => None,
             StoreKind::Remote => Store::process(program, home, stop)?,
@@ -134,7 +135,8 @@ impl Supervisor {
         let Some(status) = self.nodes[at].child.try_wait()? else { return Ok(()) };
         let restart_at = (status.code() != Some(EXIT_REMOVED)).then(|| Instant::now() + RESTART_DELAY);
         self.restarts.push((restart_at, at));
-        let (exited, alive) = (&self.nodes[at].child, self.nodes.len() - self.restarts.len());
+        let exited = &self.nodes[at].child;
+        let alive = self.nodes.len() - self.restarts.len();
         if alive == 0 {
             bail!("{} exited unexpectedly ({status}); {}", exited.name(), exited.describe_log_tail());
         }

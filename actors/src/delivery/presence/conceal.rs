@@ -43,7 +43,8 @@ impl Shard {
         if viewer.id == user {
             return true;
         }
-        let (viewer_rooms, user_rooms) = (viewer.rooms.lock(), self.rooms(&user));
+        let viewer_rooms = viewer.rooms.lock();
+        let user_rooms = self.rooms(&user);
         if !intersects(&viewer_rooms, user_rooms) {
             return false;
         }

@@ -360,7 +360,9 @@ impl Shard {
             self.interner.release(&rooms);
             return Vec::new();
         };
-        let (changed, is_online, is_counted) = (entry.rooms[..] != rooms[..], entry.status.is_some(), entry.is_counted);
+        let changed = entry.rooms[..] != rooms[..];
+        let is_online = entry.status.is_some();
+        let is_counted = entry.is_counted;
         let before = std::mem::replace(&mut entry.rooms, rooms.clone());
         let difference =
             |these: &[u32], others: &[u32]| these.iter().filter(|n| others.binary_search(n).is_err()).copied().collect::<Vec<u32>>();

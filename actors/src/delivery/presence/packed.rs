@@ -40,7 +40,8 @@ pub fn pack(snapshot: &SessionSnapshot, rooms: impl Iterator<Item = RoomId>) -> 
 pub fn unpack(packed: &[u8], rooms: impl Iterator<Item = RoomId>) -> Option<SessionSnapshot> {
     let mut numbers = from_msgpack::<Vec<u64>>(packed).ok()?.into_iter();
     let chosen = *STATUSES.get(numbers.next()? as usize)?;
-    let (mut marks, mut roles) = (Vec::new(), Vec::new());
+    let mut marks = Vec::new();
+    let mut roles = Vec::new();
     for room in rooms {
         let first = numbers.next()?;
         let since = first >> 3;
@@ -48,7 +49,8 @@ pub fn unpack(packed: &[u8], rooms: impl Iterator<Item = RoomId>) -> Option<Sess
         roles.push((room, ROLES[(first & 3) as usize], since));
         if first & IS_READ != 0 {
             let seq = numbers.next()?;
-            let (ordinal, delivered) = (seq - numbers.next()?, seq + numbers.next()?);
+            let ordinal = seq - numbers.next()?;
+            let delivered = seq + numbers.next()?;
             marks.push((room, ReadMarker { seq, ordinal, delivered }));
         }
     }

@@ -61,7 +61,8 @@ impl Presence {
         // Listed first, so that a concurrent change of the user's rooms rechecks the watchers that are added below.
         let (watching, previous) = self.shard(user).replace_watches(user, connection, users.clone());
         let ended = self.remove_watchers(connection, previous.iter().copied().filter(|other| users.binary_search(other).is_err()));
-        let (mut statuses, mut begun) = (Vec::new(), Vec::new());
+        let mut statuses = Vec::new();
+        let mut begun = Vec::new();
         for watched in users {
             let mut shard = self.shard(watched);
             if !shard.watchers.contains_key(&watched) {
@@ -116,7 +117,8 @@ impl Shard {
         }
     }
     pub(super) fn first_status_updates(&mut self, user: UserId) -> Vec<(ConnectionId, UserStatus)> {
-        let (visible, hidden) = (self.visible_status(user, true), self.visible_status(user, false));
+        let visible = self.visible_status(user, true);
+        let hidden = self.visible_status(user, false);
         let mut updates = Vec::new();
         for watcher in self.watchers.get_mut(&user).into_iter().flatten() {
             if !std::mem::replace(&mut watcher.is_notified, true) || watcher.can_see {

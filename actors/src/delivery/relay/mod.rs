@@ -216,7 +216,8 @@ impl Relay {
             let table = delivery.ring.version();
             let is_local = |room| delivery.reader.owner(room).is_none();
             let events = self.tick(delivery.router.elapsed_ms(), table, &is_local);
-            let (mut batches, mut others) = (MessageBatches::default(), Vec::new());
+            let mut batches = MessageBatches::default();
+            let mut others = Vec::new();
             self.viewer_counts(table, &is_local).for_each(|viewers| self.send_viewers(&delivery, table, viewers, &mut batches));
             for (room, event) in events {
                 match event {

@@ -11,7 +11,8 @@ const INTERVAL: Duration = Duration::from_millis(5);
 
 /// Calls `send` for each event in order, and ends before the next tick.
 pub async fn spread<T>(events: Vec<T>, mut send: impl FnMut(T)) {
-    let (batch, mut due) = (events.len().div_ceil(BATCHES_MAX).max(BATCH_MIN), Instant::now());
+    let batch = events.len().div_ceil(BATCHES_MAX).max(BATCH_MIN);
+    let mut due = Instant::now();
     for (index, event) in events.into_iter().enumerate() {
         if index > 0 && index % batch == 0 {
             due += INTERVAL;

@@ -73,7 +73,8 @@ impl Typing {
         for (room, typists) in &mut self.0 {
             if typists.is_due(now_ms) && !events.contains_key(room) {
                 (typists.changed, typists.sent_ms) = (false, now_ms);
-                let (users, count) = (typists.earliest(), typists.until.len() as u32);
+                let users = typists.earliest();
+                let count = typists.until.len() as u32;
                 events.insert(*room, ServerEvent::Typing(TypingEvent { room: *room, users, count }));
             }
         }

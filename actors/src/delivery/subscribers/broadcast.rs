@@ -141,7 +141,8 @@ fn cut_at_removals<'a, 'b>(events: &'b [&'a Arc<Event>]) -> impl Iterator<Item =
 
 /// Groups events into frames. Consecutive reactions share a frame of bounded size; any other event has its own.
 fn frames(room: RoomId, events: &[&Arc<Event>]) -> Vec<ServerEvent> {
-    let (mut count, mut bytes) = (1, 0);
+    let mut count = 1;
+    let mut bytes = 0;
     let runs = events.chunk_by(|event, next| {
         bytes += weight(event);
         count += 1;

@@ -63,7 +63,8 @@ impl Subscribers {
 
     /// Evicts the rooms whose retention has expired and that are still idle.
     pub fn evict_idle(&self, now: Instant) {
-        let (mut batches, mut ended) = (MessageBatches::default(), Vec::new());
+        let mut batches = MessageBatches::default();
+        let mut ended = Vec::new();
         while let Some(room) = self.idle.pop_expired(now) {
             let mut shard = self.shard(room).lock();
             let Some(entry) = shard.get_mut(&room) else { continue };

@@ -43,7 +43,8 @@ impl Subscribers {
         budget: &ReplayBudget,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
-        let (room, since) = (deferred.session_room.room, deferred.session_room.since);
+        let room = deferred.session_room.room;
+        let since = deferred.session_room.since;
         let view = self.join_with_replay(reader, (user, since), room, connection, Some(Replay::new(deferred, budget))).await?;
         self.deferred.lock().remove(connection, room);
         Ok(view)
@@ -57,7 +58,8 @@ impl Subscribers {
         connection: ConnectionId,
         mut replay: Option<Replay<'_>>,
     ) -> Result<Option<View>, store::Error> {
-        let (pending, deadline) = (self.start_join(room), Instant::now() + CATCH_UP_TIMEOUT);
+        let pending = self.start_join(room);
+        let deadline = Instant::now() + CATCH_UP_TIMEOUT;
         loop {
             // Taken before the role is read, so that any removal that the read misses is detected or broadcast after the join.
             let state = pending.state();

@@ -68,7 +68,8 @@ impl Audience {
         }
         self.is_loading = true;
         let load = Load { room, workspace: self.workspace, wanted, access_seq, finished: self.load_finished.clone() };
-        let (subscribers, reader) = (self.subscribers.clone(), self.reader.clone());
+        let subscribers = self.subscribers.clone();
+        let reader = self.reader.clone();
         tokio::spawn(async move {
             let result = match load.run(&reader).await {
                 Ok(result) => result,
@@ -87,7 +88,8 @@ impl Audience {
 
     /// Returns the frames that announce the result.
     fn finish_load(&mut self, load: &Load, result: LoadResult) -> Vec<ExtraServerEvent> {
-        let (room, mut frames) = (load.room, Vec::new());
+        let room = load.room;
+        let mut frames = Vec::new();
         self.is_loading = false;
         let Stream::Ready(window) = &mut self.stream else { return frames };
         if let Some(wanted) = &load.wanted {

@@ -131,10 +131,12 @@ impl Subscribers {
         positions: &HashMap<RoomId, u64>,
     ) -> (Vec<(RoomId, PrefetchedTail)>, Omission) {
         let started = Instant::now();
-        let (mut tails, mut done) = (Vec::with_capacity(joins.len()), 0);
+        let mut tails = Vec::with_capacity(joins.len());
+        let mut done = 0;
         while done < joins.len() {
             let batch = &joins[done..joins.len().min(done + ROOMS_MAX)];
-            let (mut requested, mut awaited) = (Vec::with_capacity(batch.len()), Vec::with_capacity(batch.len()));
+            let mut requested = Vec::with_capacity(batch.len());
+            let mut awaited = Vec::with_capacity(batch.len());
             for pending in batch {
                 let view = pending.await_view(reader, owner);
                 let muted_at = pending.with(|entry| entry.is_muted().then_some(entry.broadcasts));
@@ -217,7 +219,8 @@ impl Subscribers {
         let loads: Vec<_> = unready.iter().map(|(slot, joins)| load_slot(reader, *slot, table, joins)).collect();
         let _ = timeout_at(until - RESPONSE_MARGIN, stream::iter(loads).buffer_unordered(CONCURRENT_SLOTS).count()).await;
 
-        let (mut response, mut bytes) = (Vec::with_capacity(rooms.len()), 0);
+        let mut response = Vec::with_capacity(rooms.len());
+        let mut bytes = 0;
         for (pending, request) in entries.iter().zip(rooms) {
             let joined = pending.serve(reader, subscriber, request, arrived).filter(|joined| weight(joined) <= FRAME_BYTES);
             bytes += joined.as_ref().map_or(0, weight);

@@ -120,7 +120,9 @@ pub(super) mod tests {
 
     #[test]
     fn client_gets_at_most_five_frames_a_second_including_ephemeral_events() {
-        let (mut buffer, mut seq, mut ready) = (ReactionBuffer::default(), 0, Vec::new());
+        let mut buffer = ReactionBuffer::default();
+        let mut seq = 0;
+        let mut ready = Vec::new();
         for _second in 0..4 {
             let mut frames = 0;
             for _tick in 0..4 {

@@ -125,7 +125,8 @@ impl Subscribers {
     pub fn tick(&self) {
         let rooms = std::mem::take(&mut *self.buffered.rooms.lock());
         for room in rooms {
-            let (mut shard, mut outgoing) = (self.shard(room).lock(), Outgoing::default());
+            let mut shard = self.shard(room).lock();
+            let mut outgoing = Outgoing::default();
             let Some(entry) = shard.get_mut(&room) else { continue };
             if let Some(reactions) = &mut entry.reactions {
                 let events = reactions.update(ReactionBuffer::tick);

@@ -71,7 +71,9 @@ impl ReceiptLog {
 
     /// Records receipts, and returns them with the messages that they newly cover. A repeated receipt is not counted again.
     pub fn record(&mut self, marks: impl IntoIterator<Item = ReadMark>, is_large: bool) -> ReceiptBatch {
-        let (mut receipts, mut is_complete, mut is_covered) = (Vec::new(), true, vec![false; self.messages.len()]);
+        let mut receipts = Vec::new();
+        let mut is_complete = true;
+        let mut is_covered = vec![false; self.messages.len()];
         for ReadMark { user, seq, delivered, .. } in marks {
             let position = self.positions.entry(user).or_default();
             let receipt = ReceiptAdvance { user, from: *position, to: (position.0.max(seq), position.1.max(delivered)) };

@@ -57,7 +57,8 @@ impl Subscribers {
         let mut shard = self.shard(room).lock();
         let entry = shard.get_mut(&room)?;
         let view = entry.view.as_deref()?;
-        let (head, is_large) = (view.head, view.members > RECEIPT_MEMBERS_MAX);
+        let head = view.head;
+        let is_large = view.members > RECEIPT_MEMBERS_MAX;
         if entry.receipts.is_none() && view.members > 2 {
             entry.receipts = Some(Receipts::starting_at(view));
         }

@@ -94,7 +94,8 @@ impl Subscribers {
         subscriber: NodeId,
         request: SubscribeRequest,
     ) -> Result<(), store::Error> {
-        let (pending, SubscribeRequest { known, ask: request_id, view: remote_view }) = (self.start_join(room), request);
+        let pending = self.start_join(room);
+        let SubscribeRequest { known, ask: request_id, view: remote_view } = request;
         loop {
             let state = pending.state();
             if !state.has_view {
@@ -149,7 +150,8 @@ impl Subscribers {
 impl PendingJoin<'_> {
     /// `missed` ends at `head`. Returns false if the events since `head` have left the tail; the caller must then start over.
     fn confirm_subscription(&self, reader: &Reader, (subscriber, request_id): (NodeId, u64), head: u64, missed: Vec<Arc<Event>>) -> bool {
-        let (peers, room) = (&self.subscribers.peers, self.room);
+        let peers = &self.subscribers.peers;
+        let room = self.room;
         self.with(|entry| {
             let Some(view) = entry.view.as_deref() else { return false };
             let since: Vec<Arc<Event>> =
@@ -219,7 +221,8 @@ impl Subscribers {
             self.push(outgoing);
         }
         // The count may have changed while the owner was unreachable or being replaced.
-        let (last_online, online) = (entry.view.as_ref().map_or(0, |view| view.online), view.online);
+        let last_online = entry.view.as_ref().map_or(0, |view| view.online);
+        let online = view.online;
         if action != ViewAction::Keep {
             entry.view = Some(Box::new(view));
         }
@@ -241,7 +244,8 @@ impl Subscribers {
     /// Broadcasts events from the room's owner, or subscribes again if they do not continue the local head.
     pub fn handle_remote_events(&self, room: RoomId, owner: NodeId, events: Vec<Arc<Event>>) {
         let mut shard = self.shard(room).lock();
-        let (first, request_id) = (events.first().map(|event| event.seq), self.next_request_id());
+        let first = events.first().map(|event| event.seq);
+        let request_id = self.next_request_id();
         let action = shard.get_mut(&room).and_then(|entry| entry.on_events(owner, first, request_id)).unwrap_or(EventsAction::Unwanted);
         if matches!(action, EventsAction::Ask(_)) {
             self.start_deadline(room, owner);
@@ -289,7 +293,8 @@ impl Subscribers {
             }
             tokio::time::sleep(CATCH_UP_RETRY_DELAY).await;
         }
-        let (mut shard, mut outgoing) = (self.shard(room).lock(), Outgoing::default());
+        let mut shard = self.shard(room).lock();
+        let mut outgoing = Outgoing::default();
         if let Some(entry) = shard.get_mut(&room) {
             entry.disconnect_all(room, &mut outgoing);
         }

@@ -46,7 +46,8 @@ impl<'a> Replay<'a> {
     /// Reads the events up to the broadcast head, unless they are too many or damaged. Fails if the client is ahead of this node and the
     /// room is too.
     pub async fn read(&mut self, reader: &Reader, pending: &PendingJoin<'_>) -> Result<(), store::Error> {
-        let (room, after) = (pending.room, self.deferred.after);
+        let room = pending.room;
+        let after = self.deferred.after;
         for _ in 0..READS_MAX {
             let Some(head) = pending.with(|entry| entry.head()) else { break };
             if head < after && reader.head(room, Confirmation::Now).await? > head {

@@ -80,7 +80,8 @@ impl Audience {
         let (Stream::Ready(window), Some(ExtraServerEvent::Snapshot(snapshot))) = (&self.stream, snapshot.extra_frame()) else {
             return None;
         };
-        let (room, own) = (snapshot.room, window.summary.totals.own(&window.summary.covered(snapshot.totals_from), user));
+        let room = snapshot.room;
+        let own = window.summary.totals.own(&window.summary.covered(snapshot.totals_from), user);
         (!own.is_empty()).then(|| EncodedEvent::for_viewers(room, ExtraServerEvent::OwnReactions(OwnReactions { room, own })))
     }
 

@@ -53,10 +53,12 @@ impl Subscribers {
         request: ViewerRequest,
         node: NodeInfo,
     ) -> Result<SubscriptionStart, Refusal> {
-        let (pending, arrived) = (self.start_join(request.room), Instant::now());
+        let pending = self.start_join(request.room);
+        let arrived = Instant::now();
         let new_audience = || Box::new(Audience::new(self, reader));
         let refreshing = pending.with(|entry| entry.audience.get_or_insert_with(new_audience).refreshing.clone());
-        let (mut checked_bans, mut guard) = (None, None);
+        let mut checked_bans = None;
+        let mut guard = None;
         loop {
             match pending.try_start(request, checked_bans, arrived, node) {
                 Step::Started(start) => return Ok(start),

@@ -13,7 +13,8 @@ pub fn author_spans(event: &Event) -> impl Iterator<Item = AuthorSpan> {
         EventBody::Delete { reason: Some(_), .. } | EventBody::EditCustom { .. } => (Some(event.user), &[][..]),
         _ => (None, &[][..]),
     };
-    let (room, span) = (event.room, (event.seq - 1) / AuthorSpan::EVENTS);
+    let room = event.room;
+    let span = (event.seq - 1) / AuthorSpan::EVENTS;
     let users = user.into_iter().chain(members.iter().map(|member| member.user));
     users.filter(|user| *user != UserId::SYSTEM).map(move |user| AuthorSpan { user, room, span })
 }

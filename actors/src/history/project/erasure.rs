@@ -62,7 +62,9 @@ pub async fn rows(records: &dyn Records, removals: &[Arc<Event>]) -> Result<Vec<
 
 /// Edits may lie before their removal, or anywhere up to `last_seq`.
 async fn rows_through(records: &dyn Records, removals: &[Arc<Event>], last_seq: u64) -> Result<Vec<Write>, Error> {
-    let (mut targets, mut ranges, mut writes) = (Vec::new(), Vec::new(), Vec::new());
+    let mut targets = Vec::new();
+    let mut ranges = Vec::new();
+    let mut writes = Vec::new();
     for removal in removals {
         let Some(target) = removal.body.target() else { continue };
         targets.push((&**removal, target));

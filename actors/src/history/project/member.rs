@@ -7,7 +7,8 @@ use schema::{Event, EventBody, Role, RoomKind, RoomSettings, UserId};
 use store::Write;
 
 pub fn rows(event: &Event, writes: &mut Vec<Write>) {
-    let (room, seq) = (event.room, event.seq);
+    let room = event.room;
+    let seq = event.seq;
     match &event.body {
         EventBody::Created { kind, settings: first, members } => {
             let pair =
@@ -51,7 +52,8 @@ pub fn rows(event: &Event, writes: &mut Vec<Write>) {
 }
 
 fn joined(event: &Event, user: UserId, role: Role, writes: &mut Vec<Write>) {
-    let (room, seq) = (event.room, event.seq);
+    let room = event.room;
+    let seq = event.seq;
     writes.push(Write::put(&MemberRow { room, user, role, seq }, seq));
     writes.push(Write::put(&RoomListEntry { user, room, role, seq }, seq));
 }
@@ -61,7 +63,8 @@ fn size(event: &Event, members: u32, writes: &mut Vec<Write>) {
 }
 
 fn settings(event: &Event, settings: &RoomSettings, writes: &mut Vec<Write>) {
-    let (room, seq) = (event.room, event.seq);
+    let room = event.room;
+    let seq = event.seq;
     writes.push(Write::put(&SettingsRow { room, settings: settings.clone() }, seq));
     if let Some(workspace) = settings.workspace {
         writes.push(Write::put(&Channel { workspace, room, settings: settings.clone(), seq }, seq));

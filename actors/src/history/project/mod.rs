@@ -98,7 +98,8 @@ fn newest_only(writes: Vec<Write>) -> Vec<Write> {
     let mut newest: HashMap<&Key, usize> = HashMap::with_capacity(writes.len());
     for (index, write) in writes.iter().enumerate() {
         let winner = newest.entry(&write.key).or_insert(index);
-        let (old, new) = (&writes[*winner], write);
+        let old = &writes[*winner];
+        let new = write;
         if (new.stamp, new.value.is_none()) >= (old.stamp, old.value.is_none()) {
             *winner = index;
         }

@@ -95,7 +95,9 @@ impl Projector {
 
     /// Lets events collect until a tail is long, traffic is low, or `BUSY_WAIT_MAX` has passed.
     async fn wait_for_run(&self) {
-        let ((delay_min, wait_max), started, mut events) = (self.config.project_every, Instant::now(), 0);
+        let (delay_min, wait_max) = self.config.project_every;
+        let started = Instant::now();
+        let mut events = 0;
         tokio::time::sleep(delay_min).await;
         while tokio::time::timeout(wait_max, self.bell.notified()).await.is_err() {
             let before = std::mem::replace(&mut events, self.healthy_slots().map(|slot| self.reader.slot_tail(slot).events()).sum());
@@ -187,7 +189,8 @@ impl Projector {
             return Ok(());
         }
         let barrier = self.reader.records.write_barrier().await?;
-        let (batches, mut written) = (self.oldest_batches(&due, ROUND_EVENTS), Vec::new());
+        let batches = self.oldest_batches(&due, ROUND_EVENTS);
+        let mut written = Vec::new();
         for part in batches.chunks(CONCURRENT_RETRIES) {
             let writes: Vec<_> = part.chunks(1).map(|batch| self.write_rows(batch, Pacing::default())).collect();
             for (result, batch) in join_all(writes).await.into_iter().zip(part) {

@@ -24,8 +24,11 @@ impl State {
     /// A retry passes its existing reservation in the tail budget. A new append waits for one.
     pub(super) fn append(&self, append: Append, reserved: Option<Reservation>, delay_ms: u64) {
         debug_assert_eq!(Some(append.epoch), self.epoch(), "only the current activation appends");
-        let (ctx, shared, activation) = (&self.ctx, self.shared.clone(), self.activation);
-        let (bytes, events) = (self.core.in_flight_bytes(), self.core.in_flight());
+        let ctx = &self.ctx;
+        let shared = self.shared.clone();
+        let activation = self.activation;
+        let bytes = self.core.in_flight_bytes();
+        let events = self.core.in_flight();
         events.iter().for_each(|event| ctx.subscribers.tracer.record_event(event, || Step::Appending { events: events.len() as u32 }));
         match reserved.or_else(|| ctx.reader.tail_budget().try_reserve(bytes, ctx.config.node_tail_bytes_max)) {
             Some(reserved) if delay_ms == 0 => start_append(ctx, shared, activation, append, reserved),
@@ -87,7 +90,10 @@ impl State {
 }
 
 fn start_append(ctx: &Arc<SlotContext>, shared: Weak<SharedState>, activation: u16, append: Append, reserved: Reservation) {
-    let (journal, slot, grant, requested_at) = (ctx.journal.clone(), append.slot, append.epoch >> 16, Instant::now());
+    let journal = ctx.journal.clone();
+    let slot = append.slot;
+    let grant = append.epoch >> 16;
+    let requested_at = Instant::now();
     // The context owns the journal, which the callback must not keep alive.
     let ctx = Arc::downgrade(ctx);
     let done = move |answer: Result<Appended, Error>| {

@@ -19,7 +19,8 @@ impl State {
     pub(super) fn record_regression(&self, error: &Error) {
         let reason = format!("{error}; stop all nodes, put the newest copy of the data in place, and run `hubbub store resume`");
         let _ = self.ctx.reader.slot_tail(self.slot).halt.set(reason.clone());
-        let (records, key) = (self.ctx.reader.records.clone(), halt_key(self.ctx.config.installation));
+        let records = self.ctx.reader.records.clone();
+        let key = halt_key(self.ctx.config.installation);
         tokio::spawn(async move {
             let recorded = retry_unknown(|| async {
                 records.put_max(key.clone(), reason.clone().into(), 1).await?;

@@ -76,7 +76,8 @@ impl State {
 
     /// Tells the sessions to save their state and stop. Their next activation loads that state.
     fn stop_sessions(&mut self) {
-        let (ctx, stopping) = (self.ctx.clone(), std::mem::take(&mut self.sessions_stopping));
+        let ctx = self.ctx.clone();
+        let stopping = std::mem::take(&mut self.sessions_stopping);
         self.sessions_stopped = stopping.subscribe();
         for (_, user) in std::mem::take(&mut self.sessions_by_actor) {
             ctx.sessions.directory.send_if_active(user, SessionMessage::Leave(stopping.clone()));
@@ -114,7 +115,10 @@ impl State {
 
     /// Runs one takeover step in a task, after `delay_ms`. Its result returns to this actor as `SlotMessage::Step`.
     pub(super) fn run_takeover_step(&mut self, myself: &ActorRef<SlotMessage>, step: Effect, delay_ms: u64) {
-        let (ctx, slot, activation, myself) = (self.ctx.clone(), self.slot, self.activation, myself.clone());
+        let ctx = self.ctx.clone();
+        let slot = self.slot;
+        let activation = self.activation;
+        let myself = myself.clone();
         // The previous owner is asked only once, because a retry means that its state was not sufficient.
         let previous_owner = if step == Effect::ReadWatermark { self.previous_owner.take() } else { None };
         tokio::spawn(async move {

@@ -43,7 +43,8 @@ pub fn merge(traces: &[(u64, Trace)]) -> Option<MergedTrace> {
     legs.sort_by_key(|(at, _, step)| (*at, !matches!(step, Step::Received {} | Step::Passed { .. })));
     let started = legs.first()?.0;
     let legs = legs.into_iter().map(|(at, node, step)| MergedStep { after_us: (at - started) as u64, node, step }).collect();
-    let (trace, seq) = (&owner.1, traces.iter().find_map(|(_, trace)| trace.seq));
+    let trace = &owner.1;
+    let seq = traces.iter().find_map(|(_, trace)| trace.seq);
     Some(MergedTrace { cmid: trace.cmid, room: trace.room, user: trace.user, seq, at_us: started as u64, legs, clocks })
 }
 

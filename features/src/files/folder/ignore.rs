@@ -60,7 +60,8 @@ impl Rule {
 
 /// Turns the wildcards of one name into a regular expression.
 fn translate(name: &str) -> Option<String> {
-    let (mut expression, mut rest) = (String::new(), name.chars());
+    let mut expression = String::new();
+    let mut rest = name.chars();
     while let Some(next) = rest.next() {
         expression += &match next {
             '*' => "[^/]*".to_owned(),

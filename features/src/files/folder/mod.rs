@@ -43,7 +43,8 @@ impl Files {
     }
 
     pub async fn folder_page(&self, room: RoomId, first_shard: u8) -> Result<FolderPage, Error> {
-        let (mut files, mut next) = (Vec::new(), Some(first_shard));
+        let mut files = Vec::new();
+        let mut next = Some(first_shard);
         while let Some(first) = next.filter(|_| files.len() < PAGE_PATHS) {
             let shards;
             (shards, next) = self.shards_from(room, first).await?;
@@ -127,7 +128,9 @@ impl Files {
         replaces: Option<FileId>,
     ) -> Result<StoredFileVersion, Error> {
         boxed(async move {
-            let (shard, size, file) = (shard_of(room, path), file.map_or(0, FileRecord::size), file.map(|file| file.id));
+            let shard = shard_of(room, path);
+            let size = file.map_or(0, FileRecord::size);
+            let file = file.map(|file| file.id);
             let version = StoredFileVersion { id: rand::random::<u64>() >> 11, number: 0, file, size, user, at: now_ms() };
             if let Some(file) = file {
                 self.add_reference(file, shard, version.id).await?;

@@ -64,8 +64,10 @@ impl RuleSet {
 
     fn compile_within(mut rules: Vec<ModerationRule>, bytes_max: usize) -> Result<Self, String> {
         validate::check(&rules)?;
-        let (text, links) = (TextMatcher::new(&rules, bytes_max)?, Links::new(&rules)?);
-        let (profanity, floods) = (Profanity::new(&rules), Floods::new(&rules));
+        let text = TextMatcher::new(&rules, bytes_max)?;
+        let links = Links::new(&rules)?;
+        let profanity = Profanity::new(&rules);
+        let floods = Floods::new(&rules);
         let heap_bytes = text.heap_bytes() + rules.iter().map(rule_bytes).sum::<usize>();
         rules.iter_mut().for_each(|rule| rule.values = Vec::new());
         Ok(Self { id: NEXT_ID.fetch_add(1, Ordering::Relaxed), rules, text, links, profanity, floods, heap_bytes })
@@ -112,7 +114,8 @@ impl RuleSet {
     }
 
     fn scan_within(&self, text: &str, work_max: usize) -> Option<Vec<usize>> {
-        let (normalized, mut hits) = (normalize(&without_ids(text)), Vec::new());
+        let normalized = normalize(&without_ids(text));
+        let mut hits = Vec::new();
         let may_block = work_max == usize::MAX;
         let remaining = work_max.checked_sub(self.profanity.complexity() * normalized.len())?;
         self.text.scan(&normalized, remaining / 2, may_block, &mut hits)?;

@@ -73,7 +73,10 @@ impl TextMatcher {
     /// `bytes_max` limits [`Self::compiled_bytes`].
     pub fn new(rules: &[ModerationRule], bytes_max: usize) -> Result<Self, String> {
         let mut bytes = 0;
-        let (mut entries, mut patterns, mut unprefixed, mut total) = (Vec::new(), Vec::new(), Vec::new(), 0);
+        let mut entries = Vec::new();
+        let mut patterns = Vec::new();
+        let mut unprefixed = Vec::new();
+        let mut total = 0;
         for (index, rule) in rules.iter().enumerate() {
             for value in values(rule).filter(|_| rule.kind == RuleKind::Words) {
                 entries.push(word(index, value).ok_or_else(|| invalid(rule, &format!("\"{value}\" would match every message")))?);
@@ -118,7 +121,8 @@ impl TextMatcher {
     /// `text` must be normalised. `None` if the scan could take more than `budget` steps, or would have to compile an evicted program
     /// although it may not block.
     pub fn scan(&self, text: &str, mut budget: usize, may_block: bool, hits: &mut Vec<usize>) -> Option<()> {
-        let (mut words, mut prefixed) = (BTreeSet::new(), BTreeSet::new());
+        let mut words = BTreeSet::new();
+        let mut prefixed = BTreeSet::new();
         let literals = self.literals.program(may_block)?;
         for found in literals.literals_in(text) {
             budget = budget.checked_sub(1)?;

@@ -361,7 +361,8 @@ impl Backlog {
     }
 
     pub fn begin_checkpoint(&mut self, now: u64) -> Status {
-        let (oldest, pending_scans) = (self.rooms.values().filter_map(|room| room.waiting_since).min(), self.pending_scans());
+        let oldest = self.rooms.values().filter_map(|room| room.waiting_since).min();
+        let pending_scans = self.pending_scans();
         self.is_active = oldest.is_some() || pending_scans > 0;
         let events = self.rooms.values().map(|room| room.head.saturating_sub(room.cursor.unwrap_or(0))).sum();
         let failing_rooms = self.rooms.values().filter(|room| room.failures > 0).count();

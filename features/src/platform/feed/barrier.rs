@@ -51,7 +51,8 @@ pub async fn barrier(host: &Host, consumer: &str) -> anyhow::Result<()> {
 
 impl<C: Consumer> Feed<C> {
     pub(super) async fn answer_barriers(&self) {
-        let (mut received, prefix) = (self.host.subscribe(REQUESTS), format!("{} ", self.consumer.name()));
+        let mut received = self.host.subscribe(REQUESTS);
+        let prefix = format!("{} ", self.consumer.name());
         while let Some(request) = next_notice(&mut received).await {
             let mut requests = HashSet::from([request]);
             requests.extend(std::iter::from_fn(|| received.try_recv().ok()));

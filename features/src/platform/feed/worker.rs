@@ -41,7 +41,10 @@ pub async fn run<C: Consumer>(host: Host, consumer: C, limits: Limits) {
         "hubbub_feed_delivery_seconds",
         "consumer" => consumer.name()
     );
-    let (scan_requested, checkpoint_moved, work_queued, started) = (Notify::new(), Notify::new(), Notify::new(), Instant::now());
+    let scan_requested = Notify::new();
+    let checkpoint_moved = Notify::new();
+    let work_queued = Notify::new();
+    let started = Instant::now();
     let feed = Arc::new(Feed { host, consumer, backlog, scan_requested, checkpoint_moved, work_queued, started, delivery_seconds });
     // Listening starts before the first scan, so that no commit falls between the two.
     feed.host.listen_batched(Arc::<Feed<C>>::downgrade(&feed));
@@ -108,7 +111,8 @@ impl<C: Consumer> Feed<C> {
     pub fn update(&self, change: impl FnOnce(&mut Backlog) -> bool) {
         let mut backlog = self.backlog.lock();
         let before = backlog.checkpoint_due().unwrap_or(u64::MAX);
-        let (is_queued, due) = (change(&mut backlog), backlog.checkpoint_due());
+        let is_queued = change(&mut backlog);
+        let due = backlog.checkpoint_due();
         drop(backlog);
         if is_queued {
             self.work_queued.notify_one();
@@ -131,11 +135,13 @@ impl<C: Consumer> Feed<C> {
             if !self.consumer.is_urgent() {
                 self.host.give_way().await;
             }
-            let (now, mut started) = (self.now(), 0);
+            let now = self.now();
+            let mut started = 0;
             while workers.len() < concurrency && started < ROOMS_PER_YIELD {
                 let Some((work, event)) = self.backlog.lock().take(now) else { break };
                 // One new event rarely makes a consumer wait, so it gets a task only if it does.
-                let (is_inline, mut process) = (event.is_some(), self.clone().process(work, event).boxed());
+                let is_inline = event.is_some();
+                let mut process = self.clone().process(work, event).boxed();
                 if !is_inline || (&mut process).now_or_never().is_none() {
                     workers.spawn(process);
                 }

@@ -89,7 +89,8 @@ impl Host {
 
     /// The channels that `member` has joined, or all of them.
     pub(crate) async fn channels_of(&self, workspace: RoomId, member: Option<UserId>) -> Result<Vec<RoomId>, ErrorCode> {
-        let (mut channels, mut after) = (Vec::new(), None);
+        let mut channels = Vec::new();
+        let mut after = None;
         loop {
             let page = match member {
                 Some(user) => self.node.channels(user, workspace, after, CHANNELS_PAGE).await?,

@@ -79,7 +79,8 @@ impl Host {
         let mut members: Vec<bool> = users.iter().map(is_cached).collect();
         let unknown: Vec<usize> = (0..users.len()).filter(|index| !members[*index]).collect();
         for indices in unknown.chunks(ROLES_AT_ONCE) {
-            let (read_at, asked) = (Instant::now(), indices.iter().map(|index| users[*index]).collect::<Vec<_>>());
+            let read_at = Instant::now();
+            let asked = indices.iter().map(|index| users[*index]).collect::<Vec<_>>();
             let roles = self.roles(room, &asked).await?;
             for (&index, role) in indices.iter().zip(roles) {
                 members[index] = role.is_some();

@@ -75,7 +75,8 @@ fn parse_hint(hint: &str) -> Option<(&str, SlotBucket, u64)> {
 pub(super) async fn watch(queue: &Queue) {
     let host = &queue.host;
     let _watcher = host.agenda.watcher.lock().await;
-    let (hints, has_lost_hints) = (host.subscribe(HINTS), AtomicBool::new(false));
+    let hints = host.subscribe(HINTS);
+    let has_lost_hints = AtomicBool::new(false);
     tokio::join!(receive_hints(host, hints, &has_lost_hints), follow_indexes(host, &has_lost_hints), job_migration::migrate(queue));
 }
 
@@ -98,7 +99,8 @@ async fn follow_indexes(host: &Host, has_lost_hints: &AtomicBool) {
     let mut read_at: Vec<Option<Instant>> = vec![None; usize::from(host.slots())];
     let mut refresh_at = tick::next(REFRESH_EVERY);
     loop {
-        let (forgets_all, refreshes) = (has_lost_hints.swap(false, Ordering::Relaxed), Instant::now() >= refresh_at);
+        let forgets_all = has_lost_hints.swap(false, Ordering::Relaxed);
+        let refreshes = Instant::now() >= refresh_at;
         let mut stale = Vec::new();
         for (slot, read_at) in (0..=u16::MAX).map(SlotId).zip(&mut read_at) {
             let is_served = host.serves(slot);

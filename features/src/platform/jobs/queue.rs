@@ -96,12 +96,16 @@ impl Queue {
     /// Chooses the row's slot and bucket. The row must be written before its bucket is listed; see the worker's `retire`.
     pub(crate) async fn insert(&self, mut row: JobRow) -> Result<(), Error> {
         boxed(async move {
-            let (records, now, [high, low, ..]) = (self.host.records(), self.now(), *row.id.as_bytes());
-            let (slot, mut bucket) = (SlotId(u16::from_be_bytes([high, low]) % self.host.slots()), Bucket::of(row.due, now));
+            let records = self.host.records();
+            let now = self.now();
+            let [high, low, ..] = *row.id.as_bytes();
+            let slot = SlotId(u16::from_be_bytes([high, low]) % self.host.slots());
+            let mut bucket = Bucket::of(row.due, now);
             loop {
                 (row.slot, row.bucket) = (slot, bucket.0);
                 records.store(&row, Expect::Absent).await?;
-                let (name, seal) = (row.queue.as_str(), rand::random::<u64>());
+                let name = row.queue.as_str();
+                let seal = rand::random::<u64>();
                 let list = move |index: &mut JobIndex| Ok::<_, Error>(bucket::list(index, name, bucket, now, seal));
                 let Some(other) = rows::modify(&self.host, JobIndex::empty(slot), list).await? else {
                     agenda::send_hint(&self.host, name, SlotBucket { slot, bucket }, row.due);

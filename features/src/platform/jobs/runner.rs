@@ -91,7 +91,8 @@ impl Runner {
             // The next owner finds the row, so a retry would run the job twice.
             return Err(store::Error::Unknown("the slot moved".into()));
         }
-        let (queue, delay) = (self.queue.name, BACKOFF.delay(row.attempt));
+        let queue = self.queue.name;
+        let delay = BACKOFF.delay(row.attempt);
         if counts_as_failure(&error, row.attempt) {
             tracing::warn!(queue, job = %row.id, retry_in_s = delay.as_secs(), error = format!("{error:#}"), "job failed");
             self.failures.increment(1);

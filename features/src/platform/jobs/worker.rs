@@ -36,7 +36,8 @@ struct Progress {
 }
 
 pub(super) async fn run(runner: &Runner) {
-    let (queue, lag) = (&runner.queue, runner.lag());
+    let queue = &runner.queue;
+    let lag = runner.lag();
     let mut waiting: HashMap<SlotBucket, Progress> = HashMap::new();
     // The time at which each visit in flight was due.
     let mut visiting: HashMap<SlotBucket, u64> = HashMap::new();
@@ -80,7 +81,8 @@ pub(super) async fn run(runner: &Runner) {
 impl Progress {
     /// Also returns whether the bucket needs another visit.
     async fn visit(mut self, runner: &Runner) -> (Self, bool) {
-        let (queue, slot) = (&runner.queue, self.at.slot);
+        let queue = &runner.queue;
+        let slot = self.at.slot;
         match self.work(runner).await {
             Ok(None) => (self, false),
             Ok(Some(next)) => (Self { next, ..self }, true),
@@ -95,7 +97,8 @@ impl Progress {
 
     /// Returns the time of the next visit, or `None` once the bucket has left the index.
     async fn work(&mut self, runner: &Runner) -> Result<Option<u64>> {
-        let (queue, end) = (&runner.queue, self.at.bucket.end());
+        let queue = &runner.queue;
+        let end = self.at.bucket.end();
         let next = self.run_due(runner).await?;
         let now = queue.now();
         if now < end {
@@ -110,7 +113,9 @@ impl Progress {
     /// The worker seals the bucket and then reads it. A scheduler writes its row and then clears the seal. One of the two therefore sees
     /// the other, however slow the write and however far the clocks differ.
     async fn retire(&mut self, runner: &Runner) -> Result<Option<u64>> {
-        let (queue, SlotBucket { slot, bucket }, fresh) = (&runner.queue, self.at, rand::random::<u64>());
+        let queue = &runner.queue;
+        let SlotBucket { slot, bucket } = self.at;
+        let fresh = rand::random::<u64>();
         let name = queue.name;
         let seal = move |index: &mut JobIndex| Ok::<_, store::Error>(bucket::seal(index, name, bucket, fresh));
         let Some(seal) = rows::modify(&queue.host, JobIndex::empty(slot), seal).await? else { return Ok(None) };
@@ -128,11 +133,13 @@ impl Progress {
     /// A finished job keeps its row until the end of the 10 s in which it was due. A backup that misses a job which has just been
     /// scheduled then usually still has the job that scheduled it.
     async fn run_due(&mut self, runner: &Runner) -> Result<Option<u64>> {
-        let (queue, SlotBucket { slot, bucket }) = (&runner.queue, self.at);
+        let queue = &runner.queue;
+        let SlotBucket { slot, bucket } = self.at;
         let Some(now) = queue.checked_now() else { return Ok(Some(self.next)) };
         let records = queue.host.records();
         let delete_before = now - now % BUCKET_MS;
-        let (mut from, mut next) = (Some(Bytes::copy_from_slice(&self.from.to_be_bytes())), u64::MAX);
+        let mut from = Some(Bytes::copy_from_slice(&self.from.to_be_bytes()));
+        let mut next = u64::MAX;
         let mut has_rows = false;
         while let Some(start) = from {
             ensure!(queue.host.serves(slot), "the slot moved");

@@ -56,7 +56,8 @@ impl Outbound {
 
     /// With `trusts_proxy`, the proxy is relied on to keep a public name from reaching a private address.
     pub fn with_proxy_trust(policy: Policy, roots_pem: &[u8], trusts_proxy: bool) -> anyhow::Result<Self> {
-        let (roots, lookups) = (transport::parse_roots(roots_pem)?, Cache::new(256));
+        let roots = transport::parse_roots(roots_pem)?;
+        let lookups = Cache::new(256);
         Ok(Self(Arc::new(Clients { policy, roots, trusted: OnceLock::new(), checked: OnceLock::new(), trusts_proxy, lookups })))
     }
 

@@ -121,7 +121,8 @@ impl<'a> Parser<'a> {
     }
 
     fn prose(&mut self, end: usize, starts_line: bool) {
-        let (source, text) = (self.source, &self.source.text[self.at..end]);
+        let source = self.source;
+        let text = &self.source.text[self.at..end];
         if is_blank(text) {
             return;
         }

@@ -19,7 +19,8 @@ pub struct Span {
 pub fn spans(text: &str) -> Vec<Span> {
     // A line break is a run of no backticks.
     let runs: Vec<_> = regex!(r"`+|[\n\r]").find_iter(text).map(|run| (run.start(), run.as_str().matches('`').count())).collect();
-    let (mut spans, mut rest) = (Vec::new(), runs.iter());
+    let mut spans = Vec::new();
+    let mut rest = runs.iter();
     while let Some(&(from, ticks)) = rest.next() {
         // A search fails at most once for each length of run (and line, below three backticks).
         let mut ahead = rest.clone();

@@ -48,7 +48,8 @@ impl<'a> Source<'a> {
     /// `end` must be the end of the line or the start of a code block, so that no token crosses it.
     pub fn tokens(&self, mut at: usize, end: usize) -> Vec<Token<'a>> {
         let text = |text: &str| (!text.is_empty()).then(|| Token::Node(Node::Text(text.replace('\0', "\u{fffd}"))));
-        let (mut tokens, mut text_start) = (Vec::new(), at);
+        let mut tokens = Vec::new();
+        let mut text_start = at;
         while at < end {
             if let Some((length, token)) = self.token(at) {
                 tokens.extend(text(&self.text[text_start..at]).into_iter().chain([token]));

@@ -14,14 +14,16 @@ pub fn split(text: &str) -> Vec<String> {
     let blocks: Vec<_> = code::spans(text).into_iter().filter(|span| span.ticks == FENCE.len()).collect();
     let in_block = |at: usize| blocks.iter().any(|span| span.from < at && at < span.to);
     let limit = if blocks.is_empty() { TEXT_BYTES_MAX } else { TEXT_BYTES_MAX - 2 * (FENCE.len() + 1) };
-    let (mut parts, mut start) = (Vec::new(), 0);
+    let mut parts = Vec::new();
+    let mut start = 0;
     while start < text.len() {
         let mut end = text.floor_char_boundary(start + limit);
         if end < text.len() {
             let after = |separator: char| text[start..end].rfind(separator).filter(|at| *at > limit / 2).map(|at| start + at + 1);
             end = after('\n').or_else(|| after(' ')).unwrap_or(end);
         }
-        let (opening, closing) = (if in_block(start) { "```\n" } else { "" }, if in_block(end) { FENCE } else { "" });
+        let opening = if in_block(start) { "```\n" } else { "" };
+        let closing = if in_block(end) { FENCE } else { "" };
         parts.push([opening, &text[start..end], closing].concat());
         start = end;
     }

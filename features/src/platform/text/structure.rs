@@ -18,7 +18,8 @@ pub struct Line<'a> {
 type Columns = Vec<Option<&'static str>>;
 
 pub fn join(blocks: Vec<Block>, imported: bool) -> Vec<Node> {
-    let (mut nodes, mut blocks) = (Vec::new(), blocks.into_iter().peekable());
+    let mut nodes = Vec::new();
+    let mut blocks = blocks.into_iter().peekable();
     while let Some(block) = blocks.next() {
         match block {
             Block::Line(first) => {

@@ -34,7 +34,8 @@ pub fn page(room: &str, page: u64, pages: u64, messages: &[Message], authors: &A
     let neighbours = [(page.checked_sub(1), "Earlier"), (Some(page + 1).filter(|next| *next < pages), "Later")];
     let links: String =
         neighbours.into_iter().filter_map(|(page, label)| Some(format!(" · <a href=\"{}.html\">{label}</a>", page_name(page?)))).collect();
-    let (room, navigation) = (escape(room), format!("<nav><a href=\"../../index.html\">All rooms</a>{links}</nav>"));
+    let room = escape(room);
+    let navigation = format!("<nav><a href=\"../../index.html\">All rooms</a>{links}</nav>");
     let articles: String = messages.iter().map(|message| article(message, authors)).collect();
     format!("{HEAD}<title>{room}</title><h1>{room}</h1>{navigation}{articles}{navigation}")
 }

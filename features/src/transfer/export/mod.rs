@@ -37,7 +37,8 @@ pub async fn rooms(host: &Host, room: RoomId, reader: Option<UserId>) -> Result<
 pub async fn run(cx: &Context, rooms: Vec<RoomId>, reader: Option<UserId>, sender: Sender) -> anyhow::Result<()> {
     let mut archive =
         Archive { cx, reader, zip: ZipStream::new(sender), authors: html::Authors::new(), files: HashSet::new(), damaged: BTreeSet::new() };
-    let (mut workspace, mut index) = (None, Vec::new());
+    let mut workspace = None;
+    let mut index = Vec::new();
     let mut types = BTreeMap::new();
     for &id in &rooms {
         let Some(view) = empty_if_damaged(cx.host.room(id).await)? else {
@@ -98,13 +99,16 @@ impl Archive<'_> {
     async fn add_room(&mut self, id: RoomId, head: u64, room: Room) -> anyhow::Result<(String, String)> {
         let members = || room.members.iter().flatten().map(|(key, _)| html::display(&self.authors, key)).collect::<Vec<_>>().join(", ");
         let title = if room.name.is_empty() { members() } else { room.name.clone() };
-        let (folder, pages, mut opening) = (format!("rooms/{id}"), head.div_ceil(PAGE_EVENTS), Some(Item::Room(room)));
+        let folder = format!("rooms/{id}");
+        let pages = head.div_ceil(PAGE_EVENTS);
+        let mut opening = Some(Item::Room(room));
         for page in 0..pages {
             if let Some(reader) = self.reader {
                 self.cx.host.authorize(reader, id, Action::Export).await.map_err(Error::from)?;
             }
             let messages = self.messages(id, page * PAGE_EVENTS + 1, head.min((page + 1) * PAGE_EVENTS)).await?;
-            let (name, html) = (format!("{folder}/{}", html::page_name(page)), html::page(&title, page, pages, &messages, &self.authors));
+            let name = format!("{folder}/{}", html::page_name(page));
+            let html = html::page(&title, page, pages, &messages, &self.authors);
             let items = lines(opening.take().into_iter().chain(messages.into_iter().map(Box::new).map(Item::Message)));
             self.zip.add_text(&format!("{name}.html"), html.as_bytes()).await?;
             self.zip.add_text(&format!("{name}.jsonl"), &items).await?;
@@ -126,7 +130,8 @@ impl Archive<'_> {
     }
 
     async fn messages(&mut self, room: RoomId, mut from: u64, to: u64) -> anyhow::Result<Vec<Message>> {
-        let (tenants, mut messages) = (Tenants::new(self.cx.host.clone()), Vec::new());
+        let tenants = Tenants::new(self.cx.host.clone());
+        let mut messages = Vec::new();
         while from <= to {
             let mut page = self.page(room, from, to).await?;
             page.marks.sort_by_key(|mark| mark.seq);

@@ -157,8 +157,10 @@ impl<'a> Authors<'a> {
 
     /// The account's id, and whether it was mapped. A mapping is permanent, since messages cannot change their author.
     async fn choose(&mut self, author: &Author) -> anyhow::Result<(UserId, bool)> {
-        let (own, records) = (self.own_id(&author.key), self.cx.host.records());
-        let (earlier, inherited) = (self.earlier(own).await?, self.inherited(author).await?);
+        let own = self.own_id(&author.key);
+        let records = self.cx.host.records();
+        let earlier = self.earlier(own).await?;
+        let inherited = self.inherited(author).await?;
         let (user, is_mapped) = match (earlier, self.mapping(author)?) {
             (Some(earlier), Some(wanted)) if earlier != wanted => {
                 bail!("{:?} was already imported with another account; invite them to claim that one instead", author.name)
@@ -190,7 +192,8 @@ impl<'a> Authors<'a> {
     /// The integration's account, if it is this speaker's. Release 0.2.0 named or mapped it after the first speaker.
     async fn inherited(&mut self, author: &Author) -> anyhow::Result<Option<UserId>> {
         let Some(integration) = &author.integration else { return Ok(None) };
-        let (own, is_first) = (self.own_id(integration), !self.integrations.contains_key(integration));
+        let own = self.own_id(integration);
+        let is_first = !self.integrations.contains_key(integration);
         if is_first {
             let mapped = if self.declared.contains_key(integration) { None } else { self.mappings.remove(integration) };
             self.integrations.insert(integration.clone(), mapped);

@@ -19,7 +19,8 @@ use crate::transfer::skips;
 impl Run<'_> {
     /// A file that is not stored leaves its name or link in the text.
     pub async fn content(&mut self, room: RoomId, author: UserId, message: &Message) -> anyhow::Result<(String, Vec<Attachment>)> {
-        let (mut text, mut attachments) = (self.text(&message.text).await?, Vec::new());
+        let mut text = self.text(&message.text).await?;
+        let mut attachments = Vec::new();
         for file in &message.files {
             match self.attachment(room, author, file, message.at).await? {
                 Some(attachment) => attachments.push(attachment),
@@ -51,9 +52,11 @@ impl Run<'_> {
     pub async fn text(&mut self, source: &str) -> anyhow::Result<String> {
         static KEYS: LazyLock<Regex> = LazyLock::new(|| Regex::new(r"<@[^<>]+>|<#[\w-]+\|").expect("a valid pattern"));
         let keys: Vec<_> = KEYS.find_iter(source).map(|token| token.start() + 2..token.end() - 1).collect();
-        let (mut text, mut done) = (String::with_capacity(source.len()), 0);
+        let mut text = String::with_capacity(source.len());
+        let mut done = 0;
         for range in keys {
-            let (key, is_channel) = (&source[range.clone()], source[..range.start].ends_with('#'));
+            let key = &source[range.clone()];
+            let is_channel = source[..range.start].ends_with('#');
             let id = match is_channel {
                 true if self.authors.namespace.is_some() => ids::channel(&self.authors.workspace, key).0,
                 false if self.authors.is_mention(key) => self.authors.account(key).await?.unwrap_or_default().0,
@@ -84,7 +87,8 @@ impl Run<'_> {
     }
 
     async fn extract(&self, path: String) -> Result<tokio::fs::File, Error> {
-        let (mut source, mut file) = (self.source.clone(), tempfile::tempfile_in(&self.cx.scratch_dir).map_err(scratch_failed)?);
+        let mut source = self.source.clone();
+        let mut file = tempfile::tempfile_in(&self.cx.scratch_dir).map_err(scratch_failed)?;
         let copy = move || {
             let mut content = source.bytes(&path).map_err(|_| unusable("cannot be opened"))?;
             match std::io::copy(&mut content, &mut file).and_then(|_| file.rewind()) {

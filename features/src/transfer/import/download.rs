@@ -19,7 +19,8 @@ const SNIFF_BYTES: usize = 1024;
 pub async fn download(cx: &Context, url: &str, declared: &File) -> Result<tokio::fs::File, Error> {
     let mut response = request(cx, url).await?;
     let mut file = tokio::fs::File::from(tempfile::tempfile_in(&cx.scratch_dir).map_err(scratch_failed)?);
-    let (mut start, mut length) = (Vec::<u8>::new(), 0);
+    let mut start = Vec::<u8>::new();
+    let mut length = 0;
     while let Some(chunk) = response.chunk().await.map_err(|_| unusable("the download was interrupted"))? {
         length += chunk.len() as u64;
         if length > cx.files.file_bytes_max() {
@@ -48,7 +49,8 @@ async fn request(cx: &Context, url: &str) -> Result<reqwest::Response, Error> {
 
 /// Judges by content, because file hosts often send a generic content type.
 fn check(declared: &File, start: &[u8], length: u64) -> Result<(), &'static str> {
-    let (kind, text) = (declared.content_type.as_str(), String::from_utf8_lossy(start).to_ascii_lowercase());
+    let kind = declared.content_type.as_str();
+    let text = String::from_utf8_lossy(start).to_ascii_lowercase();
     let is_page = ["<!doctype html", "<html"].iter().any(|tag| text.trim_start_matches('\u{feff}').trim_start().starts_with(tag));
     let may_be_page = declared.size == Some(length) || kind.contains("html") || declared.name.to_ascii_lowercase().contains(".htm");
     let is_media = ["image/png", "image/jpeg", "image/gif", "image/webp", "video/mp4", "application/zip"].contains(&kind);

@@ -50,7 +50,8 @@ impl Index {
     /// The limit grows with the file, so that all merges together take linear time.
     pub async fn limit_memory(&mut self, scratch_dir: &Path) -> anyhow::Result<()> {
         if self.recent.len() > RECENT_MIN.max(self.older.as_ref().map_or(0, |older| older.length / 16)) {
-            let (full, scratch_dir) = (std::mem::take(self), scratch_dir.to_owned());
+            let full = std::mem::take(self);
+            let scratch_dir = scratch_dir.to_owned();
             *self = tokio::task::spawn_blocking(move || full.spill(&scratch_dir)).await??;
         }
         Ok(())
@@ -58,7 +59,9 @@ impl Index {
 
     /// Merges all entries into a new file. It blocks.
     fn spill(self, scratch_dir: &Path) -> io::Result<Self> {
-        let (mut file, mut length, mut fences) = (BufWriter::new(tempfile::tempfile_in(scratch_dir)?), 0, Vec::new());
+        let mut file = BufWriter::new(tempfile::tempfile_in(scratch_dir)?);
+        let mut length = 0;
+        let mut fences = Vec::new();
         let mut write = |(key, known): (Key, Known)| {
             fences.extend((length % PAGE_ENTRIES == 0).then_some(key));
             length += 1;

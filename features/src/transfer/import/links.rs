@@ -110,7 +110,8 @@ impl<'a> Links<'a> {
             if *read >= head {
                 return Ok(&mut self.events);
             }
-            let (from, to) = (*read + 1, head.min(*read + PAGE_EVENTS));
+            let from = *read + 1;
+            let to = head.min(*read + PAGE_EVENTS);
             for event in store::retry_unknown(|| cx.host.events_unchecked(room, from, to)).await? {
                 if event.cmid.is_imported() {
                     self.events.entry(event.cmid)?.seq = event.seq.try_into()?;
@@ -135,7 +136,8 @@ pub async fn edit_deferred(run: &mut Run<'_>) -> anyhow::Result<()> {
     let Some(file) = run.links.deferred.take() else { return Ok(()) };
     let mut file = file.into_inner()?;
     file.rewind()?;
-    let (mut open, mut batch) = (None, Vec::<Deferred>::new());
+    let mut open = None;
+    let mut batch = Vec::<Deferred>::new();
     for line in BufReader::new(file).lines() {
         let mut next: Deferred = serde_json::from_str(&line?)?;
         let links = slack_links::find(&next.message.text);

@@ -152,7 +152,8 @@ impl Writer {
     /// Further replies join the thread of a stored reply that has neither root nor placeholder. Up to release 0.3.0, the first reply
     /// became the root.
     async fn note_stand_in(&mut self, run: &mut Run<'_>, id: Cmid, message: &Message) -> anyhow::Result<()> {
-        let (host, room) = (&run.cx.host, self.target.id);
+        let host = &run.cx.host;
+        let room = self.target.id;
         let Some(root) = message.thread.as_ref().map(|key| ids::message(room, key)) else { return Ok(()) };
         if self.target.seq(root)? > 0 || self.is_queued(root) || self.target.seq(ids::stand_in(root))? > 0 {
             return Ok(());
@@ -217,7 +218,8 @@ impl Writer {
                 reply,
                 ..Default::default()
             };
-            let (is_last, post) = (pieces.as_slice().is_empty() && attachments.is_empty(), RoomCommand::post(post));
+            let is_last = pieces.as_slice().is_empty() && attachments.is_empty();
+            let post = RoomCommand::post(post);
             if let Some(text) = post.text().filter(|text| is_last && message.edited && !text.is_empty()) {
                 self.annotations.mark_edited(id, text);
             }

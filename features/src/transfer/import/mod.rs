@@ -57,7 +57,8 @@ pub enum Input {
 /// Sends progress while it runs, and returns the final report.
 pub async fn run(cx: &Context, public_url: &str, input: Input, options: Options, progress: &mpsc::Sender<io::Result<Bytes>>) -> Report {
     let mut report = Report { id: uuid::Uuid::now_v7().to_string(), ..Report::default() };
-    let (latest, stop) = (Mutex::new(report.clone()), CancellationToken::new());
+    let latest = Mutex::new(report.clone());
+    let stop = CancellationToken::new();
     // History is the only record of an import, so it can be dropped at any point.
     let work = async {
         let result = stop.run_until_cancelled(Box::pin(import(cx, public_url, input, &options, &mut report, &latest))).await;
@@ -81,7 +82,9 @@ async fn publish(
     let started_at = crate::now_ms();
     while tokio::time::timeout(PROGRESS_EVERY, stop.cancelled()).await.is_err() {
         let report = latest.lock().clone();
-        let (line, messages, Report { id, format, percent, .. }) = (report.line(), report.messages + report.existing, report);
+        let line = report.line();
+        let messages = report.messages + report.existing;
+        let Report { id, format, percent, .. } = report;
         let import = RunningImport { id, started_at, format, percent, messages, dry_run: options.dry_run, cancelled: false };
         if running::heartbeat(&cx.host, import).await.unwrap_or(false) {
             stop.cancel();
@@ -104,7 +107,8 @@ async fn import(
     };
     let authors = authors::Authors::new(cx, options).await?;
     let export = detect(input, options.clone()).await?;
-    let (format, work) = (export.format, export.work().max(1));
+    let format = export.format;
+    let work = export.work().max(1);
     report.format = format.name().into();
     latest.lock().clone_from(report);
     require_storage(cx, &export, options).await?;
@@ -115,10 +119,12 @@ async fn import(
     let links = links::Links::new(cx, public_url);
     let mut run = Run { cx, options, format, source: export.source.clone(), owner, authors, links, workspace: None, report };
     let (sender, mut receiver) = mpsc::channel(READ_AHEAD);
-    let (reader_options, scratch_dir) = (options.clone(), cx.scratch_dir.clone());
+    let reader_options = options.clone();
+    let scratch_dir = cx.scratch_dir.clone();
     let reader =
         spawn_blocking(move || anyhow::Ok((send_items(export.clone(), &reader_options, &scratch_dir, &sender)?, export.pictures()?)));
-    let (mut writer, mut published) = (None, Instant::now());
+    let mut writer = None;
+    let mut published = Instant::now();
     while let Some(items) = receiver.recv().await {
         for item in items {
             apply(&mut run, &mut writer, item).await?;
@@ -175,9 +181,12 @@ async fn require_storage(cx: &Context, export: &Export, options: &Options) -> an
         ErrorCode::Forbidden => ". To leave the files out for now, add --skip-bad",
         _ => "",
     };
-    let (export, options, scratch_dir) = (export.clone(), options.clone(), cx.scratch_dir.clone());
+    let export = export.clone();
+    let options = options.clone();
+    let scratch_dir = cx.scratch_dir.clone();
     let read = move || {
-        let (source, mut has_files) = (export.source.clone(), false);
+        let source = export.source.clone();
+        let mut has_files = false;
         let consumed = source.consumed.load(Ordering::Relaxed);
         let is_stored =
             |file: &File| file.path.as_ref().is_some_and(|path| source.size(path).is_some()) || options.fetch_files && file.url.is_some();

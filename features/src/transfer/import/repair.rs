@@ -51,7 +51,8 @@ pub async fn repair(run: &mut Run<'_>, room: &mut Target, messages: &[(Cmid, Mes
     }
     room.catch_up().await?;
     let seqs = messages.iter().map(|(id, _)| part_seqs(room, *id)).collect::<anyhow::Result<Vec<_>>>()?;
-    let (mut stored, mut plans) = (load(run, room, seqs.concat()).await?, Vec::new());
+    let mut stored = load(run, room, seqs.concat()).await?;
+    let mut plans = Vec::new();
     for ((id, message), seqs) in messages.iter().zip(seqs) {
         let Some(parts) = seqs.iter().map(|seq| stored.remove(seq)).collect::<Option<Vec<_>>>() else { continue };
         let Some(author) = run.authors.account(&message.author).await? else { continue };
@@ -164,7 +165,8 @@ fn match_files<'p>(files: &[File], parts: &'p [Part]) -> Vec<Option<&'p Attachme
     // Storing a file can change the punctuation of its name.
     let letters = |name: &str| name.replace(|c: char| !c.is_alphanumeric(), "");
     let mut attachments: Vec<_> = parts.iter().flat_map(|part| &part.posted.attachments).collect();
-    let (mut order, mut matches) = (Vec::from_iter(0..files.len()), vec![None; files.len()]);
+    let mut order = Vec::from_iter(0..files.len());
+    let mut matches = vec![None; files.len()];
     order.sort_by_cached_key(|index| parts.iter().any(|part| part.posted.text.contains(&with_reference("", &files[*index]))));
     for index in order {
         let found = attachments.iter().position(|attachment| letters(&attachment.name) == letters(&files[index].name));
@@ -181,7 +183,8 @@ fn is_wrong_download(file: &File, attachment: &Attachment) -> bool {
 
 async fn post_replies(run: &mut Run<'_>, room: &mut Target, plan: Plan<'_>, author: UserId, root: u64, at: u64) -> anyhow::Result<()> {
     let reply = |id, text, attachments| {
-        let (origin, thread) = (Some(Origin { at, thread: None }), Some(Thread { root, broadcast: false }));
+        let origin = Some(Origin { at, thread: None });
+        let thread = Some(Thread { root, broadcast: false });
         (author, id, RoomCommand::post(event::Message { text, attachments, origin, thread, converted: true, ..Default::default() }))
     };
     let mut replies: Vec<_> = plan.overflow.into_iter().map(|(id, text)| reply(id, text, Vec::new())).collect();

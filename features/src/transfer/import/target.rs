@@ -147,7 +147,8 @@ impl Target {
 
     /// Adds those who have never been members, so that a rerun does not undo a removal.
     pub async fn add_members(&mut self, members: &[(UserId, Role)]) -> anyhow::Result<()> {
-        let (mut commands, mut added) = (Vec::new(), Vec::new());
+        let mut commands = Vec::new();
+        let mut added = Vec::new();
         for &(user, role) in members {
             self.members.entry(user).or_insert_with(|| {
                 added.push(user);
@@ -173,7 +174,8 @@ impl Target {
             }
             return Ok(commands.iter().map(|_| Ok(())).collect());
         }
-        let (mut results, mut retries) = (Vec::with_capacity(commands.len()), 0);
+        let mut results = Vec::with_capacity(commands.len());
+        let mut retries = 0;
         while results.len() < commands.len() && !(self.is_resumed && matches!(results.last(), Some(Err(_)))) {
             if self.seq(commands[results.len()].1)? > 0 {
                 results.push(Ok(()));
@@ -222,7 +224,8 @@ impl Target {
     }
 
     fn next_batch(&mut self, done: &[Command], rest: &[Command]) -> anyhow::Result<Vec<(UserId, RequestHeader, RoomCommand)>> {
-        let (mut batch, mut prev) = (Vec::new(), None);
+        let mut batch = Vec::new();
+        let mut prev = None;
         for (user, cmid, act) in rest.iter().take(BATCH) {
             if self.seq(*cmid)? > 0 {
                 break;
@@ -242,11 +245,13 @@ impl Target {
     }
 
     pub async fn catch_up(&mut self) -> anyhow::Result<()> {
-        let (host, id) = (self.host.clone(), self.id);
+        let host = self.host.clone();
+        let id = self.id;
         store::retry_unknown(|| host.read_barrier(id)).await?;
         let head = store::retry_unknown(|| host.room(id)).await?.map_or(0, |view| view.head);
         while self.head < head {
-            let (from, to) = (self.head + 1, head.min(self.head + PAGE_EVENTS));
+            let from = self.head + 1;
+            let to = head.min(self.head + PAGE_EVENTS);
             for event in store::retry_unknown(|| host.events_unchecked(id, from, to)).await? {
                 self.observe(&event)?;
             }

@@ -172,7 +172,8 @@ fn has_spans<'v>(summary: &str, rich: impl Iterator<Item = &'v Value>) -> bool {
         spans.extend(element["text"].as_str());
         list(&element["elements"]).iter().for_each(|child| collect(child, spans));
     }
-    let (mut spans, mut rest) = (Vec::new(), summary);
+    let mut spans = Vec::new();
+    let mut rest = summary;
     rich.for_each(|block| collect(block, &mut spans));
     for (index, span) in spans.iter().enumerate() {
         match rest.strip_prefix(*span).or_else(|| Some(rest.split_once(*span)?.1)) {

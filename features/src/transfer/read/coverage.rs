@@ -69,7 +69,8 @@ impl Shape {
         let known = LazyCell::new(|| words_in(kept));
         let unspaced = LazyCell::new(|| unspaced_letters(kept));
         let is_kept = |word: &str| known.contains_key(word) || unspaced.contains(word);
-        let (mut lost, mut visible) = (BTreeMap::new(), None);
+        let mut lost = BTreeMap::new();
+        let mut visible = None;
         self.visit(value, &mut Vec::new(), &mut |path, text| {
             if !kept.iter().any(|kept| *kept == text || quotes(kept, text)) && !words(text).all(is_kept) {
                 lost.entry(path.join(".")).or_insert(text);

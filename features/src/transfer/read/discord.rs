@@ -65,7 +65,8 @@ pub fn read(source: &mut Source, entries: &[String], scratch_dir: &Path, sink: S
 
 /// Merges a channel and its threads by time. A thread's title goes above its first message.
 fn read_room(source: &mut Source, parts: &[Part], scratch_dir: &Path, sink: Sink) -> anyhow::Result<()> {
-    let (mut spool, mut messages) = (Spool::new(scratch_dir, source)?, Vec::new());
+    let mut spool = Spool::new(scratch_dir, source)?;
+    let mut messages = Vec::new();
     for part in parts {
         HEADER.check(&part.header["channel"], &part.room(), sink)?;
         let start = messages.len();
@@ -91,7 +92,8 @@ fn read_room(source: &mut Source, parts: &[Part], scratch_dir: &Path, sink: Sink
 
 /// The export has no member list, so a first pass collects who wrote and reacted.
 fn survey(source: &mut Source, entry: &str, sink: Sink) -> anyhow::Result<Part> {
-    let (mut authors, mut starts_at) = (BTreeSet::new(), None);
+    let mut authors = BTreeSet::new();
+    let mut starts_at = None;
     let header = json::for_each_element(source.text(entry)?, |message| {
         starts_at = starts_at.or_else(|| time::parse(&message["timestamp"]).ok());
         let users = list(&message["reactions"]).iter().flat_map(|reaction| list(&reaction["users"])).chain(message.get("author"));
@@ -102,7 +104,9 @@ fn survey(source: &mut Source, entry: &str, sink: Sink) -> anyhow::Result<Part> 
 
 /// A webhook has one id for all the names that it posts under. Unlike a bot account, it has no discriminator.
 fn author(user: &Value) -> Author {
-    let (id, name, is_bot) = (text(&user["id"]), text(&user["name"]), user["isBot"] == true);
+    let id = text(&user["id"]);
+    let name = text(&user["name"]);
+    let is_bot = user["isBot"] == true;
     if is_bot && text(&user["discriminator"]).trim_matches('0').is_empty() {
         return Author::speaker(id, name);
     }
@@ -110,7 +114,9 @@ fn author(user: &Value) -> Author {
 }
 
 fn open_room(parts: &[Part], sink: Sink) -> anyhow::Result<()> {
-    let (guild, channel, [key, name]) = (&parts[0].header["guild"], &parts[0].header["channel"], parts[0].room());
+    let guild = &parts[0].header["guild"];
+    let channel = &parts[0].header["channel"];
+    let [key, name] = parts[0].room();
     let authors: BTreeSet<&String> = parts.iter().flat_map(|part| &part.authors).collect();
     let kind = match text(&channel["type"]) {
         "DirectTextChat" if authors.len() == 2 => RoomKind::Direct,
@@ -143,7 +149,8 @@ fn read_message(value: &Value, part: &Part, sink: Sink) -> anyhow::Result<Option
     list(&value["mentions"]).iter().try_for_each(|user| sink(Item::Author(author(user))))?;
     let mut reactions = Vec::new();
     for reaction in list(&value["reactions"]) {
-        let (emoji, users) = (emoji::by_github_name(text(&reaction["emoji"]["name"])), list(&reaction["users"]));
+        let emoji = emoji::by_github_name(text(&reaction["emoji"]["name"]));
+        let users = list(&reaction["users"]);
         if users.is_empty() || reaction["count"].as_u64() > Some(users.len() as u64) {
             sink(omitted("reaction whose users the export omits", &emoji))?;
         }
@@ -202,7 +209,8 @@ fn attachment(embed: &Value, is_preview: bool) -> Value {
 /// With `--media`, the exporter replaces each URL by a path relative to the JSON file.
 fn file(file: &Value, entry: &str) -> File {
     let url = first_text([&file["url"], &file["sourceUrl"]]);
-    let (is_remote, folder) = (url.contains("://"), &entry[..entry.rfind('/').map_or(0, |slash| slash + 1)]);
+    let is_remote = url.contains("://");
+    let folder = &entry[..entry.rfind('/').map_or(0, |slash| slash + 1)];
     File {
         name: first_text([&file["fileName"], &file["name"]]).into(),
         path: (!is_remote).then(|| format!("{folder}{}", url.replace('\\', "/"))),

@@ -35,7 +35,8 @@ pub fn for_each_line<T: DeserializeOwned>(
     mut reader: impl BufRead,
     mut each: impl FnMut(u64, Result<T, String>) -> anyhow::Result<()>,
 ) -> anyhow::Result<u64> {
-    let (mut number, mut line) = (0, Vec::new());
+    let mut number = 0;
+    let mut line = Vec::new();
     while reader.by_ref().take(LINE_BYTES_MAX).read_until(b'\n', &mut line)? > 0 {
         number += 1;
         // Concatenated files can have a byte order mark on any line.

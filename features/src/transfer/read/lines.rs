@@ -49,7 +49,8 @@ pub fn read(source: &mut Source, entry: &str, options: &Options, sink: Sink) -> 
 
 /// Also returns the fields that the format does not have.
 fn message(line: u64, Line { ts, user, text, thread, others }: Line) -> Result<(Message, Value), String> {
-    let (at, author) = (time::parse(&ts)?, composed(&user));
+    let at = time::parse(&ts)?;
+    let author = composed(&user);
     let label = thread.map(|thread| thread.as_str().map_or_else(|| thread.to_string(), str::to_owned));
     if text.len() > TEXT_BYTES_MAX {
         return Err(format!("the text has {} bytes; the limit is {TEXT_BYTES_MAX}", text.len()));

@@ -85,9 +85,11 @@ pub fn markdown(text: &str, mention: &dyn Fn(&str) -> Option<(usize, String)>) -
             r"|!(?<image>\[[^\]\n]+\]\()|(?m:^>>> )(?<quote>(?s:.*))|¯\\_\(|\\(?<escaped>[\\*_~|`<>#@:.!()\[\]+-])"
         ))
     });
-    let (mut converted, mut done) = (String::with_capacity(text.len()), 0);
+    let mut converted = String::with_capacity(text.len());
+    let mut done = 0;
     while let Some(found) = SPANS.captures_at(text, done) {
-        let (whole, group) = (found.get_match(), |name| found.name(name).map(|group| group.as_str()));
+        let whole = found.get_match();
+        let group = |name| found.name(name).map(|group| group.as_str());
         converted.push_str(&text[done..whole.start()]);
         done = whole.end();
         let time = group("time").and_then(|seconds| jiff::Timestamp::from_second(seconds.parse().ok()?).ok());

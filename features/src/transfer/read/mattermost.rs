@@ -71,7 +71,8 @@ impl Reader {
     fn line(&mut self, number: u64, line: &Value, sink: Sink) -> anyhow::Result<()> {
         let kind = text(&line["type"]);
         let value = &line[kind];
-        let (team, name) = (text(&value["team"]), text(&value["name"]));
+        let team = text(&value["team"]);
+        let name = text(&value["name"]);
         match kind {
             "team" => {
                 let (room, _) = self.room(name, "");

@@ -103,7 +103,8 @@ impl Export {
     pub fn read(mut self, options: &Options, scratch_dir: &Path, sink: Sink) -> anyhow::Result<u64> {
         let source = &mut self.source;
         ensure!(options.room.is_none() || self.format == Format::Lines, "this export names its own channels; leave the room name out");
-        let (used, is_converted) = (source.used.clone(), !matches!(self.format, Format::Lines | Format::Archive));
+        let used = source.used.clone();
+        let is_converted = !matches!(self.format, Format::Lines | Format::Archive);
         used.lock().clear();
         let sink: Sink = &mut |mut item| {
             if let Item::Message(message) = &mut item {

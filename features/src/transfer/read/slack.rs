@@ -58,7 +58,9 @@ pub fn is_day(path: &str) -> bool {
 
 pub fn read(source: &mut Source, scratch_dir: &Path, sink: Sink) -> anyhow::Result<()> {
     sink(Item::Namespace("slack".into()))?;
-    let (mut workspaces, mut keys, roots) = (Vec::new(), HashSet::new(), roots(source));
+    let mut workspaces = Vec::new();
+    let mut keys = HashSet::new();
+    let roots = roots(source);
     if !roots.contains(&String::new()) {
         read_users(source, "", sink)?;
     }
@@ -106,7 +108,8 @@ fn read_conversation(room: Room, conversation: &Conversation, scratch_dir: &Path
         return Ok(());
     }
     sink(Item::Room(room))?;
-    let (mut spool, mut messages) = (Spool::new(scratch_dir, &source)?, Vec::new());
+    let mut spool = Spool::new(scratch_dir, &source)?;
+    let mut messages = Vec::new();
     for day in &days {
         if !is_day(day) && !has_messages(&mut source, day) {
             sink(omitted(skips::CANVAS, day))?;
@@ -144,10 +147,12 @@ fn each_of(source: &mut Source, name: &str, each: impl FnMut(Value) -> anyhow::R
 
 /// Returns their workspace.
 fn read_users(source: &mut Source, root: &str, sink: Sink) -> anyhow::Result<Room> {
-    let (mut members, mut teams) = (Vec::new(), HashMap::<String, usize>::new());
+    let mut members = Vec::new();
+    let mut teams = HashMap::<String, usize>::new();
     for name in USER_LISTS {
         each_of(source, &format!("{root}{name}"), |user| {
-            let (key, profile) = (text(&user["id"]).to_owned(), &user["profile"]);
+            let key = text(&user["id"]).to_owned();
+            let profile = &user["profile"];
             *teams.entry(text(&user["team_id"]).to_owned()).or_default() += 1;
             let role = if user["is_restricted"] == true {
                 Role::Guest
@@ -163,7 +168,8 @@ fn read_users(source: &mut Source, root: &str, sink: Sink) -> anyhow::Result<Roo
                 members.push((key.clone(), role));
             }
             let display = first_text([&profile["real_name"], &user["real_name"], &profile["display_name"]]);
-            let (name, email) = (text(&user["name"]), profile["email"].as_str().filter(|_| invitable));
+            let name = text(&user["name"]);
+            let email = profile["email"].as_str().filter(|_| invitable);
             USER.check(&user, &[name, display, email.unwrap_or_default()], sink)?;
             sink(Item::Author(Author { invitable, deactivated, email: email.map(str::to_owned), ..Author::new(&key, name, display) }))
         })?;
@@ -178,7 +184,8 @@ fn read_users(source: &mut Source, root: &str, sink: Sink) -> anyhow::Result<Roo
 
 /// User ids and URLs. A user who has uploaded no picture has a link to Gravatar or to a stock image, which is left out.
 pub fn pictures(source: &mut Source) -> anyhow::Result<Vec<(String, String)>> {
-    let (mut pictures, mut folders) = (BTreeMap::new(), roots(source));
+    let mut pictures = BTreeMap::new();
+    let mut folders = roots(source);
     folders.insert(0, String::new());
     folders.dedup();
     for name in folders.iter().flat_map(|root| USER_LISTS.map(|name| format!("{root}{name}"))) {

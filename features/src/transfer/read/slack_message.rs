@@ -51,7 +51,8 @@ pub struct Conversation<'a> {
 impl Conversation<'_> {
     /// The sink receives the author and whatever is left out.
     pub fn message(&self, value: &Value, day: &str, sink: Sink) -> anyhow::Result<Option<Message>> {
-        let (ts, subtype) = (&value["ts"], text(&value["subtype"]));
+        let ts = &value["ts"];
+        let subtype = text(&value["subtype"]);
         if NOTICES.iter().any(|notice| subtype.starts_with(notice)) {
             return sink(omitted("system notice", first_text([&value["text"], &value["subtype"]]))).map(|()| None);
         }
@@ -73,7 +74,8 @@ impl Conversation<'_> {
         };
         sink(Item::Author(author))?;
         for reaction in list(&value["reactions"]) {
-            let (name, users) = (text(&reaction["name"]), list(&reaction["users"]));
+            let name = text(&reaction["name"]);
+            let users = list(&reaction["users"]);
             users.iter().for_each(|user| emoji::add_reaction(&mut message, name, text(user)));
             if reaction["count"].as_u64() > Some(users.len() as u64) {
                 sink(omitted("reaction whose users the export omits", name))?;
@@ -99,10 +101,13 @@ impl Conversation<'_> {
 
     /// Slack's own exports only link to files. Third-party exporters add them in one of two layouts.
     fn add_file(&self, message: &mut Message, file: &Value, sink: Sink) -> anyhow::Result<()> {
-        let (id, name, mode) = (text(&file["id"]), first_text([&file["name"], &file["title"]]), text(&file["mode"]));
+        let id = text(&file["id"]);
+        let name = first_text([&file["name"], &file["title"]]);
+        let mode = text(&file["mode"]);
         let beside = self.folders.iter().map(|folder| format!("{folder}attachments/{id}-"));
         let mut prefixes = [self.root, ""].into_iter().map(|root| format!("{root}__uploads/{id}/")).chain(beside);
-        let (path, url) = (prefixes.find_map(|prefix| self.source.names(&prefix, "").pop()), file["url_private"].as_str());
+        let path = prefixes.find_map(|prefix| self.source.names(&prefix, "").pop());
+        let url = file["url_private"].as_str();
         let line = match (&path, url) {
             (None, Some(url)) if mode == "external" && !url.contains("t=xox") => markup::link(name, url),
             (None, None) if name.is_empty() => {
@@ -134,7 +139,9 @@ impl Conversation<'_> {
 
 /// Bots and external users are described only in their messages.
 fn author_of(message: &Value) -> Author {
-    let (profile, bot, speaker) = (&message["user_profile"], Value::from("bot"), text(&message["username"]));
+    let profile = &message["user_profile"];
+    let bot = Value::from("bot");
+    let speaker = text(&message["username"]);
     let key = first_text([&message["user"], &message["comment"]["user"], &message["bot_id"], &message["username"], &bot]);
     if !speaker.is_empty() && key != speaker && (message["bot_id"].is_string() || message["subtype"] == "bot_message") {
         return Author::speaker(key, speaker);

@@ -64,13 +64,15 @@ impl Source {
             let source = Self::of_file(File::open(&path)?)?;
             return Ok(Self { beside: path.parent().filter(|_| source.zip.is_none()).map(Path::to_owned), ..source });
         }
-        let (mut entries, mut folders) = (BTreeMap::new(), vec![path.clone()]);
+        let mut entries = BTreeMap::new();
+        let mut folders = vec![path.clone()];
         let mut spellings = Spellings::default();
         while let Some(folder) = folders.pop() {
             for entry in std::fs::read_dir(folder)? {
                 let entry = entry?;
                 // Symbolic links are neither folders nor files here.
-                let (file, metadata) = (entry.path(), entry.metadata()?);
+                let file = entry.path();
+                let metadata = entry.metadata()?;
                 if metadata.is_dir() {
                     folders.push(file);
                 } else if metadata.is_file() {
@@ -87,7 +89,8 @@ impl Source {
     }
 
     pub fn of_file(file: File) -> anyhow::Result<Self> {
-        let (length, mut magic) = (file.metadata()?.len(), [0; 2]);
+        let length = file.metadata()?.len();
+        let mut magic = [0; 2];
         let is_zip = file.read_at(&mut magic, 0)? == 2 && magic == *b"PK";
         let file = SharedFile { file: Arc::new(file), length, position: 0 };
         if !is_zip {
@@ -95,7 +98,8 @@ impl Source {
         }
         let mut zip = ZipArchive::new(file).context("the zip is damaged or incomplete")?;
         ensure!(zip.len() <= ENTRIES_MAX, "the zip has more than {ENTRIES_MAX} entries");
-        let (mut entries, mut unpacked) = (BTreeMap::new(), 0_u64);
+        let mut entries = BTreeMap::new();
+        let mut unpacked = 0_u64;
         let mut spellings = Spellings::default();
         for index in 0..zip.len() {
             let entry = zip.by_index_raw(index)?;
@@ -119,7 +123,8 @@ impl Source {
     /// Drops the files that operating systems add, and wrapping folders.
     fn new(mut entries: BTreeMap<String, (Location, u64)>, zip: Option<ZipArchive<SharedFile>>) -> Self {
         entries.retain(|name, _| !name.split('/').any(|part| matches!(part, "__MACOSX" | ".DS_Store") || part.starts_with("._")));
-        let (first, last) = (entries.keys().next().cloned().unwrap_or_default(), entries.keys().next_back().cloned().unwrap_or_default());
+        let first = entries.keys().next().cloned().unwrap_or_default();
+        let last = entries.keys().next_back().cloned().unwrap_or_default();
         let shared = first.match_indices('/').map(|(at, _)| at + 1).take_while(|end| last.starts_with(&first[..*end])).last().unwrap_or(0);
         let entries = entries.into_iter().map(|(name, entry)| (name[shared..].to_owned(), entry)).collect();
         Self { entries: Arc::new(entries), zip, beside: None, spellings: Arc::default(), used: Arc::default(), consumed: Arc::default() }
@@ -157,7 +162,8 @@ impl Source {
     /// The entry as UTF-8: inflated if it is a gzip, and without a byte order mark.
     pub fn text(&mut self, name: &str) -> anyhow::Result<Box<dyn BufRead + '_>> {
         self.used.lock().insert(name.to_owned());
-        let (count, limit) = (self.consumed.clone(), unpacked_max(self.size(name).unwrap_or(0)));
+        let count = self.consumed.clone();
+        let limit = unpacked_max(self.size(name).unwrap_or(0));
         let mut text: Box<dyn BufRead + '_> = Box::new(BufReader::new(Counted { inner: self.bytes(name)?, count, limit: u64::MAX }));
         if text.fill_buf()?.starts_with(&[0x1f, 0x8b]) {
             text = Box::new(BufReader::new(Counted { inner: MultiGzDecoder::new(text), count: Arc::default(), limit }));

@@ -27,7 +27,8 @@ impl Spool {
     }
 
     pub fn push(&mut self, message: &Message) -> anyhow::Result<Spooled> {
-        let (bytes, offset) = (serde_json::to_vec(message)?, self.length);
+        let bytes = serde_json::to_vec(message)?;
+        let offset = self.length;
         self.file.write_all(&u32::try_from(bytes.len())?.to_le_bytes())?;
         self.file.write_all(&bytes)?;
         self.length += 4 + bytes.len() as u64;
@@ -46,7 +47,10 @@ impl Spool {
         if !messages.is_sorted_by_key(|message| message.at) {
             messages.sort_by_key(|message| message.at);
         }
-        let (mut file, mut position, mut length, mut bytes) = (BufReader::new(self.file.get_ref()), self.length, [0; 4], Vec::new());
+        let mut file = BufReader::new(self.file.get_ref());
+        let mut position = self.length;
+        let mut length = [0; 4];
+        let mut bytes = Vec::new();
         for Spooled { offset, .. } in &messages {
             file.seek_relative(offset.cast_signed() - position.cast_signed())?;
             file.read_exact(&mut length)?;

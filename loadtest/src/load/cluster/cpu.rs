@@ -60,7 +60,8 @@ async fn compare(launcher: &Launcher<'_>, shape: (usize, usize)) -> Result<Vec<M
         }
         let ratios_to =
             |setup: &Setup| Samples::from_iter(setup.rounds.iter().zip(&many.rounds).map(|(base, many)| many.nodes / base.nodes));
-        let (ratios, over_wide) = (ratios_to(&one), ratios_to(&wide));
+        let ratios = ratios_to(&one);
+        let over_wide = ratios_to(&wide);
         let median = |of: fn(&Cost) -> f64, setup: &Setup| Samples::from_iter(setup.rounds.iter().map(of)).median();
         let nodes = |cost: &Cost| cost.nodes;
         let store = |cost: &Cost| cost.store;
@@ -116,7 +117,8 @@ impl Setup {
     }
 
     async fn idle_cpu_percent(&self) -> Result<f64, Error> {
-        let (before, started) = (self.cpu_us().await?, Instant::now());
+        let before = self.cpu_us().await?;
+        let started = Instant::now();
         tokio::time::sleep(Duration::from_secs(5)).await;
         Ok((self.cpu_us().await?.0 - before.0) as f64 / started.elapsed().as_micros() as f64 * 100.0)
     }

@@ -47,7 +47,9 @@ async fn measure_at(cluster: &LocalCluster, size: usize) -> Result<Vec<Measureme
     let rates = rates(cluster).await?;
     let measurement = |name: &str, unit, note: &str, value: fn(&Usage) -> f64| {
         let samples: Samples = rates.iter().map(value).collect();
-        let (mean, median, busiest) = (rates.iter().map(value).sum::<f64>() / size as f64, samples.at(0.5), samples.at(1.0));
+        let mean = rates.iter().map(value).sum::<f64>() / size as f64;
+        let median = samples.at(0.5);
+        let busiest = samples.at(1.0);
         let detail = format!("mean over {} s; median node {median:.2}, busiest {busiest:.2}; {note}", WINDOW.as_secs());
         Measurement::new(format!("idle {name} per node, {size} nodes"), mean, unit, detail)
     };
@@ -64,14 +66,16 @@ async fn rates(cluster: &LocalCluster) -> Result<Vec<Usage>, Error> {
     let nodes = cluster.lock_nodes().await?;
     let mut starts = Vec::new();
     for node in &nodes {
-        let (started, counters) = (Instant::now(), read(node).await?);
+        let started = Instant::now();
+        let counters = read(node).await?;
         // Read again, so that the CPU time of the scrapes stays outside the window.
         starts.push((started, Usage { cpu_ms: cpu_ms(node)?, ..counters }));
     }
     let mut rates = Vec::new();
     for (node, (started, before)) in nodes.iter().zip(starts) {
         sleep_until(started + WINDOW).await;
-        let (seconds, after) = (started.elapsed().as_secs_f64(), read(node).await?);
+        let seconds = started.elapsed().as_secs_f64();
+        let after = read(node).await?;
         rates.push(Usage {
             chat_messages: (after.chat_messages - before.chat_messages) / seconds,
             raft_messages: (after.raft_messages - before.raft_messages) / seconds,

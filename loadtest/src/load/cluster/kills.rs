@@ -50,10 +50,13 @@ async fn measure_failovers(
     };
     let addresses = cluster.addresses().await?;
     let mut traffic = Traffic::start(Plan { users, addresses, connect_to_all: true, rooms, busy_rooms: count / 2, per_second })?;
-    let (mut moved_us, mut worst_us, mut refused) = (Vec::<u64>::new(), Vec::<u64>::new(), 0);
+    let mut moved_us = Vec::<u64>::new();
+    let mut worst_us = Vec::<u64>::new();
+    let mut refused = 0;
     let bar = progress("killing", kills);
     for n in 0..kills {
-        let (index, node) = (n % NODES, cluster.nodes()[n % NODES].clone());
+        let index = n % NODES;
+        let node = cluster.nodes()[n % NODES].clone();
         traffic.call(move |generator| generator.close(index))?;
         node.process().await?.kill()?;
         let moved: Vec<u64> = traffic.call(Generator::burst)?.into_iter().filter(|us| *us > MOVED_THRESHOLD_US).collect();

@@ -24,7 +24,8 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let nodes = cluster.lock_nodes().await?;
     let duration = Duration::from_secs(launcher.options.seconds);
     let mut echo_load = connect_echo(&echo)?;
-    let (mut results, mut single_node) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
+    let mut single_node = Vec::new();
     for (n, (name, [from, to])) in ROUTES.into_iter().enumerate() {
         let targets = [nodes[from].target(), nodes[to].target()];
         let mut node_load = connect_pairs(&nodes[0], &format!("way{n}x"), targets).await?;
@@ -39,7 +40,8 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
                 single_node.push(latencies.clone());
             }
             let ratios_to = |base: &Latencies| [0.5, 0.99].map(|quantile| latencies.ms(quantile) / base.ms(quantile).max(0.001));
-            let ([echo_p50, echo_p99], [single_p50, single_p99]) = (ratios_to(&echo_latencies), ratios_to(&single_node[index]));
+            let [echo_p50, echo_p99] = ratios_to(&echo_latencies);
+            let [single_p50, single_p99] = ratios_to(&single_node[index]);
             let detail = format!(
                 "{} posts of 128 B in {PAIRS} pairs at {per_second:.0}/s of {capacity:.0}/s: {}; echo at that rate: {}, ratio \
                  p50 {echo_p50:.1} × p99 {echo_p99:.1} ×; ratio to one node at its own {load}: p50 {single_p50:.2} × p99 {single_p99:.2} ×",

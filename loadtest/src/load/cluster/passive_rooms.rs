@@ -27,7 +27,8 @@ const CONCURRENCY: usize = 16;
 pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
     let cluster = launcher.start("sleeping-rooms", &[100], 0, launcher.all_cpus()).await?;
     let nodes = cluster.lock_nodes().await?;
-    let (node, total) = (&nodes[0], launcher.options.rooms.max(2 * BASELINE_ROOMS));
+    let node = &nodes[0];
+    let total = launcher.options.rooms.max(2 * BASELINE_ROOMS);
     let users = create_users(node, "maker", USERS).await?;
     let first = create_pairs(node, &users, BASELINE_ROOMS).await?;
     let before = passive_memory(node).await?;
@@ -56,7 +57,9 @@ async fn activate_rooms(node: &Process, users: &[TestUser], rooms: &[RoomId]) ->
     let tokens: Vec<Tokens> = refreshed.try_collect().await?;
     let body = to_json(&PostMessage { text: TEXT.into(), reply: None, after: None, attachments: Vec::new(), thread: None, custom: None });
     let post = |(tokens, room): (&Tokens, &RoomId)| {
-        let (api, path, body) = (Api::signed_in(node.target(), &tokens.access), format!("/v1/rooms/{room}/messages"), body.clone());
+        let api = Api::signed_in(node.target(), &tokens.access);
+        let path = format!("/v1/rooms/{room}/messages");
+        let body = body.clone();
         async move { api.call::<Committed>(Method::POST, &path, Some(body)).await }
     };
     let posted = stream::iter(tokens.iter().zip(rooms)).map(post).buffer_unordered(CONCURRENCY);

@@ -28,10 +28,12 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
     let mut results = Vec::new();
     for (room, size) in SIZES.into_iter().enumerate() {
         for (from, name) in [(0, "its owner's node"), (1, "another node")] {
-            let (before, started) = (cluster.metric(CHAT_MESSAGES).await?, Instant::now());
+            let before = cluster.metric(CHAT_MESSAGES).await?;
+            let started = Instant::now();
             (0..POSTS).try_for_each(|_| clients.post_and_wait(from, room))?;
             clients.finish()?;
-            let (messages, seconds) = (cluster.metric(CHAT_MESSAGES).await? - before, started.elapsed().as_secs_f64());
+            let messages = cluster.metric(CHAT_MESSAGES).await? - before;
+            let seconds = started.elapsed().as_secs_f64();
             let detail = format!(
                 "{POSTS} sequential posts in {seconds:.1} s, {messages:.0} peer messages on the chat lane; {:.1} per second when idle",
                 idle.0
@@ -46,7 +48,9 @@ pub async fn measure(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error>
 
 /// Returns the messages per second on the chat lane and the Raft lane.
 async fn idle_rates(cluster: &LocalCluster) -> Result<(f64, f64), Error> {
-    let (chat, raft, started) = (cluster.metric(CHAT_MESSAGES).await?, cluster.metric(RAFT_MESSAGES).await?, Instant::now());
+    let chat = cluster.metric(CHAT_MESSAGES).await?;
+    let raft = cluster.metric(RAFT_MESSAGES).await?;
+    let started = Instant::now();
     tokio::time::sleep(Duration::from_secs(5)).await;
     let seconds = started.elapsed().as_secs_f64();
     Ok(((cluster.metric(CHAT_MESSAGES).await? - chat) / seconds, (cluster.metric(RAFT_MESSAGES).await? - raft) / seconds))

@@ -30,7 +30,8 @@ pub async fn rolling_restart(launcher: &Launcher<'_>) -> Result<Vec<Measurement>
         runs.push((report, BTreeMap::from_iter(cluster.store_metric(READS_METRIC).await?)));
     }
     let [(_, quiet), (report, rolled)] = &runs[..] else { unreachable!("there are exactly two runs") };
-    let (before, after) = (sum(quiet), sum(rolled));
+    let before = sum(quiet);
+    let after = sum(rolled);
     let detail = format!(
         "{before:.1} reads per client without restarts, {after:.1} with a rolling restart, both including setup; extra reads: {}",
         top_extra_reads(quiet, rolled, users)
@@ -70,7 +71,8 @@ pub async fn storm(launcher: &Launcher<'_>) -> Result<Vec<Measurement>, Error> {
 }
 
 async fn run_scenario(cluster: &Arc<LocalCluster>, scenario: &Scenario) -> Result<RunReport, Error> {
-    let (nodes, addresses) = (cluster.nodes(), cluster.addresses().await?);
+    let nodes = cluster.nodes();
+    let addresses = cluster.addresses().await?;
     let first = *addresses.first().context("the cluster has no nodes")?;
     let options = run::Options { addresses, nodes, group: Some(Arc::clone(cluster)), ..run::Options::new(&scenario.name, first) };
     let outcome = run::run(scenario, &options, &|_| {}).await;

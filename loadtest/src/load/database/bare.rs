@@ -34,7 +34,8 @@ pub struct Bare {
 impl Bare {
     pub async fn open(contact_points: &[String]) -> Result<Self, Error> {
         let session = SessionBuilder::new().known_nodes(contact_points).build().await?;
-        let (keyspace, replicas) = (format!("bare_{:08x}", rand::random::<u32>()), contact_points.len().clamp(1, 3));
+        let keyspace = format!("bare_{:08x}", rand::random::<u32>());
+        let replicas = contact_points.len().clamp(1, 3);
         let replication = format!("{{'class': 'NetworkTopologyStrategy', 'replication_factor': {replicas}}}");
         session.query_unpaged(format!("CREATE KEYSPACE {keyspace} WITH replication = {replication}"), ()).await?;
         let columns = "slot bigint, number bigint, block blob, head bigint STATIC, PRIMARY KEY (slot, number)";
@@ -66,7 +67,9 @@ impl Bare {
 
     /// Returns events per second for sequential full blocks in one partition.
     pub async fn blocks(&self, seconds: u64) -> Result<f64, Error> {
-        let (partition, block, started) = (self.new_partition(), vec![7; BLOCK_EVENTS as usize * EVENT_BYTES], Instant::now());
+        let partition = self.new_partition();
+        let block = vec![7; BLOCK_EVENTS as usize * EVENT_BYTES];
+        let started = Instant::now();
         let mut number = 0;
         while started.elapsed() < Duration::from_secs(seconds) {
             number += 1;
@@ -77,7 +80,8 @@ impl Bare {
 
     /// Returns events per second with one statement and one partition per event.
     pub async fn singles(&self, seconds: u64) -> Result<f64, Error> {
-        let (started, done) = (Instant::now(), AtomicU64::new(0));
+        let started = Instant::now();
+        let done = AtomicU64::new(0);
         let worker = async || {
             while started.elapsed() < Duration::from_secs(seconds) {
                 self.append(self.new_partition(), 1, &[7; EVENT_BYTES]).await?;
@@ -91,14 +95,16 @@ impl Bare {
 
     /// Returns rows per second for plain inserts in single-partition batches.
     pub async fn bulk(&self, rows: u64) -> Result<f64, Error> {
-        let (started, remaining) = (Instant::now(), AtomicU64::new(rows.div_ceil(BULK_ROWS as u64)));
+        let started = Instant::now();
+        let remaining = AtomicU64::new(rows.div_ceil(BULK_ROWS as u64));
         let mut batch = Batch::new(BatchType::Unlogged);
         batch.set_consistency(Consistency::LocalQuorum);
         (0..BULK_ROWS).for_each(|_| batch.append_statement(self.insert.clone()));
         let batch = self.session.prepare_batch(&batch).await?;
         let worker = async || {
             while remaining.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |remaining| remaining.checked_sub(1)).is_ok() {
-                let (room, event) = (self.new_partition(), &[7u8; EVENT_BYTES][..]);
+                let room = self.new_partition();
+                let event = &[7u8; EVENT_BYTES][..];
                 let values: Vec<_> = (0..BULK_ROWS).map(|number| (room, number, event)).collect();
                 self.session.batch(&batch, values).await?;
             }
@@ -110,7 +116,8 @@ impl Bare {
 
     /// Returns the median latency of single statements in one partition at the given rate.
     pub async fn latency_ms(&self, seconds: u64, per_second: u64) -> Result<f64, Error> {
-        let (partition, mut latencies) = (self.new_partition(), Latencies::default());
+        let partition = self.new_partition();
+        let mut latencies = Latencies::default();
         let mut ticks = tokio::time::interval(Duration::from_secs(1).div_f64(per_second as f64));
         for number in 1..=(seconds * per_second).cast_signed() {
             ticks.tick().await;

@@ -96,7 +96,8 @@ pub async fn execute(
     let mut keys = Vec::new();
     let trust = options.tls.then(|| realistic::enable_tls(certificates.path(), &mut keys)).transpose()?;
     node.set.extend(keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)));
-    let (monitor, stop) = (Monitor::new(scenario.people.users), run::StopSignal::default());
+    let monitor = Monitor::new(scenario.people.users);
+    let stop = run::StopSignal::default();
     let view = View::open(scenario, &stop, output.metrics).await?;
     let nodes = node.nodes.max(3);
     // The nodes share the cores, so a thread per core in each would only add wake-ups.
@@ -155,7 +156,8 @@ impl Run<'_> {
         let rooms = try_join_all((0..self.cluster.nodes.len() * PROBE_ROOMS_PER_NODE).map(|_| probe.create_group("probe", Vec::new())));
         let rooms = timeout(RECOVERY_TIMEOUT, rooms).await.context("the cluster is too slow to create rooms")??;
 
-        let (batches, mut connected) = (batches::split(self.scenario, self.cluster, survivors), Vec::new());
+        let batches = batches::split(self.scenario, self.cluster, survivors);
+        let mut connected = Vec::new();
         let limit = tokio::select! {
             result = self.connect_all(&batches, &mut connected) => result.err().map(|error| format!("{error:#}")),
             () = sleep(self.connect_timeout.saturating_sub(self.monitor.elapsed())) => Some("--connect-timeout expired".to_owned()),
@@ -168,7 +170,8 @@ impl Run<'_> {
         }
         results.add_figure(Figure::cost("set-up", self.monitor.elapsed().as_secs_f64(), "s").with_detail("until the users were connected"));
 
-        let (phases, kill_at) = (&self.scenario.phase, self.scenario.fault[0].at.duration());
+        let phases = &self.scenario.phase;
+        let kill_at = self.scenario.fault[0].at.duration();
         if self.settings.hold.is_none() {
             let kill = self.kill(victim, kill_at, probe, &rooms);
             return self.stage("kill", 0..phases.len(), kill, &mut connected, results).await;
@@ -195,7 +198,8 @@ impl Run<'_> {
         while let Some(dataset) = created.next().await {
             let state = dataset.as_ref().map_or_else(|error| format!("postponed: {error:#}"), |_| "created".to_owned());
             datasets.push(dataset.ok());
-            let (done, seconds) = (datasets.len(), self.monitor.elapsed().as_secs());
+            let done = datasets.len();
+            let seconds = self.monitor.elapsed().as_secs();
             self.print(format!("after {seconds} s, the accounts and rooms of batch {done} of {} were {state}", batches.len()));
         }
         datasets.resize_with(batches.len(), || None);
@@ -317,7 +321,8 @@ impl Run<'_> {
     async fn kill(&self, victim: &MonitoredNode, delay: Duration, probe: Client, rooms: &[RoomId]) -> Measurement {
         sleep(delay).await;
         self.killed_us.set(Some(run::unix_us()));
-        let (killed_at, mut served) = (Instant::now(), 0);
+        let killed_at = Instant::now();
+        let mut served = 0;
         let recovery = async {
             victim.process().await?.kill()?;
             let mut posts: FuturesUnordered<_> = rooms.iter().map(|room| probe.post(*room, "probe")).collect();

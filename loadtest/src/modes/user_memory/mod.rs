@@ -64,7 +64,8 @@ pub async fn user_memory(Options { connect_timeout, skip_idle, failover, cluster
     if *failover {
         return failover::execute(scenario, cluster, node, options, deadline).await;
     }
-    let (monitor, nodes) = (Monitor::new(scenario.people.users), OnceCell::new());
+    let monitor = Monitor::new(scenario.people.users);
+    let nodes = OnceCell::new();
     let configure = |run_options: &mut run::Options| {
         run_options.until_asleep = !skip_idle;
         nodes.get_or_init(|| run_options.nodes.clone());

@@ -64,7 +64,8 @@ impl Monitor {
             if let Some(memory) = std::fs::read_to_string("/proc/meminfo").ok().as_deref().and_then(Memory::parse) {
                 self.used_bytes_max.set(self.used_bytes_max.get().max(memory.total_bytes.saturating_sub(memory.available_bytes)));
                 if memory.is_short(reserves) {
-                    let (available, total) = (memory.available_bytes as f64 / GIB, memory.total_bytes as f64 / GIB);
+                    let available = memory.available_bytes as f64 / GIB;
+                    let total = memory.total_bytes as f64 / GIB;
                     return format!("only {available:.1} of the machine's {total:.1} GiB of memory are still available");
                 }
             }
@@ -75,7 +76,8 @@ impl Monitor {
 
 impl fmt::Display for Monitor {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let ((connections, after), used) = (self.peak.get(), self.used_bytes_max.get() as f64 / GIB);
+        let (connections, after) = self.peak.get();
+        let used = self.used_bytes_max.get() as f64 / GIB;
         write!(f, "reached {connections} of {} connections after {} s; peak machine memory use {used:.1} GiB", self.users, after.as_secs())
     }
 }

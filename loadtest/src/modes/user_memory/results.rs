@@ -27,7 +27,10 @@ impl Results {
     /// stage has are named after it from the second stage on, such as `delivery p99 (kill)`.
     pub fn add_stage(&mut self, stage: &str, reports: Vec<RunReport>, usage: Vec<Figure>, own: Vec<Figure>, detail: String) -> String {
         let sum = |count: fn(&Integrity) -> u64| reports.iter().map(|report| count(&report.integrity)).sum::<u64>();
-        let (acked, asked, delivered, due) = (sum(|it| it.acked), sum(|it| it.asked), sum(|it| it.delivered), sum(|it| it.due));
+        let acked = sum(|it| it.acked);
+        let asked = sum(|it| it.asked);
+        let delivered = sum(|it| it.delivered);
+        let due = sum(|it| it.due);
         let totals = format!(
             "{acked} of {asked} posts acknowledged and {delivered} of {due} deliveries so far; {} histories audited",
             sum(|it| it.rooms_audited)

@@ -51,11 +51,13 @@ impl<'a> Meter<'a> {
         let pid = testbed.server.pid();
         self.callgrind.as_mut().map_or(Ok(()), |callgrind| callgrind.start(pid))?;
         let system_calls = self.counts.contains(&Count::SystemCalls).then(|| Counter::start(pid)).transpose()?;
-        let (allocations_before, before) = (self.allocations()?, Snapshot::take(&testbed.server)?);
+        let allocations_before = self.allocations()?;
+        let before = Snapshot::take(&testbed.server)?;
 
         let operations = load(testbed)?;
 
-        let (mut totals, mut printouts) = (BTreeMap::new(), 0);
+        let mut totals = BTreeMap::new();
+        let mut printouts = 0;
         if self.counts.contains(&Count::ContextSwitches) {
             totals.insert(Count::ContextSwitches, Snapshot::take(&testbed.server)?.since(&before).context_switches);
         }

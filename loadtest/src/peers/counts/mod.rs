@@ -94,7 +94,8 @@ impl Options {
 
     fn measure(&self, server: &Path, processors: usize) -> Result<Report, Error> {
         let mut report = Report::default();
-        let (mut native, mut emulated) = (Vec::new(), Vec::new());
+        let mut native = Vec::new();
+        let mut emulated = Vec::new();
         for &count in Count::value_variants().iter().filter(|count| self.counts.is_empty() || self.counts.contains(count)) {
             match count.check_tool() {
                 Ok(()) if count == Count::Instructions => emulated.push(count),

@@ -176,7 +176,8 @@ impl Trial<'_> {
     /// Waits for `--settle` and at least until `earliest`, and then until the node uses less than half of a core.
     fn settle(&self, testbed: &Testbed, earliest: Instant) -> Result<(), Error> {
         sleep(earliest.saturating_duration_since(Instant::now()).max(Duration::from_secs(self.options.settle.into())));
-        let (server, started) = (&testbed.server, Instant::now());
+        let server = &testbed.server;
+        let started = Instant::now();
         loop {
             let before = Snapshot::take(server)?;
             sleep(QUIET_SAMPLE);
@@ -217,14 +218,17 @@ fn post_in_bursts(clients: &mut Clients, load: &[Arrival]) -> Result<(), Error> 
 /// Measures a standalone node with the default configuration and no users.
 pub fn idle(options: &Options, server: &Path, processors: usize) -> Result<Idle, Error> {
     eprintln!("idle: measuring a node without users");
-    let (folder, keys) = (tempfile::tempdir()?, process::with_overrides(Vec::new(), &options.set));
+    let folder = tempfile::tempdir()?;
+    let keys = process::with_overrides(Vec::new(), &options.set);
     let cpus = Some(server_cpus(processors).to_vec()).filter(|cpus| !cpus.is_empty());
     let node = Server::Hubbub(process::runtime()?.block_on(Process::start(server, folder.path(), &keys, cpus))?);
     // Longer than `STARTUP`, because here a few late wake-ups would dominate the result.
     sleep(2 * STARTUP);
-    let (before, started) = (Snapshot::take(&node)?, Instant::now());
+    let before = Snapshot::take(&node)?;
+    let started = Instant::now();
     sleep(Duration::from_secs(options.seconds.into()));
-    let (usage, seconds) = (Snapshot::take(&node)?.since(&before), started.elapsed().as_secs_f64());
+    let usage = Snapshot::take(&node)?.since(&before);
+    let seconds = started.elapsed().as_secs_f64();
     Ok(Idle {
         cpu_ms_per_second: usage.cpu_us as f64 / 1000.0 / seconds,
         context_switches_per_second: usage.context_switches as f64 / seconds,

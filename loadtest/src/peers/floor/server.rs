@@ -47,7 +47,8 @@ impl Floor {
     }
 
     pub fn run(mut self) -> io::Result<()> {
-        let (mut events, mut buffer) = (Events::with_capacity(1024), vec![0; READ_BYTES]);
+        let mut events = Events::with_capacity(1024);
+        let mut buffer = vec![0; READ_BYTES];
         loop {
             match self.poll.poll(&mut events, None) {
                 Err(error) if error.kind() == ErrorKind::Interrupted => continue,

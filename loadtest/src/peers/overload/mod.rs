@@ -81,7 +81,8 @@ fn measure(options: &Options, (target, adapter): (Target, Adapter)) -> Result<Ru
             Some(capacity) => capacity,
             None => find_capacity(&target.name, &mut clients)?,
         };
-        let (mut phases, mut slices) = (Vec::new(), Vec::new());
+        let mut phases = Vec::new();
+        let mut slices = Vec::new();
         for multiple in MULTIPLES {
             eprintln!("{}: offering {multiple} × {capacity:.0} posts/s", target.name);
             slices = offer(&mut clients, multiple * capacity, options.seconds)?;
@@ -116,7 +117,9 @@ fn offer(clients: &mut Clients, rate: f64, seconds: f64) -> Result<Vec<Counts>> 
 
 /// The highest rate that the server sustained before it failed twice at the next one.
 fn find_capacity(name: &str, clients: &mut Clients) -> Result<f64> {
-    let (mut rate, mut sustained, mut failures) = (FIRST_RATE, None, 0);
+    let mut rate = FIRST_RATE;
+    let mut sustained = None;
+    let mut failures = 0;
     while failures < 2 {
         let counts = Counts::sum(&offer(clients, rate, STEP_SECONDS)?);
         eprintln!("{name}: {rate:.0} posts/s: p99 {} ms, {} refused", counts.waits.at(0.99) / 1_000, counts.refused);

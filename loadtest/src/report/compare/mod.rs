@@ -174,7 +174,8 @@ fn headline_row(name: &str, first: &[RunReport], second: &[RunReport]) -> Option
     let values = |runs: &[RunReport]| -> Vec<f64> {
         runs.iter().filter_map(|run| run.figures.iter().find(|figure| figure.name == name)).map(|figure| figure.value).collect()
     };
-    let (a, b) = (values(first), values(second));
+    let a = values(first);
+    let b = values(second);
     let less_is_better = first.iter().flat_map(|run| &run.figures).find(|figure| figure.name == name)?.less_is_better;
     if b.is_empty() {
         return None;

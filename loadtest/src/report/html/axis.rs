@@ -31,7 +31,8 @@ impl Axis {
     pub fn logarithmic(values: impl Iterator<Item = f64>) -> Self {
         let (min, max) = values.filter(|value| *value > 0.0).fold((f64::MAX, f64::MIN_POSITIVE), |(a, b), it| (a.min(it), b.max(it)));
         let (min, max) = if min > max { (1.0, 10.0) } else { (min, max) };
-        let (low, high) = (min.log10().floor(), max.log10().ceil());
+        let low = min.log10().floor();
+        let high = max.log10().ceil();
         Self { scale: Scale::Logarithmic, low: 10f64.powf(low), high: 10f64.powf(if high > low { high } else { low + 1.0 }) }
     }
 
@@ -52,7 +53,8 @@ impl Axis {
                 (first..).map(|n| n as f64 * step).take_while(|value| *value <= self.high + step * 1e-9).collect()
             }
             Scale::Logarithmic => {
-                let (low, high) = (self.low.log10().round() as i32, self.high.log10().round() as i32);
+                let low = self.low.log10().round() as i32;
+                let high = self.high.log10().round() as i32;
                 (low..=high).map(|power| 10f64.powi(power)).collect()
             }
         }

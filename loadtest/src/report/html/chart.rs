@@ -98,9 +98,11 @@ impl Chart<'_> {
     }
 
     fn draw(&self, svg: &mut String) -> std::fmt::Result {
-        let (x, y) = (|at: f64| self.x.fraction(at) * WIDTH, |value: f64| HEIGHT - self.y.fraction(value) * HEIGHT);
+        let x = |at: f64| self.x.fraction(at) * WIDTH;
+        let y = |value: f64| HEIGHT - self.y.fraction(value) * HEIGHT;
         for (from, to) in &self.bands {
-            let (from, to) = (x(*from), x(*to));
+            let from = x(*from);
+            let to = x(*to);
             write!(svg, "<rect class=\"band\" x=\"{from:.1}\" y=\"0\" width=\"{:.1}\" height=\"{HEIGHT}\"/>", to - from)?;
         }
         for label in self.y.labels() {

@@ -37,7 +37,8 @@ fn spectrum(report: &RunReport, out: &mut Markup) {
         return;
     }
     let values = |axis: fn(&(f64, f64)) -> f64| series.iter().flat_map(move |line| line.points.iter().map(axis)).collect::<Vec<_>>();
-    let (x, y) = (values(|point| point.0), values(|point| point.1));
+    let x = values(|point| point.0);
+    let y = values(|point| point.1);
     let chart = Chart {
         title: "Latency by percentile",
         unit: "ms from intended time",

@@ -95,7 +95,8 @@ impl Link {
 
 /// Estimates the offset from one round trip. An offset within the round-trip time counts as zero, so local workers share one clock.
 fn clock_offset_us(sent_us: u64, remote_us: u64, received_us: u64) -> i64 {
-    let (round_trip_us, midpoint_us) = (received_us.saturating_sub(sent_us), sent_us.midpoint(received_us));
+    let round_trip_us = received_us.saturating_sub(sent_us);
+    let midpoint_us = sent_us.midpoint(received_us);
     let offset_us = remote_us.cast_signed() - midpoint_us.cast_signed();
     if offset_us.unsigned_abs() <= round_trip_us { 0 } else { offset_us }
 }

@@ -148,7 +148,8 @@ impl Fleet {
 
     /// Collects a new worker's replies up to its last one, and returns its commands.
     fn add(&mut self, mut replies: mpsc::Receiver<Reply>, child: Option<Child>) -> mpsc::Receiver<CoordinatorMessage> {
-        let (worker, inbox) = (self.workers(), self.inbox.clone());
+        let worker = self.workers();
+        let inbox = self.inbox.clone();
         tokio::spawn(async move {
             loop {
                 let reply = replies.recv().await;
@@ -231,7 +232,8 @@ impl WorkerListener {
     }
 
     fn start_thread(&self) -> Option<Child> {
-        let (address, key) = (self.address, self.key.clone());
+        let address = self.address;
+        let key = self.key.clone();
         on_own_thread(move || async move { join(address, &key).await });
         None
     }

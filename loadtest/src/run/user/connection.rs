@@ -300,7 +300,8 @@ impl User {
 
     /// Handles all complete incoming messages. Returns whether the connection is ready, or why it must end.
     fn handle_incoming(&self, incoming: &mut Incoming, shared: &Shared) -> Result<bool, DisconnectReason> {
-        let (mut fx, mut now_us) = (Effects::default(), None);
+        let mut fx = Effects::default();
+        let mut now_us = None;
         let format = self.core().format;
         let disconnect = loop {
             let payload = incoming.next_payload(format, &mut self.connection.borrow_mut().out);
@@ -344,7 +345,8 @@ impl User {
     }
 
     fn record_history(&self, entries: &[Entry], shared: &Shared) {
-        let (now_us, core) = (shared.clock.now_us(), self.core());
+        let now_us = shared.clock.now_us();
+        let core = self.core();
         let mut recorder = shared.recorder.borrow_mut();
         recorder.write(now_us, &Entry::Client { user: core.user, device: recorded_device(core.device, core.number) });
         entries.iter().for_each(|entry| recorder.write(now_us, entry));

@@ -310,7 +310,8 @@ impl Core {
             }
             _ => return,
         };
-        let (room, number) = (self.rooms[room_index].id, self.rooms[room_index].number);
+        let room = self.rooms[room_index].id;
+        let number = self.rooms[room_index].number;
         // Events from before the run are not checked.
         let base = self.rooms[room_index].cursor.base();
         for event in page.events.iter().filter(|event| event.seq > base) {

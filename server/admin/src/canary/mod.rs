@@ -102,7 +102,8 @@ impl Canary {
 
 /// The `cmid` is fixed, so a repeated request finds the room created.
 fn create(room: RoomId, name: String) -> ClientEvent {
-    let (cmid, settings) = (Cmid(room.0), RoomSettings { name, ..RoomSettings::default() });
+    let cmid = Cmid(room.0);
+    let settings = RoomSettings { name, ..RoomSettings::default() };
     ClientEvent::Create(Create { id: 1, room, cmid, after: 0, prev: None, kind: RoomKind::Group, settings, members: Vec::new() })
 }
 

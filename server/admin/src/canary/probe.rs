@@ -64,7 +64,8 @@ impl Canary {
             None => *outcome = Outcome::Skipped,
             Some(state) => {
                 *outcome = Outcome::Unanswered;
-                let (nonce, sent_at) = (Uuid::now_v7().to_string(), Instant::now());
+                let nonce = Uuid::now_v7().to_string();
+                let sent_at = Instant::now();
                 connection.send(&post(room, state.head, nonce.clone())).await?;
                 let is_reply = |event| matches!(event, ServerEvent::Signal(signal) if signal.kind == KIND && signal.data == nonce);
                 connection.wait_for(|event| is_reply(event).then_some(())).await?;

@@ -27,7 +27,8 @@ impl Canary {
     }
 
     async fn answer_until_disconnected(&self) -> anyhow::Result<()> {
-        let ((user, room), incarnation) = (self.ids_of(self.node()), self.incarnation());
+        let (user, room) = self.ids_of(self.node());
+        let incarnation = self.incarnation();
         let name = room_name(incarnation);
         let mut connection = self.connect(user).await?;
         let mut pings = actors::tick::interval(RECONNECT_INTERVAL);

@@ -86,7 +86,8 @@ pub async fn execute(
             Ok(ClusterResponse::Drains { node: id })
         }
         ClusterAdminCommand::Activate { node: Some(other) } if other != membership.node().0 => {
-            let (local_id, why) = (membership.node().0, "run `hubbub cluster activate` on its machine");
+            let local_id = membership.node().0;
+            let why = "run `hubbub cluster activate` on its machine";
             Err(Refused::new(ErrorCode::BadRequest, format!("this is node {local_id}, not node {other}; {why}")))
         }
         ClusterAdminCommand::Activate { .. } => {

@@ -38,7 +38,9 @@ impl MembershipHistory {
 
 /// Runs until this node's cluster membership stops.
 pub async fn record_history(member: Arc<Member>, history: Arc<MembershipHistory>) {
-    let (local_id, mut state, mut leader) = (member.membership().node(), member.membership().watch(), None);
+    let local_id = member.membership().node();
+    let mut state = member.membership().watch();
+    let mut leader = None;
     let mut before = statuses(&state.borrow_and_update());
     loop {
         tokio::select! {

@@ -89,11 +89,17 @@ impl fmt::Display for Overview {
                 "no"
             };
             let address = if entry.address.is_empty() { "not listening" } else { &entry.address };
-            let (node, slots, weight, zone) = (entry.node, entry.slots, entry.weight, &entry.zone);
+            let node = entry.node;
+            let slots = entry.slots;
+            let weight = entry.weight;
+            let zone = &entry.zone;
             let release = if entry.release.is_empty() { "?" } else { &entry.release };
             writeln!(out, "{node:>8}  {state:9}  {votes:6}  {slots:>5}  {weight:>6}  {release:14}  {zone:12}  {address}")?;
         }
-        let (version, slots, moving, term) = (self.version, self.slots, self.moving, self.term);
+        let version = self.version;
+        let slots = self.slots;
+        let moving = self.moving;
+        let term = self.term;
         writeln!(out, "{slots} slots, {moving} moving; version {version}, term {term}, reported by node {}", self.node)?;
         if self.at_once == 0 {
             writeln!(out, "moves are paused; resume them with `hubbub cluster rebalance`")?;

@@ -88,7 +88,8 @@ impl Importer<'_> {
         if new_lines.is_empty() {
             return Ok(Progress { room, lines: cursor.lines });
         }
-        let (host, mut accounts) = (Host::new(self.node.clone()), Accounts { auth: self.auth, by_name: HashMap::new() });
+        let host = Host::new(self.node.clone());
+        let mut accounts = Accounts { auth: self.auth, by_name: HashMap::new() };
         let owner = accounts.owner(&host, BatchWriter::workspace_id(&batch.workspace)).await?;
         let mut writer = BatchWriter::open(host, owner, &batch.workspace, &batch.room, cursor.head).await.map_err(room_error)?;
         for lines in new_lines.chunks(CHUNK_LINES) {
@@ -96,7 +97,8 @@ impl Importer<'_> {
             for line in lines {
                 let author = accounts.get_or_create(&line.user).await?;
                 writer.add_member(author).await.map_err(room_error)?;
-                let (text, origin) = (accounts.resolve_mentions(&line.text).await?, Origin { at: line.at, thread: line.thread.clone() });
+                let text = accounts.resolve_mentions(&line.text).await?;
+                let origin = Origin { at: line.at, thread: line.thread.clone() };
                 posts.push((line.number, author, RoomCommand::Post { text, reply: None, origin: Some(origin) }));
                 cursor.lines = line.number;
             }

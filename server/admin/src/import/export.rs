@@ -51,7 +51,8 @@ fn mentions(text: &str) -> impl Iterator<Item = (UserId, usize)> {
 }
 
 fn with_names(text: &str, names: &HashMap<UserId, String>) -> String {
-    let (mut output, mut from) = (String::with_capacity(text.len()), 0);
+    let mut output = String::with_capacity(text.len());
+    let mut from = 0;
     for (user, offset) in mentions(text) {
         let Some(name) = names.get(&user) else { continue };
         let end = offset + text[offset..].find('>').unwrap_or(0);

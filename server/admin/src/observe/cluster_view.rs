@@ -29,13 +29,16 @@ impl ClusterView {
     }
 
     pub async fn status(&self) -> Result<ClusterStatus, store::Error> {
-        let (mut reports, backup) = (self.reports().await, hubbub_backup::status::read(&*self.records).await?);
+        let mut reports = self.reports().await;
+        let backup = hubbub_backup::status::read(&*self.records).await?;
         let backlogs = merge_backlogs(reports.values().flat_map(|report| &report.backlogs));
         let history = merge_history(reports.values().flat_map(|report| &report.history));
         let status = self.member.membership().status();
-        let (overview, slots) = (overview_of(&status), &status.state.slots);
+        let overview = overview_of(&status);
+        let slots = &status.state.slots;
         let describe = |NodeEntry { node, address, zone, status, votes, release, .. }| {
-            let (state, health) = (format!("{status:?}").to_lowercase(), reports.remove(&node).map(|report| report.health));
+            let state = format!("{status:?}").to_lowercase();
+            let health = reports.remove(&node).map(|report| report.health);
             ClusterNode { node, address, zone, release, state, voter: votes, health }
         };
         Ok(ClusterStatus {

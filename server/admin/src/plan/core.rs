@@ -176,7 +176,8 @@ impl Measurements {
     /// since the store had half as many messages.
     pub fn message_bytes(&self, text_bytes: Option<f64>) -> Option<Range> {
         let stored = self.stored.filter(|stored| stored.messages > 0)?;
-        let (now, mut messages) = (stored.messages as f64, stored.messages as f64);
+        let now = stored.messages as f64;
+        let mut messages = stored.messages as f64;
         let likely = stored.bytes as f64 / now;
         let mut range = Range { low: likely, likely, high: likely };
         for interval in self.stretches.iter().rev().take_while(|it| it.store_bytes > 0.0) {
@@ -211,7 +212,8 @@ impl Load {
 impl CostModel {
     /// Returns the CPU cores that one node uses.
     pub fn processors(&self, load: Load) -> Range {
-        let (messages, deliveries) = (load.messages, load.deliveries());
+        let messages = load.messages;
+        let deliveries = load.deliveries();
         self.cpu.predict([1.0, messages, messages.sqrt(), deliveries, deliveries.sqrt(), 0.0])
     }
     pub fn memory_bytes(&self, load: Load) -> Range {

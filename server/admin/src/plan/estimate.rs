@@ -81,15 +81,18 @@ fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Co
     let mut remarks = Vec::new();
     let per_node = load.per_node(needs.nodes.likely);
     if per_node.deliveries() > coverage.deliveries_most * EXTRAPOLATION_FACTOR {
-        let (most, planned) = (number(coverage.deliveries_most), number(per_node.deliveries()));
+        let most = number(coverage.deliveries_most);
+        let planned = number(per_node.deliveries());
         remarks.push(format!("extrapolated from {most} to {planned} deliveries per second per node; measure with `{MEASURE_COMMAND}`"));
     }
     if per_node.connections > coverage.connections_most * EXTRAPOLATION_FACTOR {
-        let (most, planned) = (number(coverage.connections_most), number(per_node.connections));
+        let most = number(coverage.connections_most);
+        let planned = number(per_node.connections);
         remarks.push(format!("extrapolated from {most} to {planned} connections per node; measure with `{MEASURE_COMMAND} --users N`"));
     }
     if (load.reach / coverage.reach).max(coverage.reach / load.reach) > EXTRAPOLATION_FACTOR {
-        let (reach, planned) = (number(coverage.reach), number(load.reach));
+        let reach = number(coverage.reach);
+        let planned = number(load.reach);
         let command = "hubbub-bench run SCENARIO --start --json run.json";
         remarks.push(format!("extrapolated from {reach} to {planned} recipients per message; measure rooms like yours with `{command}`"));
     }
@@ -113,7 +116,8 @@ fn remarks(load: Load, needs: &Resources, measured: &Measurements, coverage: &Co
 fn size_remarks(load: Load, needs: &Resources, limits: NodeLimits, measured: &Measurements) -> Vec<String> {
     let mut remarks = Vec::new();
     if limits.machine.processors > measured.machine.processors {
-        let (cores, planned) = (number(measured.machine.processors), number(limits.machine.processors));
+        let cores = number(measured.machine.processors);
+        let planned = number(limits.machine.processors);
         let command = "hubbub-bench capacity --start --cores 1,2,4";
         let assumption = format!("assumes that capacity grows in proportion from {cores} to {planned} cores");
         remarks.push(format!("{assumption}; measure on a larger machine with `{command}`"));
@@ -124,7 +128,8 @@ fn size_remarks(load: Load, needs: &Resources, limits: NodeLimits, measured: &Me
     let remaining_nodes = needs.nodes.likely - f64::from(limits.spare);
     let addresses = (load.connections / remaining_nodes / PROXY_CONNECTIONS_MAX).ceil();
     if addresses > 1.0 {
-        let (ports, addresses) = (number(PROXY_CONNECTIONS_MAX), number(addresses));
+        let ports = number(PROXY_CONNECTIONS_MAX);
+        let addresses = number(addresses);
         remarks.push(format!(
             "one proxy address has about {ports} source ports for each node, so proxies need at least {addresses} addresses"
         ));
@@ -134,7 +139,8 @@ fn size_remarks(load: Load, needs: &Resources, limits: NodeLimits, measured: &Me
 
 impl fmt::Display for Estimate {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (request, NodeLimits { machine, processors_used, spare, .. }) = (&self.asked, self.asked.bounds);
+        let request = &self.asked;
+        let NodeLimits { machine, processors_used, spare, .. } = self.asked.bounds;
         writeln!(
             out,
             "{} users, {} % connected, {} messages per second at peak, each to {} connections,\non nodes with {} cores and {} GiB\n",
@@ -204,7 +210,8 @@ pub struct Comparison {
 
 pub fn check(run: &Measurements, measured: &Measurements) -> Result<Validation, PlanError> {
     let not_enough_data = |coverage: Coverage| PlanError::Measured { messages: coverage.messages, seconds: coverage.seconds };
-    let (model, coverage) = (measured.cost_model().ok_or(not_enough_data(measured.coverage()))?, run.coverage());
+    let model = measured.cost_model().ok_or(not_enough_data(measured.coverage()))?;
+    let coverage = run.coverage();
     if coverage.messages == 0.0 {
         return Err(not_enough_data(coverage));
     }

@@ -64,7 +64,8 @@ impl<const N: usize> Costs<N> {
     }
 
     pub fn predict(&self, work: [f64; N]) -> Range {
-        let (mut least, mut most) = (f64::INFINITY, 0.0f64);
+        let mut least = f64::INFINITY;
+        let mut most = 0.0f64;
         let mut range = Range { low: f64::INFINITY, ..Range::default() };
         for (likely, margin) in self.0.iter().map(|model| model.predict(work)) {
             (least, most) = (least.min(likely), most.max(likely));
@@ -79,7 +80,9 @@ impl<const N: usize> Model<N> {
         let fold_of = |index: usize| index * FOLDS / points.len();
         let mean = points.iter().map(|point| point.cost).sum::<f64>() / points.len().max(1) as f64;
         let coefficients = solve(points.iter(), enabled, mean);
-        let (mut jackknife, mut squared_error, mut squared_total) = (Vec::new(), 0.0, 0.0);
+        let mut jackknife = Vec::new();
+        let mut squared_error = 0.0;
+        let mut squared_total = 0.0;
         for left_out in 0..FOLDS.min(points.len()) {
             let others = points.iter().enumerate().filter(|(index, _)| fold_of(*index) != left_out);
             jackknife.push(solve(others.map(|(_, point)| point), enabled, mean));
@@ -94,7 +97,8 @@ impl<const N: usize> Model<N> {
 
     /// Returns the likely cost and its margin of error.
     fn predict(&self, work: [f64; N]) -> (f64, f64) {
-        let (likely, folds) = (dot(&self.coefficients, &work), self.jackknife.len().max(1) as f64);
+        let likely = dot(&self.coefficients, &work);
+        let folds = self.jackknife.len().max(1) as f64;
         let predictions: Vec<f64> = self.jackknife.iter().map(|costs| dot(costs, &work)).collect();
         let mean = predictions.iter().sum::<f64>() / folds;
         let variance = predictions.iter().map(|predicted| (predicted - mean).powi(2)).sum::<f64>() * (folds - 1.0) / folds;
@@ -108,10 +112,12 @@ fn dot<const N: usize>(one: &[f64; N], other: &[f64; N]) -> f64 {
 
 /// Weights each point by its cost plus `mean`, because expensive intervals have larger absolute errors than cheap ones.
 fn solve<'a, const N: usize>(points: impl Iterator<Item = &'a Point<N>>, enabled: [bool; N], mean: f64) -> [f64; N] {
-    let (mut squares, mut targets) = ([[0.0; N]; N], [0.0; N]);
+    let mut squares = [[0.0; N]; N];
+    let mut targets = [0.0; N];
     for Point { work, cost } in points {
         let weight = (cost + mean).max(f64::MIN_POSITIVE);
-        let (work, cost) = (work.map(|work| work / weight), cost / weight);
+        let work = work.map(|work| work / weight);
+        let cost = cost / weight;
         for (one, row) in squares.iter_mut().enumerate() {
             row.iter_mut().zip(work).for_each(|(sum, other)| *sum += work[one] * other);
             targets[one] += work[one] * cost;

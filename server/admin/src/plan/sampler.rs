@@ -62,7 +62,8 @@ impl UsageSampler {
     /// Returns the completed intervals since the node started. `stored` is not filled in.
     pub fn measurements(&self) -> Measurements {
         let history = self.0.history.lock();
-        let (baseline_bytes, intervals) = (history.baseline_bytes(), history.intervals().to_vec());
+        let baseline_bytes = history.baseline_bytes();
+        let intervals = history.intervals().to_vec();
         Measurements { machine: self.0.machine, nodes: 1, alone_bytes: baseline_bytes, stretches: intervals, stored: None }
     }
 

@@ -10,9 +10,12 @@ const SAMPLE_EVENTS: usize = 16;
 
 /// Returns the message count and the mean text size in bytes. Reads the head of every room.
 pub async fn messages(records: &dyn Records, slots: u16) -> Result<(u64, f64), Error> {
-    let (mut messages, mut texts, mut bytes) = (0, 0, 0);
+    let mut messages = 0;
+    let mut texts = 0;
+    let mut bytes = 0;
     for slot in (0..slots).map(SlotId) {
-        let (mut from, mut sample_room) = (bytes::Bytes::new(), None);
+        let mut from = bytes::Bytes::new();
+        let mut sample_room = None;
         loop {
             let page = Range::all(RoomHead::key_of(slot, RoomId::default()), ROOMS_PAGE).from(from);
             let heads = store::records::room_heads(records, page).await?;

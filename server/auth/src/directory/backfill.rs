@@ -47,7 +47,8 @@ impl Auth {
     }
 
     async fn backfill(&self) -> Result<(), Error> {
-        let (terms, mut indexed) = (self.terms().await?, 0);
+        let terms = self.terms().await?;
+        let mut indexed = 0;
         while !self.is_index_complete().await? {
             let (mut state, version) = self.records().fetch::<UserIndexState>(UserIndexState::key_of()).await?.ok_or(Error::Again)?;
             indexed += self.backfill_step(terms, &mut state).await?;
@@ -63,7 +64,8 @@ impl Auth {
 
     /// Durably indexes the users after the cursor, advances it in `state`, and returns their number.
     async fn backfill_step(&self, terms: Terms, state: &mut UserIndexState) -> Result<usize, Error> {
-        let (barrier, mut indexed) = (self.records().write_barrier().await?, 0);
+        let barrier = self.records().write_barrier().await?;
+        let mut indexed = 0;
         while !state.is_complete && indexed < PAGE * PAGES_PER_STEP {
             let users = self.scan_versioned_names(b"", state.indexed_up_to.as_bytes(), PAGE).await?;
             let mut writes = Vec::new();

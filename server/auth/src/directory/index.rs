@@ -26,7 +26,8 @@ impl Auth {
     /// Removes the rows that only the previous names had. `version` is that of the `User` row with the new names.
     pub(crate) async fn unindex_previous_names(&self, previous: &User, current: &User, version: u64) -> Result<(), Error> {
         let terms = self.terms().await?;
-        let (previous, current) = (terms.keys(previous), terms.keys(current));
+        let previous = terms.keys(previous);
+        let current = terms.keys(current);
         let deletions: Vec<Write> = previous.difference(&current).map(|key| Write::delete(key.clone(), version)).collect();
         if !deletions.is_empty() {
             self.records().put_many(deletions).await?;

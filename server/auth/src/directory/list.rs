@@ -61,7 +61,9 @@ impl Auth {
     /// Reads users in order, without the index.
     pub(super) async fn walk(&self, filter: &Filter, after: &str, limit: usize) -> Result<UserPage, Error> {
         let batch = if filter.text.is_empty() { limit.saturating_add(1).min(BATCH) } else { BATCH };
-        let (mut users, mut after, mut examined) = (Vec::new(), after.to_owned(), 0);
+        let mut users = Vec::new();
+        let mut after = after.to_owned();
+        let mut examined = 0;
         while examined < EXAMINED_MAX {
             let read = self.users(&after, batch).await?;
             let last = read.get(batch - 1).map(|last| last.name.to_ascii_lowercase());

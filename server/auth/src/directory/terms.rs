@@ -35,7 +35,8 @@ pub struct Terms(pub [u8; 32]);
 impl Terms {
     /// The keys of all of the user's rows.
     pub fn keys(&self, user: &User) -> BTreeSet<Key> {
-        let (name, display) = (user.name.to_ascii_lowercase(), fold(&user.display));
+        let name = user.name.to_ascii_lowercase();
+        let display = fold(&user.display);
         let mut keys = BTreeSet::new();
         self.add_keys(&mut keys, user.id, &name);
         if display != name {

@@ -84,8 +84,10 @@ impl OidcProvider {
         if Url::parse(redirect_uri).is_err() {
             return Err(Error::Rule("`redirect_uri` must be an absolute URL".to_owned()));
         }
-        let (metadata, kind) = (self.metadata().await?, self.settings.kind());
-        let (state, verifier) = (secret::generate()?, self.verifier(&secret::generate()?, linking));
+        let metadata = self.metadata().await?;
+        let kind = self.settings.kind();
+        let state = secret::generate()?;
+        let verifier = self.verifier(&secret::generate()?, linking);
         let scope = match kind {
             ProviderKind::Github => github::scope(&self.settings).to_owned(),
             _ => self.settings.scopes.iter().filter(|scope| *scope != "openid").fold("openid".to_owned(), |all, scope| all + " " + scope),
@@ -117,7 +119,8 @@ impl OidcProvider {
     pub async fn identify(&self, grant: &OidcGrant, linking: Option<LoginId>) -> Result<Vouched, Error> {
         let _permit = self.in_flight.try_acquire().map_err(|_| Error::Busy)?;
         self.check_grant(grant, linking)?;
-        let (settings, metadata) = (&self.settings, self.metadata().await?);
+        let settings = &self.settings;
+        let metadata = self.metadata().await?;
         let tokens = self.tokens.redeem(&metadata, grant).await.map_err(|failure| match failure {
             Failure::Code(reason) => {
                 tracing::warn!(issuer = settings.issuer, reason, "the identity provider refused a code");
@@ -204,7 +207,8 @@ impl OidcProvider {
             tracing::warn!(issuer = self.settings.issuer, "an ID token does not have the `nonce` of its sign-in");
             return Err(invalid("`nonce` belongs to a different sign-in"));
         }
-        let (settings, rules) = (&self.settings, &self.settings.claims);
+        let settings = &self.settings;
+        let rules = &self.settings.claims;
         let has_profile = rules.display(&claims).is_some() && settings.verified_email(&claims).is_some();
         let is_complete = has_profile && *rules == Default::default() && settings.admit(&claims).is_ok();
         let Some((url, token)) = metadata.userinfo_endpoint.as_ref().zip(tokens.access_token).filter(|_| !is_complete) else {
@@ -228,7 +232,8 @@ impl OidcProvider {
 
     async fn verify(&self, metadata: &Metadata, token: &str) -> Result<Value, Error> {
         let unverified = jsonwebtoken::dangerous::insecure_decode::<Value>(token).map_err(|_| malformed())?;
-        let (tenant, OidcSettings { client_id, client_secret, .. }) = (tenant_of(metadata, &unverified.claims), &self.settings);
+        let tenant = tenant_of(metadata, &unverified.claims);
+        let OidcSettings { client_id, client_secret, .. } = &self.settings;
         let issuer = metadata.issuer.replace(TENANT, tenant.unwrap_or_default());
         // Google may leave out the scheme.
         let bare =

@@ -56,7 +56,9 @@ impl TokenClient {
     }
 
     async fn request(&self, url: &str, grant: &OidcGrant, in_header: bool) -> Result<Tokens, Failure> {
-        let (id, secret, mut request) = (self.id.as_str(), self.secret.as_str(), self.http.post(url));
+        let id = self.id.as_str();
+        let secret = self.secret.as_str();
+        let mut request = self.http.post(url);
         let mut form = vec![
             ("grant_type", "authorization_code"),
             ("code", grant.code.as_str()),
@@ -70,7 +72,8 @@ impl TokenClient {
             form.extend([("client_id", id), ("client_secret", secret)].into_iter().filter(|(_, value)| !value.is_empty()));
         }
         let response = send(request.form(&form)).await.map_err(Failure::Other)?;
-        let (status, body) = (response.status(), read_body(response).await.map_err(Failure::Other)?);
+        let status = response.status();
+        let body = read_body(response).await.map_err(Failure::Other)?;
         // GitHub reports errors with the status 200.
         match serde_json::from_slice::<Tokens>(&body) {
             Ok(tokens) if tokens.id_token.is_some() || tokens.access_token.is_some() => return Ok(tokens),

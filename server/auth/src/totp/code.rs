@@ -26,7 +26,8 @@ pub fn recovery_hash(code: &str) -> String {
 /// The time step of a valid code. One step of clock drift is allowed in each direction.
 pub fn matching_step(secret: &str, code: &str, now_ms: u64) -> Option<u64> {
     let key = hmac::Key::new(hmac::HMAC_SHA1_FOR_LEGACY_USE_ONLY, &BASE32_NOPAD.decode(secret.as_bytes()).ok()?);
-    let (code, now) = (normalise(code), now_ms / STEP_MS);
+    let code = normalise(code);
+    let now = now_ms / STEP_MS;
     (now.saturating_sub(1)..=now + 1).rfind(|step| verify_slices_are_equal(hotp(&key, *step).as_bytes(), code.as_bytes()).is_ok())
 }
 

@@ -128,7 +128,8 @@ impl Listener {
             is_proxy,
             upgrade: Mutex::default(),
         });
-        let (this, shared) = (self.clone(), connection.clone());
+        let this = self.clone();
+        let shared = connection.clone();
         let service = service_fn(move |request| this.clone().handle_request(request, shared.clone()));
         {
             let mut served = pin!(builder.serve_connection(TokioIo::new(stream), service).with_upgrades());

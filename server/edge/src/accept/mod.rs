@@ -113,7 +113,8 @@ impl Listener {
     /// The share of the connection budget that is in use.
     #[doc(hidden)]
     pub fn budget_used(&self) -> f64 {
-        let (budget, sockets) = (self.budget(), self.workers.connections());
+        let budget = self.budget();
+        let sockets = self.workers.connections();
         let share = |used: usize, max: usize| used as f64 / max.max(1) as f64;
         share(sockets, budget.sockets_max).max(share(sockets + self.http_connections(), budget.connections_max))
     }
@@ -203,7 +204,8 @@ impl Listener {
     fn add_acceptor(self: &Arc<Self>, listener: &Arc<TcpListener>, acceptors: &mut JoinSet<()>) {
         while acceptors.try_join_next().is_some() {}
         if acceptors.len() + 1 < Handle::current().metrics().num_workers() {
-            let (this, listener) = (self.clone(), listener.clone());
+            let this = self.clone();
+            let listener = listener.clone();
             acceptors.spawn(async move {
                 while this.accept_batch(&listener) {
                     tokio::task::yield_now().await;

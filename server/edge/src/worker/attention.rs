@@ -143,10 +143,12 @@ impl IoWorker {
     pub(super) fn show(&mut self, index: u32, mut rooms: Vec<RoomId>) {
         let Some(client) = self.slab.client(index) else { return };
         client.is_focused = true;
-        let (user, mut newly_shown) = (client.user, Vec::new());
+        let user = client.user;
+        let mut newly_shown = Vec::new();
         for &subscription in self.slab.at(index).subscriptions.as_slice() {
             let room = self.rooms.id(subscription.room);
-            let (is_shown, subscriber) = (rooms.extract_if(.., |shown| *shown == room).count() > 0, self.rooms.subscriber(subscription));
+            let is_shown = rooms.extract_if(.., |shown| *shown == room).count() > 0;
+            let subscriber = self.rooms.subscriber(subscription);
             if is_shown && !subscriber.has(Subscriber::SHOWN) && subscriber.has(Subscriber::MEMBER) {
                 newly_shown.push(room);
             }
@@ -156,7 +158,8 @@ impl IoWorker {
         self.attention.remove_connection(index);
         rooms.into_iter().for_each(|room| self.attention.add_pending(index, room));
         if !newly_shown.is_empty() {
-            let (connection, format) = (self.id(index), self.slab.at(index).format);
+            let connection = self.id(index);
+            let format = self.slab.at(index).format;
             self.emit(WorkerEvent::Event { connection, user, format, event: ClientEvent::Show(Show { rooms: newly_shown }) });
         }
     }

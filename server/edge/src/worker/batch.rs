@@ -85,7 +85,8 @@ impl FrameBatch {
             return vec![Self::for_feed(events, kind, feed)];
         }
         let mut batches = Vec::new();
-        let (mut open, mut bytes) = (Vec::new(), 0);
+        let mut open = Vec::new();
+        let mut bytes = 0;
         for event in events {
             let event_bytes = estimated_bytes(event.event());
             if bytes + event_bytes > bytes_max && !open.is_empty() {
@@ -117,7 +118,8 @@ impl FrameBatch {
     }
 
     pub fn bytes(&self, format: Format, level: u8) -> &Bytes {
-        let (must_split, level) = (self.must_split(level), u16::from(level).clamp(1, self.level));
+        let must_split = self.must_split(level);
+        let level = u16::from(level).clamp(1, self.level);
         self.bytes[usize::from(level - 1)][usize::from(format == Format::MessagePack)].get_or_init(|| {
             let events = self.events.iter().flat_map(|event| if must_split { event.split() } else { std::slice::from_ref(event) });
             let payloads = || events.clone().map(|event| event.bytes_for(format, level));

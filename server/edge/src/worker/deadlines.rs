@@ -96,7 +96,8 @@ impl IoWorker {
 
     /// Returns a connection's earliest deadline and its action.
     fn next_deadline(&mut self, index: u32) -> Option<(Tick, Expiry)> {
-        let (now, draining) = (self.now, self.draining);
+        let now = self.now;
+        let draining = self.draining;
         let limits = &self.shared.limits;
         let silence_ms = limits.heartbeat_ms.saturating_mul(2);
         let entry = self.slab.at(index);

@@ -56,7 +56,9 @@ impl IoWorker {
             return self.queue(index, batches);
         }
         let mut slices = [IoSlice::new(&[]); SLICES_MAX];
-        let (mut filled, mut bytes, mut is_last) = (0, 0, false);
+        let mut filled = 0;
+        let mut bytes = 0;
+        let mut is_last = false;
         for (slice, batch) in slices.iter_mut().zip(batches.clone()) {
             *slice = IoSlice::new(batch.bytes(entry.format, entry.level));
             filled += 1;

@@ -43,7 +43,8 @@ impl IoWorker {
             self.draining = Some(self.now.after_ms(drain.within_ms));
         }
         while *budget > 0 && *next < self.slab.index_count() {
-            let (index, phase) = (*next, self.slab.at(*next).phase);
+            let index = *next;
+            let phase = self.slab.at(*next).phase;
             *next += 1;
             match phase {
                 Phase::Closing | Phase::Closed => continue,

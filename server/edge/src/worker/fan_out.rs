@@ -51,7 +51,8 @@ impl IoWorker {
             return self.take_tick_if_full(room);
         }
         self.record_write(room, number);
-        let (batches, at_ms) = (self.build_batches(number, events), first.map(|(_, at)| at));
+        let batches = self.build_batches(number, events);
+        let at_ms = first.map(|(_, at)| at);
         Some(FanOut { room, batches, removed, at_ms, ..FanOut::default() })
     }
 
@@ -87,7 +88,8 @@ impl IoWorker {
         let slice = remaining.start..remaining.end.min(remaining.start + *budget);
         (remaining.start, *budget) = (slice.end, *budget - slice.len());
         let is_complete = remaining.start == remaining.end;
-        let (mut is_oldest_needed, mut is_oldest_skipped) = (false, false);
+        let mut is_oldest_needed = false;
+        let mut is_oldest_skipped = false;
         for &subscriber in &members[slice.clone()] {
             let index = subscriber.index();
             if !self.slab.at(index).accepts_events() {

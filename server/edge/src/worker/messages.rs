@@ -22,7 +22,8 @@ impl IoWorker {
     pub(super) fn handle_message(&mut self, index: u32, text: bool, bytes: &[u8]) {
         self.tally.messages_in += 1;
         let entry = self.slab.at(index);
-        let (format, phase) = (entry.format, entry.phase);
+        let format = entry.format;
+        let phase = entry.phase;
         if self.shared.mode == WorkerMode::Echo {
             let frame = frame_of(if text { Opcode::Text } else { Opcode::Binary }, bytes);
             return self.send_frame(index, frame.into());

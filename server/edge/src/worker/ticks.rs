@@ -187,7 +187,8 @@ impl IoWorker {
 
     /// Ends the room's tick. Each batch is encoded once, for all connections that need the same events.
     pub(super) fn take_tick(&mut self, room: RoomId) -> Option<FanOut> {
-        let (Held { events, skipped, ephemerals, traces, .. }, number) = (self.ticks.take(room)?, self.rooms.number(room)?);
+        let Held { events, skipped, ephemerals, traces, .. } = self.ticks.take(room)?;
+        let number = self.rooms.number(room)?;
         self.metrics.ticks.increment(1);
         if !events.is_empty() {
             self.record_write(room, number);

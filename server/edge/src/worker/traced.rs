@@ -10,7 +10,9 @@ impl IoWorker {
     pub(super) fn record_trace(&mut self, room: RoomId, writing: &WriteTrace) {
         self.flush_writes();
         let Some(number) = self.rooms.number(room) else { return };
-        let (mut connections, mut waiting, mut users) = (0, 0, Vec::new());
+        let mut connections = 0;
+        let mut waiting = 0;
+        let mut users = Vec::new();
         for index in self.rooms.at(number).members.iter().map(|subscriber| subscriber.index()) {
             let entry = self.slab.at(index);
             if !entry.accepts_events() {

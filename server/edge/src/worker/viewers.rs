@@ -26,7 +26,8 @@ impl IoWorker {
     /// Handles `subscribe` in place of `hello`. The connection counts as unauthenticated until the subscription starts.
     pub(super) fn open_anonymous(&mut self, index: u32, request: Subscribe) {
         let Some(client) = self.slab.client(index) else { return };
-        let (shared, address) = (&self.shared, client.address);
+        let shared = &self.shared;
+        let address = client.address;
         let permit =
             shared.addresses.try_acquire(address, SocketKind::Anonymous).ok_or((ErrorCode::TooManyConnections, CONNECTIONS_RETRY_MS));
         let is_due = || shared.anonymous_connects.admit(rate_key(address), None, self.now_ms).map_err(|ms| (ErrorCode::RateLimited, ms));
@@ -93,7 +94,8 @@ impl IoWorker {
 
     fn start_viewing(&mut self, connection: ConnectionId, id: u32, has_token: bool, subscribed: EncodedEvent) {
         let ServerEvent::Subscribed(frame) = subscribed.event() else { unreachable!("a subscription starts with `subscribed`") };
-        let (room, head) = (frame.room, frame.head);
+        let room = frame.room;
+        let head = frame.head;
         let Some(index) = self.slab.find(connection) else { return self.report_left(room) };
         let was_viewer = self.subscriber_in(index, room).is_some_and(|(_, subscriber)| subscriber.has(Subscriber::VIEWER));
         if !was_viewer && self.viewed_rooms(index) >= SUBSCRIPTIONS_MAX {

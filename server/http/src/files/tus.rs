@@ -121,7 +121,8 @@ pub async fn append(
     if !tus.has_content() {
         return Ok((StatusCode::UNSUPPORTED_MEDIA_TYPE, invalid(format!("Content-Type must be {CONTENT_TYPE}"))).into_response());
     }
-    let (offset, file) = (tus.number("Upload-Offset")?, files.own_upload(who.user, id).await?);
+    let offset = tus.number("Upload-Offset")?;
+    let file = files.own_upload(who.user, id).await?;
     http.0.node.authorize(who.user, file.room.unwrap_or_default(), Action::Read).await?;
     Ok(progress(&files.append(file, offset, stream(body)).await?))
 }

@@ -44,7 +44,9 @@ pub async fn start(
 }
 
 pub async fn finish(State(http): State<Http>, client: ClientInfo, Body(body): Body<FinishOidc>) -> Result<Response, Problem> {
-    let (providers, auth, origin) = (providers(&http)?, &http.0.auth, client.origin(body.device, body.label));
+    let providers = providers(&http)?;
+    let auth = &http.0.auth;
+    let origin = client.origin(body.device, body.label);
     let provider = providers.of(&body.grant)?;
     let vouched = identify(&http, &body.grant, origin.address).await?;
     let known = auth.external_user(&vouched.user.issuer, &vouched.user.subject).await?;

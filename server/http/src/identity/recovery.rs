@@ -80,7 +80,8 @@ async fn items(http: &Http, user: UserId) -> Result<Vec<(Item, bool)>, Problem> 
 }
 
 async fn stored_messages(http: &Http, user: UserId) -> Result<StoredScheduled, Problem> {
-    let (api, key) = (http.service::<Arc<ServerApi>>()?, ScheduledRow { user, messages: Vec::new() }.key());
+    let api = http.service::<Arc<ServerApi>>()?;
+    let key = ScheduledRow { user, messages: Vec::new() }.key();
     Ok(api.host.records().fetch::<StoredScheduled>(key).await?.map(|(row, _)| row).unwrap_or_default())
 }
 
@@ -101,7 +102,8 @@ async fn find(http: &Http, user: UserId, id: &str) -> Result<(Item, bool), Probl
 
 /// Finding the user's API keys reads all keys, so only administrators get them.
 async fn overview(http: &Http, user: UserId, with_keys: bool) -> Result<AccountCredentials, Problem> {
-    let (auth, api) = (&http.0.auth, http.service::<Arc<ServerApi>>()?);
+    let auth = &http.0.auth;
+    let api = http.service::<Arc<ServerApi>>()?;
     let items = Box::pin(items(http, user)).await?;
     Ok(AccountCredentials {
         credentials: items.iter().map(|(item, is_suspended)| item.describe(user, *is_suspended)).collect(),
@@ -159,7 +161,8 @@ pub async fn confirm_for_user(
 }
 
 async fn confirm(http: &Http, user: UserId, item: Item, grant: Grant) -> Result<StatusCode, Problem> {
-    let (auth, gives_access) = (&http.0.auth, item.gives_access());
+    let auth = &http.0.auth;
+    let gives_access = item.gives_access();
     match item {
         Item::Identity(identity) => auth.grant_identity(user, &identity, grant).await?,
         Item::Email(_) => auth.grant_email(user, grant).await?,
@@ -178,7 +181,8 @@ async fn confirm(http: &Http, user: UserId, item: Item, grant: Grant) -> Result<
 
 /// Needs no proof, because a suspended item has no effect.
 pub async fn remove_own(State(http): State<Http>, Caller(who): Caller, Params(id): Params<String>) -> Result<StatusCode, Problem> {
-    let (auth, user) = (&http.0.auth, who.user);
+    let auth = &http.0.auth;
+    let user = who.user;
     let (item, true) = find(&http, user, &id).await? else {
         return Err(Problem::new(ErrorCode::Forbidden, "only a suspended credential can be removed this way"));
     };

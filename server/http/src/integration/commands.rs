@@ -29,7 +29,8 @@ pub async fn run(
     if http.view(room).await?.encrypted_since.is_some() {
         return Err(Problem::new(ErrorCode::Forbidden, "slash commands are off in end-to-end encrypted rooms"));
     }
-    let (RunSlashCommand { command, text, thread }, id) = (body, key.cmid(who.user, room, None));
+    let RunSlashCommand { command, text, thread } = body;
+    let id = key.cmid(who.user, room, None);
     let private = |text| Ok(Json(SlashCommandResult { text, seq: None }));
     let (author, text) = match commands.run(&command, Invocation { id, user: who.user, room, thread, text }).await? {
         Reply::None => return private(None),

@@ -38,7 +38,8 @@ pub async fn users(
     let (found, cursor) = match key.workspace() {
         Some(workspace) => tenant_users(&http, workspace, q, List { cursor, limit }).await?,
         None => {
-            let (auth, limit) = (&http.0.auth, page_limit(limit)?);
+            let auth = &http.0.auth;
+            let limit = page_limit(limit)?;
             let page = match q.is_empty() {
                 true => auth.list_users((!cursor.is_empty()).then_some(cursor.as_str()), limit).await?,
                 false => auth.search_page(&q, &cursor, limit).await?,
@@ -82,7 +83,8 @@ pub async fn rooms(
     QueryParams(params): QueryParams<RoomParams>,
 ) -> Result<Json<FullServerRoomList>, Problem> {
     let RoomParams { q, kind, archived, workspace, member, cursor, limit } = params;
-    let (resolver, limit) = (Resolver::new(&http, &key)?, page_limit(limit)?);
+    let resolver = Resolver::new(&http, &key)?;
+    let limit = page_limit(limit)?;
     let invalid = |name: &str| Problem::new(ErrorCode::BadRequest, format!("`{name}` must be an id, or `ext:` and an external id"));
     let workspace = workspace.map(|text| resolver.room(&text).ok_or_else(|| invalid("workspace"))).transpose()?;
     let member = match member {

@@ -19,7 +19,8 @@ use crate::{Ack, Http, Problem};
 pub(super) const AUTHOR_DISABLED: &str = "field `user`: cannot post as a disabled account";
 
 pub async fn post(State(http): State<Http>, _: Api, header: Key, Body(body): Body<ServerMessage>) -> Result<Json<Committed>, Problem> {
-    let (user, room) = (body.user, body.room);
+    let user = body.user;
+    let room = body.room;
     let key = own_key(body.key.as_deref())?.unwrap_or(header);
     if user == UserId::SYSTEM {
         return Err(Problem::new(ErrorCode::Forbidden, "field `user`: post as the system with `POST /v1/server/rooms/{room}/messages`"));

@@ -69,7 +69,8 @@ pub async fn members(
     Params(room): Params<RoomId>,
     QueryParams(list): QueryParams<List>,
 ) -> Result<Json<Members>, Problem> {
-    let (limit, after) = (list.limit()?, list.after()?.map(UserId));
+    let limit = list.limit()?;
+    let after = list.after()?.map(UserId);
     api.rooms.get(room).await?;
     let page = api.host.members(room, after, limit).await.map_err(features::Error::from)?;
     let cursor = cursor(page.last().map(|(user, _)| user.0), page.len(), limit);
@@ -81,7 +82,8 @@ pub async fn change_members(
     Params(room): Params<RoomId>,
     Batch(changes): Batch<ChangeMembers>,
 ) -> Result<Json<BatchResults>, Problem> {
-    let (added, removed) = (changes.add.iter().map(|member| member.user).collect::<Vec<_>>(), changes.remove.clone());
+    let added = changes.add.iter().map(|member| member.user).collect::<Vec<_>>();
+    let removed = changes.remove.clone();
     let done = api.rooms.change_members(room, changes).await?;
     let mut results = done.results.iter();
     for (name, count_name, users) in [("added", "added_count", added), ("removed", "removed_count", removed)] {

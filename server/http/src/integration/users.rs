@@ -28,7 +28,8 @@ pub async fn upsert(
         let detail = "field `workspace_member`: needs a key that is limited to a workspace, or the header `Hubbub-Workspace`";
         return Err(Problem::new(ErrorCode::BadRequest, detail));
     }
-    let (auth, issuer) = (&http.0.auth, issuer_in(key.workspace(), issuer.as_ref().unwrap_or(&api.issuer)));
+    let auth = &http.0.auth;
+    let issuer = issuer_in(key.workspace(), issuer.as_ref().unwrap_or(&api.issuer));
     if let Some(hash) = &password_hash {
         // A known password is as good as a token.
         key.require(ApiScope::Tokens)?;
@@ -144,6 +145,7 @@ pub(super) async fn describe_stored(http: &Http, api: &ServerApi, user: User) ->
 }
 
 async fn describe(http: &Http, api: &ServerApi, user: User, external_id: Option<String>) -> Result<ServerUser, Problem> {
-    let (disabled, custom) = (http.0.auth.is_disabled(user.id).await?, api.data.user(user.id).await?);
+    let disabled = http.0.auth.is_disabled(user.id).await?;
+    let custom = api.data.user(user.id).await?;
     Ok(ServerUser { id: user.id, external_id, name: user.name, display: user.display, disabled, custom, created: false })
 }

@@ -56,7 +56,9 @@ impl Recorder {
     /// Only the first call writes. A refused request changed nothing, and recording it would let any user fill the log.
     fn finish(&self, status: u16) -> Option<tokio::task::JoinHandle<()>> {
         let Call { actor, targets } = std::mem::take(&mut *self.call.lock());
-        let (actor, audit, action) = (actor.filter(|_| !(400..500).contains(&status))?, self.audit.clone(), self.route.name);
+        let actor = actor.filter(|_| !(400..500).contains(&status))?;
+        let audit = self.audit.clone();
+        let action = self.route.name;
         let runtime = tokio::runtime::Handle::try_current().ok()?;
         Some(runtime.spawn(async move { audit.record_call(actor, action, &targets, Some(status)).await }))
     }

@@ -47,7 +47,8 @@ pub(super) async fn file(
     request: Option<RoomId>,
     body: ReportUser,
 ) -> Result<CreatedReport, Problem> {
-    let (moderation, host) = (http.service::<Moderation>()?, Host::new(http.0.node.clone()));
+    let moderation = http.service::<Moderation>()?;
+    let host = Host::new(http.0.node.clone());
     let account = http.0.auth.user(author).await?.ok_or_else(tenants::no_user)?;
     let mut lines = vec![format!("{} (@{})", account.display, account.name)];
     lines.extend(http.0.auth.settings_of(vec![author]).await?.into_iter().map(|settings| settings.status_text));

@@ -103,7 +103,8 @@ pub(super) async fn check_rank(http: &Http, who: Moderator, scope: RoomId, room:
         return Err(Problem::new(ErrorCode::NotFound, "no such user"));
     }
     let in_workspace = if scope == SERVER { None } else { node.role(scope, user).await? };
-    let (target, in_workspace) = (node.role(room, user).await?.unwrap_or(Role::Guest), in_workspace.unwrap_or(Role::Guest));
+    let target = node.role(room, user).await?.unwrap_or(Role::Guest);
+    let in_workspace = in_workspace.unwrap_or(Role::Guest);
     match who.check(http, room, Action::Sanction { target, in_workspace }).await {
         Err(problem) if problem.code == ErrorCode::Forbidden && problem.reason.is_none() => Err(protected()),
         decision => decision,

@@ -38,7 +38,8 @@ pub async fn set(
     Body(request): Body<SetEmail>,
 ) -> Result<Json<EmailStatus>, Problem> {
     notifier.mailer()?;
-    let (auth, address) = (&http.0.auth, parse_address(&request.address)?.to_string());
+    let auth = &http.0.auth;
+    let address = parse_address(&request.address)?.to_string();
     // The address can reset the password, so an access token alone must not change it.
     let basis = auth.basis(who.user).await?;
     auth.reauthenticate(who, &request.proof).await?;
@@ -124,7 +125,9 @@ pub async fn invite(
     Body(request): Body<EmailInvitation>,
 ) -> Result<StatusCode, Problem> {
     notifier.mailer()?;
-    let (auth, code, address) = (&http.0.auth, request.code.trim(), parse_address(&request.address)?.to_string());
+    let auth = &http.0.auth;
+    let code = request.code.trim();
+    let address = parse_address(&request.address)?.to_string();
     let is_admin = auth.is_admin_session(who).await?;
     let (is_allowed, workspace) = if is_link_code(code) {
         let link = auth.link_by_code(code).await?;

@@ -50,7 +50,8 @@ pub async fn show(Service(erasures): Service<Erasures>, Params(receipt): Params<
 }
 
 pub async fn list(Service(erasures): Service<Erasures>, QueryParams(page): QueryParams<List>) -> Result<Json<ErasureReceipts>, Problem> {
-    let (after, limit) = (page.after()?, page.limit()?);
+    let after = page.after()?;
+    let limit = page.limit()?;
     let all = erasures.all().await?;
     let skipped = all.iter().position(|receipt| Some(receipt.user.0) == after).map_or(0, |last| last + 1);
     let erasures: Vec<ErasureReceipt> = all.into_iter().skip(skipped).take(limit).collect();

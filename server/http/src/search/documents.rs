@@ -31,7 +31,8 @@ pub async fn search(
     QueryParams(Parameters { q, tz, cursor }): QueryParams<Parameters>,
 ) -> Result<Json<DocumentHits>, Problem> {
     let cursor = parse_cursor(&cursor, |text| text.parse().ok().map(DocumentId))?;
-    let (query, names) = (Expression::parse(&q, &tz, features::now_ms()), Names::of(&http, who).await?);
+    let query = Expression::parse(&q, &tz, features::now_ms());
+    let names = Names::of(&http, who).await?;
     if query.has_clause_filters() {
         return Ok(Json(DocumentHits { hits: Vec::new(), cursor: None }));
     }

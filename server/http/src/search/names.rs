@@ -76,7 +76,8 @@ impl<'a> Names<'a> {
 
     async fn joinable(&self, workspace: RoomId) -> Result<Vec<SearchRoom>, Problem> {
         boxed(async move {
-            let (mut rooms, mut after) = (Vec::new(), None);
+            let mut rooms = Vec::new();
+            let mut after = None;
             loop {
                 let page = match self.http.0.node.channels(self.caller.user, workspace, after, limits::PAGE_MAX).await {
                     Err(ErrorCode::NotFound | ErrorCode::Forbidden) => Vec::new(),
@@ -161,7 +162,8 @@ impl<'a> Names<'a> {
                 Filter::From(name) => Condition::Authors(self.users(from_ref(name)).await?.iter().map(|user| user.0).collect()),
                 Filter::To(name) => Condition::any(self.users(from_ref(name)).await?.into_iter().map(|user| self.addressed_to(user))),
                 Filter::In(name) => {
-                    let (own, other) = (self.rooms(from_ref(name)).await?, self.unjoined_rooms(from_ref(name)).await?);
+                    let own = self.rooms(from_ref(name)).await?;
+                    let other = self.unjoined_rooms(from_ref(name)).await?;
                     Condition::Rooms(own.iter().map(|own| own.room).chain(other).map(|room| room.0).collect())
                 }
                 Filter::Direct => self.in_own_rooms(|room| matches!(room.kind, RoomKind::Direct | RoomKind::Group)),

@@ -52,7 +52,8 @@ pub async fn search(
     Service(search): Service<Search>,
     QueryParams(Parameters { q, kind, sort, typing, tz, limit, cursor }): QueryParams<Parameters>,
 ) -> Result<Json<SearchResults>, Problem> {
-    let (limit, is_first_page) = (page_limit(limit.or(Some(LIMIT_DEFAULT)))?, cursor.is_empty());
+    let limit = page_limit(limit.or(Some(LIMIT_DEFAULT)))?;
+    let is_first_page = cursor.is_empty();
     let (cursor, rank) = match sort {
         Sort::Newest => (parse_cursor(&cursor, Position::from_cursor)?, None),
         Sort::Relevance => (None, Some(parse_cursor(&cursor, Rank::from_cursor)?.unwrap_or_default())),
@@ -64,7 +65,8 @@ pub async fn search(
         interpretations.iter_mut().for_each(|query| query.has.push(Has::File));
     }
     interpretations.retain(|query| !query.clauses.is_empty() || query.has_filters());
-    let (backend, indexed_percent) = (search.backend(), search.indexed_percent());
+    let backend = search.backend();
+    let indexed_percent = search.indexed_percent();
     let mut results = SearchResults { messages: Vec::new(), users: Vec::new(), rooms: Vec::new(), backend, indexed_percent, cursor: None };
     if interpretations.is_empty() {
         return Ok(Json(results));

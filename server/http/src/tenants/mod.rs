@@ -26,7 +26,8 @@ use super::{Http, Problem};
 
 /// A key that acts as a user is the application itself, so the user's permissions do not limit it.
 pub async fn confine(http: &Http, route: &Route, request: Request) -> Result<Request, Problem> {
-    let (is_key, who) = (api_key(request.headers()).is_some(), request.extensions().get::<Identity>().copied());
+    let is_key = api_key(request.headers()).is_some();
+    let who = request.extensions().get::<Identity>().copied();
     let permission = match route.name {
         "changeMe" | "setMyPicture" | "removeMyPicture" => Some(Permission::EditProfile),
         "deleteMe" => Some(Permission::DeleteAccount),

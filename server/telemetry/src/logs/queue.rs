@@ -71,12 +71,14 @@ impl Queue {
     }
 
     fn write_to(&self, mut output: impl Write) {
-        let (mut batch, mut reported_drops) = (Vec::new(), 0);
+        let mut batch = Vec::new();
+        let mut reported_drops = 0;
         loop {
             let mut state = self.0.state.lock();
             self.0.queued.wait_while(&mut state, |state| state.pending.is_empty());
             std::mem::swap(&mut state.pending, &mut batch);
-            let (lines, drops) = (state.queued_lines, state.dropped_lines);
+            let lines = state.queued_lines;
+            let drops = state.dropped_lines;
             drop(state);
             // The reader may have exited, and there is nowhere to report that.
             drop(output.write_all(&batch));

@@ -91,7 +91,8 @@ pub fn export_counters() -> [Counter; 2] {
 /// Runs until it is dropped.
 pub async fn export(node: Node, collector: Collector) {
     let [sent, lost] = export_counters();
-    let (mut ticks, mut was_ok) = (tokio::time::interval(EXPORT_INTERVAL), true);
+    let mut ticks = tokio::time::interval(EXPORT_INTERVAL);
+    let mut was_ok = true;
     loop {
         ticks.tick().await;
         loop {

@@ -26,7 +26,8 @@ pub fn as_text(trace: &MergedTrace) -> String {
     let _ = writeln!(text, "{:>12}  {:>10}  {:>5}", "after", "duration", "node");
     let mut before = 0;
     for entry in &trace.legs {
-        let (after, took) = (ms(entry.after_us), ms(entry.after_us - before));
+        let after = ms(entry.after_us);
+        let took = ms(entry.after_us - before);
         before = entry.after_us;
         let _ = writeln!(text, "{after:>9} ms  {took:>7} ms  {:>5}  {}", entry.node, describe_step(&entry.step));
     }
@@ -51,7 +52,9 @@ pub fn summary(trace: &MergedTrace) -> String {
         _ => None,
     });
     let mut parts = vec![answered.unwrap_or_else(|| "not answered yet".into())];
-    let (mut connections, mut waiting, mut last_us) = (0, 0, None);
+    let mut connections = 0;
+    let mut waiting = 0;
+    let mut last_us = None;
     for entry in &trace.legs {
         if let Step::Written { connections: written, waiting: queued, .. } = entry.step {
             (connections, waiting, last_us) = (connections + written, waiting + queued, Some(entry.after_us));

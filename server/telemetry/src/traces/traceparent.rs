@@ -7,7 +7,10 @@ use uuid::Uuid;
 /// Returns `None` if the header is malformed, which must be ignored, or if the caller has not sampled the request.
 pub fn parse(header: &str) -> Option<Parent> {
     let mut parts = header.trim().split('-');
-    let (version, trace, span, flags) = (parts.next()?, parts.next()?, parts.next()?, parts.next()?);
+    let version = parts.next()?;
+    let trace = parts.next()?;
+    let span = parts.next()?;
+    let flags = parts.next()?;
     let is_hex = |part: &str, length: usize| part.len() == length && part.bytes().all(|b| matches!(b, b'0'..=b'9' | b'a'..=b'f'));
     if !is_hex(version, 2) || version == "ff" || !is_hex(trace, 32) || !is_hex(span, 16) || !is_hex(flags, 2) {
         return None;
@@ -16,7 +19,8 @@ pub fn parse(header: &str) -> Option<Parent> {
     if version == "00" && parts.next().is_some() {
         return None;
     }
-    let (trace, span) = (u128::from_str_radix(trace, 16).ok()?, u64::from_str_radix(span, 16).ok()?);
+    let trace = u128::from_str_radix(trace, 16).ok()?;
+    let span = u64::from_str_radix(span, 16).ok()?;
     let is_recorded = u8::from_str_radix(flags, 16).ok()? & 1 == 1;
     (trace != 0 && span != 0 && is_recorded).then(|| Parent { trace: Uuid::from_u128(trace), span })
 }

@@ -121,7 +121,8 @@ impl Balancing {
 
     /// `None` on a single node, and on one with a weight of 0, whose share of the slots says nothing about its share of the clients.
     fn report(&self) -> Option<Report> {
-        let (state, node) = (self.membership.state(), self.membership.node());
+        let state = self.membership.state();
+        let node = self.membership.node();
         let member = state.nodes.get(&node).filter(|member| member.spec.weight > 0 && state.nodes.len() > 1)?;
         let workers = self.workers.upgrade()?;
         let saturated = |count: usize| u32::try_from(count).unwrap_or(u32::MAX);

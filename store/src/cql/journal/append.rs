@@ -12,7 +12,8 @@ impl Cql {
     pub(super) async fn append_block(&self, append: Append) -> Result<Appended, Error> {
         let bytes = append.block.len();
         assert!(bytes <= schema::limits::BLOCK_BYTES_MAX, "a block of {bytes} bytes");
-        let (slot, number) = (append.slot, append.head + 1);
+        let slot = append.slot;
+        let number = append.head + 1;
         for _ in 0..ATTEMPTS_MAX {
             let Some(position) = self.position(slot).await? else {
                 return Ok(Appended::Moved { epoch: 0, head: 0, last_batch: None });
@@ -41,7 +42,8 @@ impl Cql {
                 self.cache_position(slot, None);
                 continue;
             };
-            let (head, last_batch) = (refusal.number("head").unwrap_or_default(), refusal.uuid("last_batch"));
+            let head = refusal.number("head").unwrap_or_default();
+            let last_batch = refusal.uuid("last_batch");
             if refusal.is_set("sealed") {
                 self.cache_position(slot, sealed);
                 // Only the seal prevented the append.

@@ -41,7 +41,8 @@ impl Cql {
     /// Older releases leave one tombstone per dropped segment, all below the live rows. This reads the live rows from the top, and
     /// covers the rest with one range tombstone.
     async fn repair_list(&self, slot: SlotId) -> Result<Vec<ListRow>, Error> {
-        let (mut rows, mut below) = (Vec::<ListRow>::new(), i64::MAX);
+        let mut rows = Vec::<ListRow>::new();
+        let mut below = i64::MAX;
         loop {
             let found: Vec<ListRow> = match self.select(&self.statements.journal.segment_below, (column(slot), below)).await {
                 Err(error) if is_tombstone_overflow(&error) && !rows.is_empty() => {

@@ -47,7 +47,8 @@ pub fn load(folder: &Path, tables: &Tables, marked: Marked, master: Option<&Mast
 
 /// Returns the journals, or a description of the first damage.
 pub fn examine(folder: &Path, tables: &Tables, marked: Marked) -> Result<Result<Loaded, String>, Error> {
-    let (shown, group) = (folder.display(), tables.counter("group")?);
+    let shown = folder.display();
+    let group = tables.counter("group")?;
     if marked.tables > group {
         let acknowledged = marked.tables;
         return Ok(Err(format!("the data in {shown} ends at write {group}, but {acknowledged} were acknowledged")));
@@ -128,7 +129,9 @@ fn stored_slot(tables: &Tables, id: SlotId, stored: StoredHead) -> Result<Replay
         let first = layout::number_of(&key).ok_or_else(|| Error::Corrupt(format!("a segment of slot {} has no number", id.0)))?;
         segments.push_back(Segment { first, opened_at: layout::decode_number(&key, &value)? });
     }
-    let (mut head, mut last_batch, mut last_stored) = (stored.head, stored.last_batch, 0);
+    let mut head = stored.head;
+    let mut last_batch = stored.last_batch;
+    let mut last_stored = 0;
     if let Some(row) = tables.journal.prefix(layout::blocks_prefix(id)).next_back() {
         let (key, value) = row.into_inner().map_err(reading)?;
         last_stored = layout::number_of(&key).unwrap_or(0);

@@ -54,7 +54,8 @@ pub struct State {
 
 impl Journals {
     pub fn new(tables: Tables, loaded: Loaded, log: Log, committer: Committer) -> Self {
-        let (slots, thresholds) = (loaded.slots, Arc::new(TrimThresholds::default()));
+        let slots = loaded.slots;
+        let thresholds = Arc::new(TrimThresholds::default());
         slots.iter().for_each(|(id, slot)| thresholds.update(*id, &slot.ledger));
         let state = State { is_uncommitted: false, tables, slots, log, committer, thresholds: thresholds.clone(), may_release: true };
         Self { state: Mutex::new(state), thresholds }
@@ -102,7 +103,9 @@ impl State {
     pub fn trim(&mut self, batch: &mut Batch, id: SlotId, upto: u64, now_ms: u64) {
         let Some(slot) = self.slots.get_mut(&id) else { return };
         let Some(trimmed) = slot.ledger.trim(upto, now_ms) else { return };
-        let (journal, first_logged, end) = (&self.tables.journal, slot.first_logged(), trimmed.blocks.end() + 1);
+        let journal = &self.tables.journal;
+        let first_logged = slot.first_logged();
+        let end = trimmed.blocks.end() + 1;
         for first in trimmed.segments.into_iter().filter(|first| *first <= slot.saved_head) {
             batch.rows.remove(journal, layout::segment_key(id, first));
         }

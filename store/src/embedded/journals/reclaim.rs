@@ -57,15 +57,20 @@ impl State {
 
     /// Moves retained blocks of the oldest file. A failed read changes nothing.
     fn move_oldest(&mut self, bytes_max: usize) -> Result<usize, Error> {
-        let (files, journal) = (self.log.files(), &self.tables.journal);
-        let (mut batch, mut moved, mut bytes, mut blocks) = (Batch::new(&self.tables), Vec::new(), 0, 0);
+        let files = self.log.files();
+        let journal = &self.tables.journal;
+        let mut batch = Batch::new(&self.tables);
+        let mut moved = Vec::new();
+        let mut bytes = 0;
+        let mut blocks = 0;
         for (id, slot) in &self.slots {
             let before = blocks;
             for (location, number) in slot.logged.iter().zip(slot.first_logged()..) {
                 if Some(location.file) != files.oldest() || bytes + blocks * READ_BYTES >= bytes_max {
                     break;
                 }
-                let (key, value) = (layout::block_key(*id, number), files.read(*location)?);
+                let key = layout::block_key(*id, number);
+                let value = files.read(*location)?;
                 layout::decode_block(&key, &value)?;
                 (bytes, blocks) = (bytes + value.len(), blocks + 1);
                 batch.rows.insert(journal, key, value);

@@ -37,8 +37,8 @@ impl Slot {
             let key = layout::segment_key(id, segment.first);
             (key.to_vec(), layout::encode_number(&key, segment.opened_at))
         });
-        let (key, head) =
-            (layout::slot_key(id), StoredHead { epoch: ledger.epoch(), head: ledger.head(), last_batch: ledger.last_batch() });
+        let key = layout::slot_key(id);
+        let head = StoredHead { epoch: ledger.epoch(), head: ledger.head(), last_batch: ledger.last_batch() };
         segments.chain([(key.to_vec(), layout::encode_head(&key, &head))])
     }
 

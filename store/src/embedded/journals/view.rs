@@ -37,7 +37,8 @@ impl Journals {
         let first_logged = slot.first_logged();
         let split = first_logged.clamp(start, end);
         let locations: Vec<Location> = (split..end).map(|number| slot.logged[(number - first_logged) as usize]).collect();
-        let (files, snapshot) = (state.log.files().clone(), tables.db.snapshot());
+        let files = state.log.files().clone();
+        let snapshot = tables.db.snapshot();
         drop(state);
 
         let decode = |number, value: &[u8]| {

@@ -43,8 +43,10 @@ impl Appender {
 
     /// Returns the bytes by which the file grew. After an error the appender must not be used.
     pub fn append(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let (repeated, end) = (self.end % PAGE_BYTES, self.end + bytes.len());
-        let (start, mut stop) = (self.end - repeated, end.next_multiple_of(PAGE_BYTES));
+        let repeated = self.end % PAGE_BYTES;
+        let end = self.end + bytes.len();
+        let start = self.end - repeated;
+        let mut stop = end.next_multiple_of(PAGE_BYTES);
         if stop > self.length {
             stop = (stop + self.length.clamp(GROWTH_MIN, GROWTH_MAX)).min(self.length_max).max(stop);
         }

@@ -68,7 +68,8 @@ pub fn groups(file: &[u8]) -> impl Iterator<Item = Group<'_>> {
 
 pub(super) fn group_at(file: &[u8], start: usize) -> Option<Group<'_>> {
     let mut rest = file.get(start..)?;
-    let (checksum, number) = (u64::from_be_bytes(take(&mut rest)?), u64::from_be_bytes(take(&mut rest)?));
+    let checksum = u64::from_be_bytes(take(&mut rest)?);
+    let number = u64::from_be_bytes(take(&mut rest)?);
     let length = u32::from_be_bytes(take(&mut rest)?) as usize;
     let end = (1..=rest.len()).contains(&length).then(|| start + GROUP_HEADER_BYTES + length)?;
     Some(Group { number, end, start, checksum, file: &file[..end] })
@@ -93,9 +94,12 @@ impl<'a> Group<'a> {
 
 pub(super) fn block_at(file: &[u8], start: usize) -> Option<Block<'_>> {
     let mut rest = file.get(start..)?;
-    let (length, opened_at) = (u32::from_be_bytes(take(&mut rest)?), u64::from_be_bytes(take(&mut rest)?));
-    let (key, value) = (rest.split_off(..layout::BLOCK_KEY_BYTES)?, rest.split_off(..length as usize)?);
-    let (slot, number) = (layout::slot_of(key)?, layout::number_of(key)?);
+    let length = u32::from_be_bytes(take(&mut rest)?);
+    let opened_at = u64::from_be_bytes(take(&mut rest)?);
+    let key = rest.split_off(..layout::BLOCK_KEY_BYTES)?;
+    let value = rest.split_off(..length as usize)?;
+    let slot = layout::slot_of(key)?;
+    let number = layout::number_of(key)?;
     let block = Block { slot, number, opened_at: (opened_at != 0).then_some(opened_at), key, value, end: file.len() - rest.len() };
     (key == layout::block_key(slot, number)).then_some(block)
 }

@@ -92,9 +92,12 @@ pub struct Log {
 impl Log {
     /// Discards what the scan found to be torn or obsolete.
     pub fn open(store: &Path, scan: &recover::Scan, file_bytes: u64) -> Result<Self, Error> {
-        let (mut files, path, last_group) = (recover::repair(store, scan)?, store.join(FOLDER), scan.last_group);
+        let mut files = recover::repair(store, scan)?;
+        let path = store.join(FOLDER);
+        let last_group = scan.last_group;
         let folder = OpenFile { file: File::open(&path).map_err(|error| cannot_read(&path, &error))?, path };
-        let (active_file, file_bytes) = (last_group + 1, file_bytes.min(FILE_BYTES_MAX) as usize);
+        let active_file = last_group + 1;
+        let file_bytes = file_bytes.min(FILE_BYTES_MAX) as usize;
         let appender = files.create(&folder.path, active_file, file_bytes)?;
         Ok(Self { folder, files, active_file, appender, file_bytes, last_group, pending: Vec::new() })
     }

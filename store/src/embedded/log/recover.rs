@@ -46,13 +46,15 @@ pub fn scan(
         if first_group - 1 != scan.last_group {
             return Ok(scan.damaged());
         }
-        let (bytes, mut end) = (read_file(&path)?, 0);
+        let bytes = read_file(&path)?;
+        let mut end = 0;
         for group in frame::groups(&bytes) {
             if group.number != scan.last_group + 1 || !group.is_intact() {
                 break;
             }
             for block in group.blocks() {
-                let (offset, length) = ((block.end - block.value.len()) as u32, block.value.len() as u32);
+                let offset = (block.end - block.value.len()) as u32;
+                let length = block.value.len() as u32;
                 visit(&block, Location { file: first_group, offset, length })?;
             }
             (scan.last_group, end) = (group.number, group.end);

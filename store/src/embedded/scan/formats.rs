@@ -67,7 +67,8 @@ pub fn read_table(mut bytes: &[u8], visitor: &mut impl Visitor) {
     while let Some(start) = (0..bytes.len()).find(|at| is_block_header(&bytes[*at..])) {
         visitor.raw(&bytes[..start]);
         let (header, rest) = bytes[start..].split_at(BLOCK_HEADER_BYTES);
-        let (stored_length, decoded_length) = (length_at(header, 21), length_at(header, 25));
+        let stored_length = length_at(header, 21);
+        let decoded_length = length_at(header, 25);
         let (payload, rest) = rest.split_at(stored_length.min(rest.len()));
         let decoded = lz4::decompress(payload, decoded_length);
         // The header does not name the compression, and a compressed block can keep its length.

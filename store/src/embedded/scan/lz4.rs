@@ -27,7 +27,8 @@ fn sequence(input: &mut &[u8], output: &mut Vec<u8>, length: usize) -> Option<()
 
 /// A length of 15 continues in the following bytes, up to the first one below 255.
 fn extended(input: &mut &[u8], nibble: u8) -> Option<usize> {
-    let (mut length, mut continues) = (usize::from(nibble), nibble == 15);
+    let mut length = usize::from(nibble);
+    let mut continues = nibble == 15;
     while continues {
         let byte = *input.split_off_first()?;
         length += usize::from(byte);

@@ -58,7 +58,9 @@ pub fn scan_words(words: &[String], backup: &Path, store: Option<&Path>, master:
         let path = backup.join(part);
         words.count_below(&path).map_err(|error| cannot_read(&path, &error))
     };
-    let (journal, records, uploads) = (count(PARTS[0])?, count(PARTS[1])?, count("files")?);
+    let journal = count(PARTS[0])?;
+    let records = count(PARTS[1])?;
+    let uploads = count("files")?;
     let in_store = store.map(|store| files::scan(&words, store, keys.as_ref())).transpose()?;
     for (index, found) in matches.iter_mut().enumerate() {
         (found.records, found.journal, found.files) = (records[index], journal[index], uploads[index]);
@@ -73,8 +75,10 @@ pub fn scan_words(words: &[String], backup: &Path, store: Option<&Path>, master:
 /// Attributes matching rows to their tables. Returns the keyring of an encrypted store.
 fn scan_rows(words: &Words, backup: &Path, matches: &mut [Matches]) -> Result<Option<Keyring>, Error> {
     let path = backup.join(PARTS[1]);
-    let (keyring_key, mut keyring) = (layout::record_key(&Keyring::key_of()), None);
-    let (mut part, mut counts) = (Part::open(&path)?, words.zeros());
+    let keyring_key = layout::record_key(&Keyring::key_of());
+    let mut keyring = None;
+    let mut part = Part::open(&path)?;
+    let mut counts = words.zeros();
     while let Some((key, value)) = part.read_row(&path)? {
         let value = layout::decode_cell(&key, &value)?.value;
         counts.fill(0);

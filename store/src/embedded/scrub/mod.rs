@@ -54,7 +54,8 @@ impl Scrubber {
         let table_bytes = self.table_bytes();
         // The journal log's blocks may all move to the tables, and are then compacted too.
         self.check_space(table_bytes + 2 * log::disk_bytes(&self.folder)?)?;
-        let (started, started_ms) = (Instant::now(), now_ms());
+        let started = Instant::now();
+        let started_ms = now_ms();
         tracing::info!(table_bytes, "store scrub started");
         let rewritten = catch_unwind(AssertUnwindSafe(|| self.rewrite_files()));
         rewritten.unwrap_or_else(|_| Err(Error::Corrupt("the database files are corrupt".into())))?;
@@ -92,7 +93,8 @@ impl Scrubber {
         if free >= needed {
             return Ok(());
         }
-        let (needed, free) = (needed.div_ceil(1 << 20), free >> 20);
+        let needed = needed.div_ceil(1 << 20);
+        let free = free >> 20;
         Err(Error::ReadOnly(format!("a scrub needs {needed} MiB free and the disk holding {folder} has {free} MiB; free some space")))
     }
 }

@@ -92,7 +92,8 @@ impl Redis {
     }
 
     async fn add_attempts(&self, budget: Budget, key: Digest, attempts: i64) -> Result<Result<(), u32>, Error> {
-        let (interval, burst) = (budget.interval_ms, u64::from(budget.burst.max(1)));
+        let interval = budget.interval_ms;
+        let burst = u64::from(budget.burst.max(1));
         let values = [interval.to_string(), (interval * burst).to_string(), attempts.to_string()];
         match self.run(&self.count_attempts, self.key(budget.name, key), &values).await? {
             Value::Int(0) => Ok(Ok(())),

@@ -31,7 +31,8 @@ pub fn stall(prometheus: &Prometheus, home: &Path) -> Result<()> {
     let store = Paused::new(&[store_lock(home)])?;
     sleep(STALL);
     drop(store);
-    let (resumed, mut fires) = (Instant::now(), Vec::new());
+    let resumed = Instant::now();
+    let mut fires = Vec::new();
     while fires.is_empty() {
         ensure!(resumed.elapsed() < DETECTION_TIMEOUT, "nothing fired within {} s", DETECTION_TIMEOUT.as_secs());
         sleep(POLL_INTERVAL);

@@ -88,7 +88,8 @@ fn start(node: &Path, home: &Path, extra_args: &[&str]) -> Result<Cluster> {
 /// Repeats the queries until all of them return data.
 fn check_queries(cluster: &Cluster, queries: &[Query]) -> Result<()> {
     let deadline = Instant::now() + DATA_TIMEOUT;
-    let (api, visitor) = (Api::new(node::address(cluster.port)), &talk::roster()?.people[0].name);
+    let api = Api::new(node::address(cluster.port));
+    let visitor = &talk::roster()?.people[0].name;
     let mut pending: Vec<&Query> = queries.iter().collect();
     loop {
         // The load uses only WebSockets, so load the page and sign in to produce HTTP metrics.

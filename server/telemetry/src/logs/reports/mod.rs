@@ -89,7 +89,8 @@ impl<S: Subscriber> Layer<S> for Reports {
         if *metadata.level() != Level::ERROR || metadata.target() == repeats::TARGET {
             return;
         }
-        let (fields, context) = (fields(event, &FIELDS, FIELD_BYTES_MAX), context::fields());
+        let fields = fields(event, &FIELDS, FIELD_BYTES_MAX);
+        let context = context::fields();
         let report = Report { at: SystemTime::now(), metadata, fields, context, stack: Backtrace::new_unresolved() };
         self.pending.fetch_add(1, Ordering::AcqRel);
         if self.queue.try_send(report).is_err() {
