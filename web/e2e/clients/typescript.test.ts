@@ -49,7 +49,7 @@ test("the guide's quick start runs in plain Node", async () => {
 
 test('@hubbub/server installs nothing else, has types, and runs its README', async () => {
   const cwd = await scratch(tmpdir());
-  await npmInstall(cwd, [join(packages, 'hubbub-server-0.5.0.tgz')]);
+  await npmInstall(cwd, [join(packages, 'hubbub-server-0.6.0.tgz')]);
   expect((await readdir(join(cwd, 'node_modules'), { recursive: true })).filter((path) => path.endsWith('package.json'))).toEqual([
     '@hubbub/server/package.json',
   ]);
@@ -72,7 +72,7 @@ test('@hubbub/server installs nothing else, has types, and runs its README', asy
 
 test('@hubbub/chat installs under 3 MB, has types, and sends a message', async () => {
   const cwd = await scratch(tmpdir());
-  await npmInstall(cwd, [join(packages, 'hubbub-chat-0.5.0.tgz')]);
+  await npmInstall(cwd, [join(packages, 'hubbub-chat-0.6.0.tgz')]);
   const paths = await readdir(join(cwd, 'node_modules'), { recursive: true });
   const sizes = await Promise.all(paths.map(async (path) => (await stat(join(cwd, 'node_modules', path))).size));
   expect(paths.filter((path) => /livekit|matrix|yjs/.test(path))).toEqual([]);

@@ -62,9 +62,6 @@ test('the guide gets from your own login to a first message in 25 lines, in plai
   const guide = readFileSync(join(repository, 'docs/integrate/quick-start.md'), 'utf8');
   const program = /```js\n(.*?)```/s.exec(guide)![1]!;
   expect(program.trim().split('\n').length).toBeLessThanOrEqual(25);
-  // The example installs `@hubbub/chat`, whose dependencies are all that this program loads.
-  mkdirSync(join(options.cwd, 'node_modules/@hubbub/sdk'));
-  await run('tar', '-xzf', '../../web/hubbub-sdk-0.5.0.tgz', '-C', 'node_modules/@hubbub/sdk', '--strip-components=1');
   writeFileSync(join(options.cwd, 'first.js'), program.replace('http://127.0.0.1:8080', backend.node.url));
   expect(await start('first.js')).toContain('Hello');
 });
