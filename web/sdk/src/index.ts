@@ -39,6 +39,7 @@ export { ApiKeysApi, BotsApi, CommandsApi, CustomDataApi, WebhooksApi } from './
 export { ServerClient, type ServerClientOptions } from './server';
 export { verifyWebhook, WebhookVerificationError, type AnyWebhookPayload, type BeforeSendResponse, type WebhookPayload } from './webhook';
 export type { WebhookBatchPayload } from './webhook';
+export { fallbackText } from './fallback-text';
 export { NIL, uuidv7 } from './ids';
 export { LaterApi } from './later';
 export { SectionsApi, type SidebarSection } from './sections';
@@ -59,7 +60,7 @@ export {
   type Span,
 } from './log';
 export { emojiKey, isPinned, mark, NO_MARKS, standing, targetOf, type Edit, type Marks, type Reaction } from './marks';
-export { MemoryOutbox, Outbox, OUTBOX_MAX, type Entry, type OutboxStore } from './outbox';
+export { canWithdraw, MemoryOutbox, Outbox, OUTBOX_MAX, type Entry, type OutboxStore } from './outbox';
 export type { ConfirmIdentity } from './reauthentication';
 export type { Ask, Asking } from './rest';
 export { Rooms, type Room } from './rooms';

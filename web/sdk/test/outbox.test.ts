@@ -164,3 +164,14 @@ test('what came by while the store was read does not come back with it', async (
   await reading;
   expect([outbox.entries.length, store.entries.size]).toEqual([0, 0]);
 });
+
+test('a request without an answer cannot be withdrawn, and a refused one can', async () => {
+  const { outbox, sent } = world();
+  outbox.setOnline(true);
+  const { cmid } = await outbox.add(ROOM, { post: { text: 'a' } });
+  await until(() => sent.length === 1);
+  expect(await outbox.withdraw(cmid)).toBe(false);
+  sent[0]!.refuse('forbidden');
+  await until(() => outbox.entries[0]?.state === 'failed');
+  expect([await outbox.withdraw(cmid), outbox.entries]).toEqual([true, []]);
+});

@@ -288,3 +288,57 @@ test.each([true, false])('text from before the first connection is sent (storage
   await settle();
   expect([posted(), server.drafts.get(ROOM)]).toEqual([['early'], 'draft']);
 });
+
+/** The laptop's upload reaches the server, and its tab is closed before the reply. */
+async function withLostReply(): Promise<{ laptop: FakePage; phone: FakePage }> {
+  const laptop = await open();
+  const phone = await open();
+  write(laptop, 'Book the room ');
+  await advance(1_001 + LATENCY_MS);
+  laptop.close();
+  await settle();
+  expect([draftOf(phone), storedKeys(laptop).length]).toEqual(['Book the room ', 1]);
+  return { laptop, phone };
+}
+
+test.each(['', 'Next topic'])('a draft that another device has sent does not return after a lost reply (new draft: "%s")', async (next) => {
+  const { laptop, phone } = await withLostReply();
+  for (let count = 0; count < 250; count++) server.append(ROOM, { message: { text: 'Filler' } });
+  post(phone, 'Book the room');
+  write(phone, next);
+  await settle();
+  const reopened = await open(laptop.browser);
+  expect([draftOf(reopened), draftOf(phone), storedKeys(reopened)]).toEqual([next, next, []]);
+});
+
+test('a draft whose upload failed survives an earlier message with its text, and later ones without it', async () => {
+  const laptop = await open();
+  post(laptop, 'Thanks');
+  await settle();
+  server.refuse = (_, { service }) => (service === 'draft' ? 'unavailable' : undefined);
+  write(laptop, 'Thanks');
+  await advance(1_100);
+  laptop.close();
+  server.refuse = () => undefined;
+  post(await open(), 'Something else');
+  await settle();
+  expect([draftOf(await open(laptop.browser)), server.drafts.get(ROOM)]).toEqual(['Thanks', 'Thanks']);
+});
+
+test('a withdrawn message is not sent after a reload', async () => {
+  const page = await withUnsentText();
+  post(page, 'kept');
+  const withdrawn = page.run(({ client }) => client.outbox.withdraw(client.outbox.entries[0]!.cmid));
+  await settle();
+  await reload(page);
+  expect([await withdrawn, posted()]).toEqual([true, ['kept']]);
+});
+
+test('a message that another tab has sent cannot be withdrawn', async () => {
+  const first = await withUnsentText();
+  first.client.stop();
+  await open(first.browser);
+  const withdrawn = first.run(({ client }) => client.outbox.withdraw(client.outbox.entries[0]!.cmid));
+  await settle();
+  expect([await withdrawn, posted()]).toEqual([false, ['queued']]);
+});

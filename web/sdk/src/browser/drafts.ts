@@ -3,6 +3,7 @@
 import { backoff } from '../backoff';
 import type { Client } from '../client';
 import { Emitter } from '../emitter';
+import { messageOf } from '../events';
 import { replaceDraft } from '../replace-draft';
 import type { UserStorage } from './user-storage';
 
@@ -10,11 +11,14 @@ interface Unconfirmed {
   text: string;
   /** Hashes of the server's drafts that `text` may replace: the one that it began from, and its own uploads. */
   replaces: number[];
+  /** Set once `text` was uploaded: another device may have sent it as a message after this seq. */
+  after?: number;
 }
 
 const UPLOAD_DELAY_MS = 1_000;
 const RETRIES_MAX = 8;
 const HASHES_MAX = 50;
+const HISTORY_PAGE = 200;
 
 /** 32-bit FNV-1a, which the server computes too. */
 const hashOf = (text: string): number =>
@@ -117,9 +121,28 @@ export class Drafts extends Emitter<{ change: string }> {
   private reconcile(room: string): void {
     const ours = this.owned.has(room) && this.client?.connection.state === 'open' && this.stored(room);
     const theirs = this.confirmed(room);
-    if (!ours || ours.replaces.includes(hashOf(theirs))) return this.emit('change', room);
+    if (!ours || ours.replaces.includes(hashOf(theirs)) || this.mayBeSent(room, ours)) return this.emit('change', room);
     this.store(room, { text: merge(theirs, ours.text), replaces: [...ours.replaces, hashOf(theirs)] });
     this.schedule(room);
+  }
+
+  private headOf(room: string): number {
+    return this.client?.rooms.all.get(room)?.state.head ?? 0;
+  }
+
+  private mayBeSent(room: string, { after }: Unconfirmed): boolean {
+    return after !== undefined && after < this.headOf(room);
+  }
+
+  /** If the reply to an upload was lost, the server's empty draft can mean that the upload failed, or that its text was sent since. */
+  private async dropIfSent(client: Client, room: string, { text, after }: Unconfirmed, failures: number): Promise<void> {
+    const page = await client.connection.history({ room, after, limit: HISTORY_PAGE }).catch(() => undefined);
+    const draft = this.stored(room);
+    if (draft?.text !== text || client.connection.state !== 'open') return;
+    const isSent = page?.events.some((event) => event.user === client.rooms.me && messageOf(event)?.text.includes(text.trim()));
+    if (isSent) return this.store(room, undefined);
+    this.store(room, { ...draft, after: page && page.to < page.head ? page.to : undefined });
+    this.schedule(room, failures);
   }
 
   private async upload(room: string, failures: number): Promise<void> {
@@ -128,7 +151,9 @@ export class Drafts extends Emitter<{ change: string }> {
     const draft = this.stored(room);
     if (!draft || !this.isShared(room) || this.client?.connection.state !== 'open' || !this.client.rooms.all.has(room)) return;
     if (draft.text === this.confirmed(room) && !this.lastUploads.has(room)) return this.store(room, undefined);
-    this.store(room, { ...draft, replaces: [...draft.replaces, hashOf(draft.text)] });
+    if (this.mayBeSent(room, draft)) return this.dropIfSent(this.client, room, draft, failures);
+    const after = draft.text.trim() ? this.headOf(room) : undefined;
+    this.store(room, { ...draft, replaces: [...draft.replaces, hashOf(draft.text)], after });
     // If the server has another device's draft, it refuses this one and sends that, which `reconcile` merges.
     const upload = replaceDraft(this.client, room, draft.text, draft.replaces);
     this.lastUploads.set(room, upload);
