@@ -33,12 +33,12 @@ async function buildScript(outDir: string, name: string, source: string): Promis
       emptyOutDir: false,
       target: 'es2023',
       cssTarget: 'chrome120',
-      modulePreload: false,
+      // A library gets no preload helper, which the element does not use.
+      lib: { entry: join(import.meta.dirname, '../element', source), formats: ['es'] },
       reportCompressedSize: false,
       rolldownOptions: {
-        input: join(import.meta.dirname, '../element', source),
         preserveEntrySignatures: 'allow-extension',
-        output: { entryFileNames: name, chunkFileNames: 'assets/element-[name]-[hash].js' },
+        output: { minify: true, comments: false, entryFileNames: name, chunkFileNames: 'assets/element-[name]-[hash].js' },
       },
     },
   });

@@ -160,6 +160,18 @@ test('a member attaches files, of which a viewer sees only the names until the r
   expect(await (await fetch(link!)).text()).toBe('Order 42');
   expect(await chat.texts()).toEqual([]);
 
+  for (const [before, after] of [
+    ['', 'My order'],
+    ['My order', ''],
+  ] as const) {
+    await chat.act(chat.rows.first(), 'Edit');
+    expect(await page.getByLabel('Edit message').inputValue()).toBe(before);
+    await page.getByLabel('Edit message').fill(after);
+    await chat.button('Save').click();
+    await page.getByLabel('Edit message').waitFor({ state: 'detached' });
+    expect((await chat.texts()).join()).toBe(after);
+  }
+
   await backend.server.setAccess(room, { viewers: 'anyone' });
   const viewer = await open('name="files"');
   await eventually(() => viewer.rows.allInnerTexts()).toEqual([expect.stringMatching(/1\.txt\s+8 bytes\s+screen\.png/)]);
@@ -330,6 +342,44 @@ test('unsent messages, drafts and edits survive the page, but not a sign-out', a
   await page.locator('hubbub-chat').evaluate((element: HTMLElement & { signOut(): Promise<void> }) => element.signOut());
   expect(await storedRows(chat.tab, 'hubbub-chat', 'outbox')).toBe('[]');
   expect(await page.evaluate(() => Object.keys(localStorage))).toEqual(['hubbub.device']);
+  await chat.tab.close();
+});
+
+test('a queued message is corrected or discarded, and the inbox reports a refusal in another conversation', async () => {
+  const { room, ada, sam, chat: first } = await ticket('queued');
+  await first.tab.close();
+  const { id: other } = await backend.server.ensureRoom({
+    external_id: 'queued-other',
+    settings: { name: 'Other' },
+    owner: sam,
+    members: [ada],
+  });
+  const chat = await open(`view="inbox" open-room="${room}"`, ada);
+  const { page, composer } = chat.tab;
+  const setDown = await withOutages(chat);
+  await setDown(true);
+  await page.getByText('Connecting…').first().waitFor();
+  for (const [text, action] of [
+    ['Wrong room', 'Discard'],
+    ['Helo', 'Edit'],
+  ] as const) {
+    await chat.post(text);
+    await chat.rows.getByRole('button', { name: action }).click();
+    await eventually(() => chat.texts()).toEqual([]);
+  }
+  await eventually(() => composer.inputValue()).toBe('Helo');
+  await chat.post('Hello');
+  await page.locator(`[data-room="${other}"] button`).click();
+  await backend.server.changeMembers(room, { remove: [ada] });
+  await setDown(false);
+  await page.getByText('1 message was not sent').waitFor();
+  await picture(chat.tab, 'inbox-not-sent');
+  expect(await serious(chat.tab)).toEqual([]);
+  await chat.button('Open').click();
+  await chat.rows.getByText('Not sent').waitFor();
+  await chat.button('Discard').click();
+  await eventually(() => storedRows(chat.tab, 'hubbub-chat', 'outbox')).toBe('[]');
+  expect(await backend.texts(room)).toEqual([]);
   await chat.tab.close();
 });
 

@@ -162,7 +162,7 @@ test.each(['ok', 'event'])('a sent message is listed once, under one key, if the
   for (const { messages } of list.results.slice(before)) expect(messages.map(({ key }) => key)).toEqual([cmid]);
 });
 
-test('a refused message can be retried or discarded, and a pending one cannot be discarded', async () => {
+test('a refused message can be retried or discarded, and one that awaits its answer cannot be discarded', async () => {
   const { server, list } = await openRoom(0);
   await step(() => list.current.send('hello'));
   await step(() => server.refuse(server.requests('post')[0]!, 'forbidden'));

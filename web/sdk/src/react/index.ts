@@ -14,4 +14,5 @@ export { useStreams } from './streams';
 export type { TimelineState } from './timeline';
 export type { TimelineMessage } from './timeline-messages';
 export { useTyping, type TypingState } from './typing';
+export { useUnsent } from './unsent';
 export { useRoomViewer, type RoomViewerState } from './viewer';

@@ -22,7 +22,7 @@ export interface MessageActions {
   readonly send: (message: string | OutgoingMessage) => Promise<void>;
   /** Sends the failed message with this `key` again, as a new message with a new key. */
   readonly retry: (key: string) => Promise<void>;
-  /** Removes the failed message with this `key`. */
+  /** Removes the failed or `queued` message with this `key`. Another pending message may already be stored, and stays. */
   readonly discard: (key: string) => Promise<void>;
   /** Replaces a message's text. The list changes at once; a refusal undoes that, and rejects with a `RequestError`. */
   readonly edit: (seq: number, text: string) => Promise<void>;
@@ -55,13 +55,9 @@ function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeli
     try {
       await client.stored(entry);
     } catch (error) {
-      await discard(entry.cmid);
+      if (outbox.entries.some(({ cmid, state }) => cmid === entry.cmid && state === 'failed')) await outbox.discard(entry.cmid);
       throw error;
     }
-  };
-  // A pending request may already be stored, so it cannot be withdrawn.
-  const discard = async (key: string): Promise<void> => {
-    if (outbox.entries.some(({ cmid, state }) => cmid === key && state === 'failed')) await outbox.discard(key);
   };
   return {
     send: async (message) => {
@@ -70,7 +66,9 @@ function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeli
       await client.send(room, typeof message === 'string' ? { text: message } : message);
     },
     retry: (key) => outbox.retry(key),
-    discard,
+    discard: async (key) => {
+      await outbox.withdraw(key);
+    },
     edit: (seq, text) => confirm(client.edit(room, seq, text)),
     remove: (seq) => confirm(client.delete(room, seq)),
     react: (seq, emoji, on = true) => confirm(client.react(room, seq, emoji, on)),

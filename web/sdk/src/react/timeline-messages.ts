@@ -21,6 +21,8 @@ export interface TimelineMessage extends Readonly<Message> {
   readonly at: number;
   /** A `pending` message is resent until the server answers. A `failed` one was refused, and waits for `retry` or `discard`. */
   readonly status: 'pending' | 'sent' | 'failed';
+  /** True while a pending message has never been sent, so that `discard` can withdraw it. */
+  readonly queued?: boolean;
   /** Why a failed message was refused: `code`, `message`, and under slow mode `retryAfterMs`. */
   readonly error?: Entry['error'];
   /** Whether the text was edited. */
@@ -101,6 +103,7 @@ function outgoingMessage(entry: Entry, content: Message, me: UserId): TimelineMe
     own: true,
     at: entry.at,
     status: STATUSES[entry.state],
+    queued: entry.state === 'queued',
     error: entry.error,
     edited: false,
     pinned: false,

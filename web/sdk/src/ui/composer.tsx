@@ -24,10 +24,12 @@ export interface ComposerProps {
   editing?: string;
   /** The seq of that message, under which the edit is kept as a draft. */
   seq?: number;
+  /** Whether that message has files, so that its text can be removed. */
+  mayBeEmpty?: boolean;
 }
 
 /** Enter sends, except on a touch screen. Files can be chosen, dropped or pasted. A refused message returns to the field. */
-export function Composer({ onSend, onTyping, onUpload, editing, seq }: ComposerProps): ReactElement {
+export function Composer({ onSend, onTyping, onUpload, editing, seq, mayBeEmpty }: ComposerProps): ReactElement {
   const { labels } = useSettings();
   const isEdit = editing !== undefined;
   const draft = useDraft(seq);
@@ -43,7 +45,7 @@ export function Composer({ onSend, onTyping, onUpload, editing, seq }: ComposerP
   const attachments = uploads.list.flatMap(({ attachment }) => attachment ?? []);
   // Slow mode does not block the button, because it can last an hour and a moderator can end it sooner.
   const mustWait = retry?.isBusy === true && seconds > 0;
-  const isReady = !mustWait && attachments.length === uploads.list.length && (text.trim() !== '' || attachments.length > 0);
+  const isReady = !mustWait && attachments.length === uploads.list.length && (mayBeEmpty || text.trim() !== '' || attachments.length > 0);
 
   const send = (): void => {
     if (!isReady) return;

@@ -30,7 +30,7 @@ export interface ConversationProps extends CommonProps {
   peer?: UserId;
 }
 
-type PaneProps = Pick<ConversationProps, 'room' | 'title' | 'peer'> & { onBack?: () => void; actions?: ReactNode };
+type PaneProps = Pick<ConversationProps, 'room' | 'title' | 'peer'> & { onBack?: () => void; actions?: ReactNode; notice?: ReactNode };
 
 /** Shows a room's messages and a composer, and marks messages as read while the user can see them. It needs a `HubbubProvider`. */
 export function Conversation({ room, title, peer, ...common }: ConversationProps): ReactElement {
@@ -94,6 +94,7 @@ export function ConversationPane(props: PaneProps): ReactElement {
     <RoomContext.Provider value={view}>
       <div className="hubbub-pane" role="group" aria-label={labels.conversation} tabIndex={-1}>
         <ConversationHeader {...props} />
+        {props.notice}
         <MessageLog messages={messages} layout="bubble" announce={atEnd && !chat.loading} scroller={scroller} onScroll={setAtEnd}>
           {chat.hasOlder && (
             <button type="button" className="hubbub-choice hubbub-older" aria-busy={chat.loadingOlder} onClick={chat.loadOlder}>

@@ -5,9 +5,11 @@ import type { InboxFilter } from '../inbox';
 import { useConnection } from '../react/connection';
 import { useInbox } from '../react/inbox';
 import type { InboxRoom, RoomId, UserId } from '../types';
+import { Choice } from './choice';
 import { ConversationPane } from './conversation';
 import { Header as DefaultHeader } from './header';
 import { InboxItem as DefaultInboxItem } from './inbox-item';
+import { NotSent } from './not-sent';
 import { Root, useSettings, type CommonProps } from './root';
 import { useRequest } from './use-request';
 
@@ -64,22 +66,25 @@ function InboxPanes({ title, room: linked, filter, views, hideable, peerOf, onSe
   const { rooms, loading, error, hasMore, loadMore, hide, unhide } = useInbox(applied);
   const hiding = useRequest();
   // The row is kept, because reading a room can take it out of a filtered list.
-  const [selection, setSelection] = useState<{ room?: InboxRoom; user: UserId | null; hidden?: boolean }>();
+  const [selection, setSelection] = useState<{ id?: RoomId; room?: InboxRoom; user: UserId | null; hidden?: boolean }>();
   const [followed, setFollowed] = useState(linked);
   if (linked !== followed) {
     setFollowed(linked);
-    if (linked !== selection?.room?.room) setSelection(undefined);
+    if (linked !== selection?.id) setSelection(undefined);
   }
   const opened = selection?.user === me ? selection : undefined;
-  const id = opened ? opened.room?.room : linked;
+  const id = opened ? opened.id : linked;
   const selected = rooms.find(({ room }) => room === id) ?? opened?.room;
   const listed = rooms.filter(({ kind }) => kind !== 'workspace');
   const list = useRef<HTMLDivElement>(null);
   const titleOf = (room: InboxRoom): string => room.settings.name || namesOf(room, me) || labels.conversation;
-  const select = (room?: InboxRoom): void => {
-    setSelection({ room, user: me, hidden: applied.hidden });
-    onSelect?.(room);
+  const select = (next?: RoomId): void => {
+    const room = rooms.find((each) => each.room === next);
+    setSelection({ id: next, room, user: me, hidden: applied.hidden });
+    // A room with an unsent message can be opened although it is not listed.
+    if (room || !next) onSelect?.(room);
   };
+  const notice = <NotSent open={id} onOpen={select} />;
 
   // In a narrow container, the pane that had the focus disappears.
   const previous = useRef(id);
@@ -99,9 +104,7 @@ function InboxPanes({ title, room: linked, filter, views, hideable, peerOf, onSe
     select();
   };
   const actions = hideable && id && (
-    <button type="button" className="hubbub-choice" onClick={() => toggleHidden(id)}>
-      {selection?.hidden ? labels.unhideConversation : labels.hideConversation}
-    </button>
+    <Choice label={selection?.hidden ? labels.unhideConversation : labels.hideConversation} onClick={() => toggleHidden(id)} />
   );
 
   const offline = state === 'stopped' ? labels.disconnected : labels.connecting;
@@ -124,6 +127,7 @@ function InboxPanes({ title, room: linked, filter, views, hideable, peerOf, onSe
             ))}
           </div>
         )}
+        {!id && notice}
         {hiding.outcome}
         {error && (
           <p role="alert" className="hubbub-notice hubbub-error">
@@ -139,7 +143,7 @@ function InboxPanes({ title, room: linked, filter, views, hideable, peerOf, onSe
                   title={titleOf(room)}
                   peer={peerOf?.(room)}
                   selected={room.room === id}
-                  onSelect={() => select(room)}
+                  onSelect={() => select(room.room)}
                 />
               </li>
             ))}
@@ -160,6 +164,7 @@ function InboxPanes({ title, room: linked, filter, views, hideable, peerOf, onSe
           peer={selected && peerOf?.(selected)}
           onBack={() => select()}
           actions={actions}
+          notice={notice}
         />
       ) : (
         <div className="hubbub-pane" data-behind="">

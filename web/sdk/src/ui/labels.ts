@@ -13,6 +13,8 @@ const ENGLISH = {
   hiddenConversations: 'Hidden',
   hideConversation: 'Hide',
   unhideConversation: 'Unhide',
+  unsent: (count: number): string => (count > 1 ? `${count} messages were not sent` : '1 message was not sent'),
+  open: 'Open',
 
   conversation: 'Conversation',
   conversationFailed: 'The conversation could not be loaded.',

@@ -42,6 +42,7 @@ export function useMemberView(room: RoomId, rights: Rights, actions: MessageActi
       Buttons: ({ message }) => <Buttons room={room} message={message} />,
       retry,
       discard,
+      revise: async (key, text) => (await client.outbox.withdraw(key)) && storeOf(client, PageState).drafts.restore(room, text),
     };
   }, [client, room, retry, discard]);
   return useMemo(

@@ -3,7 +3,9 @@
 import { useEffect, useRef, useState, type KeyboardEvent, type ReactElement, type ReactNode } from 'react';
 import { editKey } from '../browser/drafts';
 import { SYSTEM_USER } from '../events';
+import { fallbackText } from '../fallback-text';
 import { emojiKey } from '../marks';
+import { Choice } from './choice';
 import { Composer } from './composer';
 import { IconButton } from './icon-button';
 import { isOwnReaction, useRoomView, type DisplayedMessage, type RoomView } from './room';
@@ -87,6 +89,7 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
     finish(room.blocks.set(message.user, on));
     focusList(anchor.current);
   };
+  const names = fallbackText(message.attachments ?? []);
   const choose = (action: Action): void => (action === 'unblock' ? setBlocked(false) : setStep(action));
   const hasReacted = (each: string): boolean =>
     message.reactions.some((reaction) => emojiKey(reaction.emoji) === emojiKey(each) && isOwnReaction(reaction, room.me));
@@ -127,7 +130,14 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
               ))}
             </div>
           )}
-          {step === 'edit' && <Composer editing={message.text} seq={seq} onSend={({ text }) => room.edit(seq, text).then(close)} />}
+          {step === 'edit' && (
+            <Composer
+              editing={message.text === names ? '' : message.text}
+              seq={seq}
+              mayBeEmpty={names !== ''}
+              onSend={({ text }) => room.edit(seq, text || names).then(close)}
+            />
+          )}
           {step === 'delete' && <Choice danger label={labels.confirmDelete} onClick={remove} />}
           {step === 'block' && <small>{labels.blockEffect}</small>}
           {step === 'block' && <Choice danger label={labels.confirmBlock} onClick={() => setBlocked(true)} />}
@@ -141,14 +151,6 @@ export function MessageActions({ message, seq, isTabStop, describedBy }: Message
       )}
       {outcome}
     </>
-  );
-}
-
-function Choice({ label, danger, onClick }: { label: string; danger?: boolean; onClick: () => void }): ReactElement {
-  return (
-    <button type="button" className={danger ? 'hubbub-choice hubbub-error' : 'hubbub-choice'} onClick={onClick}>
-      {label}
-    </button>
   );
 }
 

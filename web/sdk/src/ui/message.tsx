@@ -3,9 +3,11 @@
 import { useId, type ReactElement } from 'react';
 import { buttonsOf } from '../bots/buttons';
 import { SYSTEM_USER } from '../events';
+import { fallbackText } from '../fallback-text';
 import { plain } from '../markdown/parse';
 import { Attachment as DefaultAttachment } from './attachment';
 import { Avatar as DefaultAvatar, hueStyle } from './avatar';
+import { Choice } from './choice';
 import { MessageActions } from './message-actions';
 import { Reactions as DefaultReactions } from './reactions';
 import { useRoomView, type DisplayedMessage } from './room';
@@ -35,7 +37,7 @@ export function Message({ message, quoted, layout, continues, isTabStop }: Messa
   const id = useId();
   const { seq, own, text, status, streaming, attachments = [], custom } = message;
   // The server lists the files' names as the text of a message that has none.
-  const hasText = streaming || (text !== '' && text !== attachments.map(({ name }) => name).join('\n'));
+  const hasText = streaming || (text !== '' && text !== fallbackText(attachments));
   return (
     <article
       className={`hubbub-message hubbub-${layout}`}
@@ -96,27 +98,36 @@ function Byline({ message: { user, own, at, streaming }, layout }: Pick<MessageP
   return <WithName user={user}>{render}</WithName>;
 }
 
-function Notes({ message: { key, status, error, edited, custom } }: Pick<MessageProps, 'message'>): ReactElement {
+function Notes({
+  message: { key, text, status, queued, error, edited, custom, attachments },
+}: Pick<MessageProps, 'message'>): ReactElement {
   const { labels } = useSettings();
-  const { member } = useRoomView();
+  const { member, rights } = useRoomView();
   const { outcome, run } = useRequest();
   const stream = custom?.['hubbub:stream'] as { outcome?: unknown } | null | undefined;
+  const choices = member && (
+    <>
+      {rights.post && !attachments && !custom && <Choice label={labels.edit} onClick={() => run(member.revise(key, text))} />}
+      <Choice label={labels.discard} onClick={() => run(member.discard(key))} />
+    </>
+  );
   return (
     <>
       {edited && <small className="hubbub-note">{labels.edited}</small>}
       {stream?.outcome === 'interrupted' && <small className="hubbub-note">{labels.interrupted}</small>}
-      {status === 'pending' && <small className="hubbub-note hubbub-pending">{labels.sending}</small>}
+      {status === 'pending' && (
+        <small className="hubbub-note hubbub-pending">
+          {labels.sending}
+          {queued && choices}
+        </small>
+      )}
       {error && member && (
         <div className="hubbub-note">
           <span role="alert" className="hubbub-error">
             {labels.notSent(error)}
           </span>
-          <button type="button" className="hubbub-choice" onClick={() => run(member.retry(key))}>
-            {labels.retry}
-          </button>
-          <button type="button" className="hubbub-choice" onClick={() => run(member.discard(key))}>
-            {labels.discard}
-          </button>
+          <Choice label={labels.retry} onClick={() => run(member.retry(key))} />
+          {choices}
         </div>
       )}
       {outcome}

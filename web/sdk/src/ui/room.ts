@@ -47,6 +47,8 @@ export interface RoomView {
     Buttons: ComponentType<{ message: DisplayedMessage }>;
     retry: (key: string) => Promise<unknown>;
     discard: (key: string) => Promise<unknown>;
+    /** Returns an unsent message's text to the composer. */
+    revise: (key: string, text: string) => Promise<unknown>;
   };
 }
 
