@@ -9,11 +9,13 @@ const MODULES = [
   'notify/Notifications.tsx',
   'people/OutsiderBadge.tsx',
   'privacy/RetentionNotice.tsx',
+  'room/Announcer.tsx',
   'room/FormatBar.tsx',
   'rooms/Alerts.tsx',
-  'rooms/UnreadRooms.tsx',
+  'rooms/UnreadPointers.tsx',
   'sections/parts.ts',
   'threads/parts.ts',
+  'unsent/parts.ts',
 ];
 
 export const isSignedInModule = (id: string): boolean => MODULES.some((path) => id.endsWith(`/app/src/${path}`));

@@ -19,6 +19,7 @@ import { search } from './search/register';
 import { sections } from './sections/register';
 import { sharing } from './sharing/register';
 import { threads } from './threads/register';
+import { unsent } from './unsent/register';
 import { workspace } from './workspace/register';
 
 export const FEATURES: readonly Feature[] = [
@@ -41,4 +42,5 @@ export const FEATURES: readonly Feature[] = [
   people,
   moderation,
   workspace,
+  unsent,
 ];

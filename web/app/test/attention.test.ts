@@ -2,7 +2,7 @@
 
 import { EMPTY_LOG, type Room, type RoomState } from '@hubbub/sdk';
 import { expect, test } from 'vitest';
-import { attentionOf, totalAttention, waitingRooms, withActivityMentions, workspaceAttention } from '../src/model/attention';
+import { attentionOf, totalAttention, withActivityMentions, workspaceAttention } from '../src/model/attention';
 
 /** Seqs 2 to 4 are above the read marker. */
 function room(id: string, fields: Partial<RoomState> = {}, uncounted: number[] = []): Room {
@@ -34,8 +34,4 @@ test('a muted room shows its mentions, and adds nothing to totals', () => {
 test('direct messages count for the current workspace only', () => {
   expect(workspaceAttention({ plain, direct }, {}, 'w', 'w')).toEqual({ unread: 6, mentions: 3 });
   expect(workspaceAttention({ plain, direct }, {}, 'w', 'other')).toEqual({ unread: 3, mentions: 0 });
-});
-
-test('the unread list has direct messages, then mentions, then the rest', () => {
-  expect(waitingRooms([plain, replies, mentioned, direct], {})).toEqual([direct, mentioned, plain]);
 });

@@ -133,3 +133,21 @@ test('a document is found by search and deleted', async () => {
   await phone.page.getByText('This document was deleted').waitFor();
   expect((await documentsAs(node.url, ann).list(room)).documents).toEqual([]);
 });
+
+test('a new channel offers to add people, and a new document leaves it read for its creator', async () => {
+  const api = new Api(node.url);
+  const cat = await api.person('Cat');
+  const { room: channel } = await workspaceWithChannel(api, cat, []);
+  const tab = await Tab.signedIn(browser, node.url, cat);
+  await tab.enter(channel);
+  await click(tab, 'Add people');
+  await tab.page
+    .getByRole('dialog', { name: /^Add people to/ })
+    .getByRole('button', { name: 'Close' })
+    .click();
+  await click(tab, 'Documents');
+  await click(tab, 'New document');
+  await editor(tab).waitFor();
+  await eventually(() => api.ask('GET', `/v1/rooms/${channel}`, cat)).toMatchObject({ ordinal: 1, read_ordinal: 1 });
+  await tab.close();
+});

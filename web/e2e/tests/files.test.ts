@@ -6,9 +6,11 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
 import { roomMenu } from '../src/controls';
+import { FileClient } from '../src/files';
 import { misfits, picture, serious } from '../src/look';
 import { generate, heic, PDF, phonePhoto, png, video } from '../src/media';
 import { HubbubNode } from '../src/node';
+import { storedRows } from '../src/release/storage';
 import { needs } from '../src/tools';
 
 let node: HubbubNode, browser: Browser, ann: Tab, ben: Tab, room: string, workspace: string, first: Person, second: Person;
@@ -165,10 +167,10 @@ test('pictures, custom emoji and stickers reach the other member', async () => {
   }
 }, 120_000);
 
-test('the Files panel lists everything, and the room fits a phone', async () => {
+test('the Files panel lists everything except stickers, and the room fits a phone', async () => {
   needs('ffmpeg'); // For the first test's files.
   await button(ben, 'Files').click();
-  await eventually(() => ben.page.getByRole('complementary', { name: 'Files' }).getByRole('listitem').count()).toBe(7);
+  await eventually(() => ben.page.getByRole('complementary', { name: 'Files' }).getByRole('listitem').count()).toBe(5);
   await picture(ben, 'files-panel');
   expect(await serious(ben)).toEqual([]);
   await ben.page.getByRole('tab', { name: 'Media' }).click();
@@ -217,15 +219,43 @@ test('the viewer names the sender and steps to the photos of earlier messages', 
   expect(await button(ben, 'Previous file').isDisabled()).toBe(true);
 });
 
-test('a reload during an upload returns its caption to the draft', async () => {
+test('a message whose upload a reload interrupted is still posted, and the draft stays', async () => {
   await ann.page.route('**/v1/uploads/*', () => undefined);
   await transfer('paste', 'slow.bin', 600_000);
   await ann.say('The caption');
   await ann.page.getByText('Sends when the upload is done').waitFor();
   await ann.composer.fill('More text');
+  await eventually(() => storedRows(ann, 'hubbub-uploads', 'contents')).not.toBe('[]');
   ann.page.once('dialog', (dialog) => void dialog.accept());
   await ann.page.reload();
-  await eventually(() => ann.composer.inputValue()).toBe('The caption\nMore text');
+  await ann.page.getByRole('list', { name: 'Uploads' }).getByText('The caption').waitFor();
+  await ann.page.unroute('**/v1/uploads/*');
+  ann.page.once('dialog', (dialog) => void dialog.accept());
+  await ann.page.reload();
+  await ben.message('The caption').getByText('600 kB').waitFor();
+  expect(await ann.composer.inputValue()).toBe('More text');
+});
+
+test('a sticker is left out of the Files panel although its message is not loaded', async () => {
+  const api = new Api(node.url);
+  const old = await api.room(first, 'group', { name: 'Old' }, [second]);
+  for (const [name, sticker] of [
+    ['icon.png', false],
+    ['wave.png', true],
+  ] as const) {
+    const { attachment } = await new FileClient(node.url, first).upload(
+      old,
+      name,
+      await ben.page.screenshot({ clip: { x: 0, y: 0, width: 64, height: 64 } }),
+    );
+    await api.ask('POST', `/v1/rooms/${old}/messages`, first, { text: '', attachments: [{ ...attachment, sticker }] });
+  }
+  for (let index = 0; index < 200; index++) await api.post(first, old, `Later ${index}`);
+  const later = await Tab.signedIn(browser, node.url, first);
+  await later.page.goto(`${node.url}/r/${old}/205?panel=files`);
+  const items = later.page.getByRole('complementary', { name: 'Files' }).getByRole('listitem');
+  await eventually(() => items.allInnerTexts()).toEqual([expect.stringContaining('icon.png')]);
+  await later.close();
 });
 
 test('a category tab of the emoji picker scrolls to its emoji', async () => {

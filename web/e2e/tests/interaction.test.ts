@@ -106,6 +106,7 @@ test('an unnamed group has its members’ names and a direct-message badge, and 
   const entry = tab.page.locator(`[data-room="${group}"]`);
   await eventually(() => entry.innerText()).toMatch(/Ben and Cat|Cat and Ben/);
   await entry.locator('[data-mark="mention"]').waitFor();
+  expect(await entry.locator('[data-initials]').getAttribute('data-initials')).toBe('3');
   await button(tab, 'New message').click();
   const dialog = tab.page.getByRole('dialog');
   for (const { name } of [cat, ben]) {

@@ -72,6 +72,7 @@ test('a report reaches the queue, where the message is deleted', async () => {
   await sees(member, 'Report sent');
   await section(moderator, 'Reports');
   await row(moderator, 'Good morning').waitFor();
+  await sees(moderator, /reported by Ben/);
   await inspect('queue');
   await button(moderator, 'Delete message').click();
   await sees(moderator, 'No reports.');

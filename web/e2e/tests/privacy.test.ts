@@ -59,6 +59,7 @@ test('a user downloads their data, deletes their account and gets a receipt', as
   await button('Delete account').click();
   await page.getByRole('heading', { name: 'Account deleted' }).waitFor(PATIENT);
   expect(await page.locator('dl').innerText()).toMatch(/Conversations handed over\s+1/);
+  expect(await page.locator('dl').innerText()).toMatch(/Memberships ended\s+1/);
   expect(await serious(tab)).toEqual([]);
   await picture(tab, 'receipt');
 });
@@ -73,4 +74,17 @@ test('an administrator deletes an account and sees it finish', async () => {
   await page.getByRole('dialog', { name: 'Delete Cyril?' }).getByRole('button', { name: 'Delete account' }).click();
   await page.getByRole('listitem').filter({ hasText: cy.id }).getByText('Account deleted').waitFor(PATIENT);
   await picture(tab, 'deletions');
+});
+
+test.each(['group', 'direct'] as const)('an open %s room stops naming a deleted account in a quote', async (kind) => {
+  const [cat, dan] = [await api.person('Cat'), await api.person('Dan')];
+  const shared = await api.room(cat, kind, {}, [dan]);
+  await api.post(cat, shared, 'Count me in', (await api.post(dan, shared, 'Lunch?')).seq);
+  const reader = await Tab.signedIn(browser, node.url, cat);
+  await reader.enter(shared);
+  const quote = reader.page.locator('[data-quote]');
+  await quote.getByText('Dan').waitFor();
+  await api.ask('DELETE', `/v1/admin/users/${dan.id}`, admin);
+  await quote.getByText('Deleted user').waitFor(PATIENT);
+  await reader.close();
 });

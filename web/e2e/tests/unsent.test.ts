@@ -4,7 +4,7 @@ import type { Browser } from 'playwright-core';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
 import { Api, type Person } from '../src/api';
 import { eventually, openBrowser, Tab } from '../src/browser';
-import { button, field, sees, userMenu } from '../src/controls';
+import { button, confirm, field, sees, userMenu } from '../src/controls';
 import { documentsAs } from '../src/documents';
 import { HubbubNode } from '../src/node';
 import { editor } from '../src/release/scenario';
@@ -84,8 +84,14 @@ test('an ended login erases what was received, and keeps unsent work for the nex
 
 test.each(['a sign-out', "another user's sign-in"])('%s erases unsent work', async (cause) => {
   const { ann, ben, room, tab, network } = await withUnsentWork();
-  if (cause === 'a sign-out') await userMenu(tab, 'Sign out');
-  else {
+  if (cause === 'a sign-out') {
+    await userMenu(tab, 'Sign out');
+    await sees(tab, '1 message has not been sent');
+    await confirm(tab, 'Cancel');
+    expect(await storedRows(tab, 'hubbub', 'outbox')).toContain('unsent message');
+    await userMenu(tab, 'Sign out');
+    await confirm(tab, 'Delete and sign out');
+  } else {
     await endLogin(tab, ann);
     network.isLossy = false;
     await field(tab, 'Username').fill(ben.name);

@@ -42,7 +42,7 @@ test('adding an outsider to a channel adds them to the workspace, or says who ca
   const zoe = await api.person('Zoë Müller');
   const add = async (tab: Tab, query: string) => {
     await button(tab, /^Members/).click();
-    await button(tab, 'Add people').click();
+    await tab.page.getByRole('complementary').getByRole('button', { name: 'Add people' }).click();
     await field(tab, 'Search people').fill(query);
     await tab.page.getByRole('option', { name: 'Zoë Müller' }).click();
     await button(tab, 'Add').click();

@@ -1,17 +1,20 @@
 // A person or a room as a picture, or as initials on a colour that stays with its id; with a presence dot where that is shown.
 
 import type { Status } from '@hubbub/sdk';
-import { hueOf, initials } from '../model/names';
+import { hueOf, initials, isUnnamedGroup } from '../model/names';
+import { useApp } from '../model/state';
 import { useHere, usePerson } from '../model/use';
 import { wrapped } from '../shell/registry';
-import { say } from '../words';
+import { countOf, say } from '../words';
 
 const SIZES = { 20: 'size-5 text-[0.5rem]', 24: 'size-6 text-[0.625rem]', 32: 'size-8 text-xs', 36: 'size-9 text-sm', 40: 'size-10 text-sm', 64: 'size-16 text-xl' } as const;
 
 export function Tile({ id, name, size = 36, round = false, user = false }: { id: string; name: string; size?: keyof typeof SIZES; round?: boolean; user?: boolean }) {
+  // An unnamed group is called after its members, so its name has no initials of its own.
+  const members = useApp(({ rooms: { [id]: room } }) => room && isUnnamedGroup(room.state) && room.state.members);
   const shape = `${round ? 'rounded-full' : size > 24 ? 'rounded-[28%]' : 'rounded-[26%]'} ${SIZES[size]}`;
   return wrapped('picture', { of: `${user ? 'users' : 'rooms'}/${id}`, className: shape, children: (
-    <span aria-hidden="true" style={{ background: `oklch(var(--avatar-l) 0.1 ${hueOf(id)})` }} className={`initials inline-flex shrink-0 items-center justify-center font-semibold text-white select-none ${shape}`} data-initials={initials(name)} />
+    <span aria-hidden="true" style={{ background: `oklch(var(--avatar-l) 0.1 ${hueOf(id)})` }} className={`initials inline-flex shrink-0 items-center justify-center font-semibold text-white select-none ${shape}`} data-initials={members ? countOf(members, 99) : initials(name)} />
   ) });
 }
 

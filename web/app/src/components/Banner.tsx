@@ -3,6 +3,7 @@
 import { useEffect, useState, type ReactNode } from 'react';
 import { useApp } from '../model/state';
 import { applyUpdate } from '../model/update';
+import { slot } from '../shell/registry';
 import { say } from '../words';
 
 const PATIENCE_MS = 3_000;
@@ -11,7 +12,6 @@ export function Banner() {
   const since = useApp((state) => state.awaySince);
   const why = useApp((state) => state.why);
   const update = useApp((state) => state.updateReady);
-  const waiting = useApp((state) => state.outbox.filter((entry) => entry.state !== 'failed' && entry.state !== 'acked').length);
   const [late, setLate] = useState(false);
   useEffect(() => {
     if (!since) return setLate(false);
@@ -25,7 +25,7 @@ export function Banner() {
         <p role="status" data-banner="away" className={PILL}>
           <span className="pulse size-2 shrink-0 rounded-full bg-idle" />
           <b className="shrink-0 font-semibold">{say(navigator.onLine ? 'banner.connecting' : 'banner.offline')}</b>
-          <span className="min-w-0 text-ink-2">{waiting > 0 ? say('banner.waiting', { count: waiting }) : say('banner.kept')}</span>
+          <span className="min-w-0 text-ink-2">{slot('offlineNote', {})}</span>
         </p>
       </Over>
     );

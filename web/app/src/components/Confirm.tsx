@@ -21,7 +21,7 @@ export function useConfirm(): [dialog: ReactNode, confirm: (confirmation: Confir
   return [dialog, setPending];
 }
 
-function Confirm({ title, text, action, danger, onConfirm, onClose }: Confirmation & { onClose: () => void }): ReactNode {
+export function Confirm({ title, text, action, danger, onConfirm, onClose }: Confirmation & { onClose: () => void }): ReactNode {
   const { busy, error, run } = useBusy();
   return (
     <Dialog title={title} onClose={onClose}>

@@ -1,8 +1,11 @@
 // The emoji picker's contents: a search field, category tabs and the grids.
 
 import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
+import { useShortcodes } from '../markdown/emoji';
+import { searchEmoji } from '../room/choices';
 import { slot } from '../shell/registry';
-import { say, spoken } from '../words';
+import { spoken } from '../words';
+import { t } from '../words/features/emoji';
 import { loadEmoji, noteEmoji, recentEmoji, type Emoji } from './EmojiPicker';
 import { Icon } from './Icon';
 
@@ -19,13 +22,6 @@ const CATEGORIES = [
   { name: 'symbols', icon: '🔣', group: 8 },
   { name: 'flags', icon: '🏁', group: 9 },
 ] as const;
-const MATCHES_MAX = 120;
-
-function matches(all: Emoji[], query: string): Emoji[] {
-  return all
-    .filter(([text, label, tags]) => text === query || label.toLowerCase().includes(query) || tags.includes(query))
-    .slice(0, MATCHES_MAX);
-}
 
 export function EmojiBrowser({ onPick }: { onPick: (emoji: string) => void }): ReactNode {
   const [all, setAll] = useState<Emoji[]>([]);
@@ -33,27 +29,33 @@ export function EmojiBrowser({ onPick }: { onPick: (emoji: string) => void }): R
   const [current, setCurrent] = useState(0);
   const list = useRef<HTMLDivElement>(null);
   useEffect(() => void loadEmoji().then(setAll, () => undefined), []);
-  const found = useMemo(() => (query.trim() && all.length > 0 ? matches(all, query.toLowerCase().trim()) : null), [all, query]);
+  const shortcodes = useShortcodes(true);
+  const found = useMemo(
+    () =>
+      query.trim() && all.length > 0 ? searchEmoji(query, all, shortcodes).map(({ key, label }): Emoji => [key, label, '', -1]) : null,
+    [all, query, shortcodes],
+  );
   const grids = useMemo(() => <Categories all={all} onPick={onPick} />, [all, onPick]);
   const tops = (): number[] => [...(list.current?.querySelectorAll<HTMLElement>('[data-grid]') ?? [])].map((grid) => grid.offsetTop);
   const jump = (index: number): void => list.current?.scrollTo({ top: tops()[index] });
   return (
     <div className="flex h-[min(24rem,70dvh)] flex-col w-[min(21rem,calc(100vw-2rem))]">
       <label className="relative m-1 block">
-        <span className="sr-only">{say('emoji.find')}</span>
+        <span className="sr-only">{t('find')}</span>
         <Icon name="search" size={16} className="absolute start-3 top-1/2 -translate-y-1/2 text-ink-3" />
         <input
           data-first
           autoFocus
           className="field min-h-10 ps-9 text-sm"
-          placeholder={say('emoji.find')}
+          placeholder={t('find')}
           value={query}
           onChange={(event) => {
             setQuery(event.target.value);
             setCurrent(0);
           }}
           onKeyDown={(event) => {
-            if (event.key !== 'Enter' || event.nativeEvent.isComposing || !found?.[0]) return;
+            // Until the shortcodes have loaded, the first match may be the wrong one.
+            if (event.key !== 'Enter' || event.nativeEvent.isComposing || !shortcodes || !found?.[0]) return;
             // Otherwise the same key press would activate the control that gets the focus back.
             event.preventDefault();
             pick(found[0][0], onPick);
@@ -76,7 +78,7 @@ export function EmojiBrowser({ onPick }: { onPick: (emoji: string) => void }): R
         }
       >
         {found && slot('emojiPicker', { query, onPick })}
-        {found ? <Grid title={say(found.length > 0 ? 'emoji.found' : 'emoji.none')} rows={found} onPick={onPick} /> : grids}
+        {found ? <Grid title={t(found.length > 0 ? 'found' : 'none')} rows={found} onPick={onPick} /> : grids}
       </div>
     </div>
   );
@@ -110,8 +112,8 @@ function CategoryTabs({
           type="button"
           role="tab"
           className="border-b-2 border-transparent -outline-offset-2 grayscale hover:grayscale-0 aria-selected:border-accent aria-selected:grayscale-0"
-          aria-label={say(`emoji.${name}`)}
-          title={say(`emoji.${name}`)}
+          aria-label={t(name)}
+          title={t(name)}
           aria-selected={index === current}
           tabIndex={index === current ? 0 : -1}
           disabled={disabled}
@@ -129,11 +131,11 @@ function Categories({ all, onPick }: { all: Emoji[]; onPick: (emoji: string) => 
   const recent = recentEmoji().map((text): Emoji => all.find((each) => each[0] === text) ?? [text, text, '', -1]);
   return (
     <>
-      <Grid title={say('emoji.recent')} rows={recent} onPick={onPick} />
+      <Grid title={t('recent')} rows={recent} onPick={onPick} />
       {slot('emojiPicker', { query: '', onPick })}
       {all.length > 0 ? (
         CATEGORIES.slice(1).map(({ name, group }) => (
-          <Grid key={name} title={say(`emoji.${name}`)} rows={all.filter((each) => each[3] === group)} onPick={onPick} />
+          <Grid key={name} title={t(name)} rows={all.filter((each) => each[3] === group)} onPick={onPick} />
         ))
       ) : (
         <div className="pulse m-1 h-40 rounded-lg bg-pressed" />

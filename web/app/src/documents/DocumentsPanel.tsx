@@ -8,9 +8,11 @@ import { Icon } from '../components/Icon';
 import { List } from '../components/List';
 import { useApi } from '../model/api';
 import { briefOf } from '../model/times';
+import { useEngine } from '../model/use';
 import type { View } from '../room/useRoom';
 import { useBusy } from '../rooms/useBusy';
 import { t } from '../words/features/documents';
+import { createDocument } from './createDocument';
 import { useDocuments } from './useDocuments';
 
 export default function DocumentsPanel({ view }: { view: View }): ReactNode {
@@ -19,11 +21,12 @@ export default function DocumentsPanel({ view }: { view: View }): ReactNode {
 }
 
 function Documents({ room }: { room: string }): ReactNode {
+  const { client } = useEngine();
   const api = useApi(DocumentsApi);
   const list = useDocuments(room);
   const [, go] = useLocation();
   const { busy, error, run } = useBusy();
-  const create = async (): Promise<void> => go(`/r/${room}/documents/${(await api.create(room, {}, { announce: true })).id}`);
+  const create = async (): Promise<void> => go(`/r/${room}/documents/${await createDocument(client, api, room)}`);
   return (
     <div className="space-y-2">
       {list.data?.can_edit && (

@@ -4,7 +4,7 @@ import { marksOf } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
 import { Gallery, type GalleryKind } from '../files/Gallery';
 import { LinkList, linksOf } from '../files/Links';
-import { eventsAfter, isMedia, sharedBy, sharedIn } from '../files/shared';
+import { eventsAfter, isListed, sharedBy, sharedIn } from '../files/shared';
 import { useEncryptionHooks } from '../model/encryption';
 import type { View } from '../room/useRoom';
 import { say } from '../words';
@@ -21,7 +21,7 @@ export default function LocalFiles({ view, kind }: { view: View; kind: GalleryKi
   const [limit, setLimit] = useState(PAGE_FILES);
   const listed = history.messages.flatMap(({ event, attachments }) => sharedBy(event, attachments));
   const files = [...sharedIn(log, eventsAfter(log, history.messages[0]?.event.seq)), ...listed].filter(
-    ({ seq, attachment }) => !marksOf(log, seq).deleted && (kind === 'all' || isMedia(attachment)),
+    ({ seq, attachment }) => !marksOf(log, seq).deleted && isListed(attachment, kind),
   );
   const links =
     kind === 'links'

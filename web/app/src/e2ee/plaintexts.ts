@@ -1,8 +1,7 @@
 // Decrypted messages, in memory only. Room logs and the browser's cache hold ciphertext.
 
-import { messageOf, type Edit, type Entry, type Event } from '@hubbub/sdk';
+import { fallbackText, messageOf, type Edit, type Entry, type Event } from '@hubbub/sdk';
 import type { Decrypted } from '@hubbub/sdk/e2ee';
-import { fallbackText } from '../files/store';
 import type { Content } from '../model/message';
 import { LATER } from '../model/overlay';
 import { getApp } from '../model/state';

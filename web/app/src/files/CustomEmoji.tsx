@@ -2,6 +2,7 @@
 
 import type { CustomEmoji } from '@hubbub/sdk';
 import { useEffect, type ReactNode } from 'react';
+import { customEmojiRows, searchEmoji } from '../room/choices';
 import { say } from '../words';
 import { useFileService, useOnline } from './service';
 import { useFiles } from './store';
@@ -28,8 +29,10 @@ export function EmojiText({ children }: { children: string }): ReactNode {
 
 export function CustomEmojiGrid({ query, onPick }: { query: string; onPick: (emoji: string) => void }): ReactNode {
   const { api } = useFileService();
-  const wanted = query.toLowerCase().replaceAll(':', '').trim();
-  const found = useCustomEmoji().filter(({ name, pack }) => !pack && name.includes(wanted));
+  const all = useCustomEmoji().filter(({ pack }) => !pack);
+  const found = query
+    ? searchEmoji(query, customEmojiRows(all), null).flatMap(({ label }) => all.find(({ name }) => name === label) ?? [])
+    : all;
   if (found.length === 0) return null;
   return (
     <section aria-label={say('upload.customEmoji')} className="image-grid">

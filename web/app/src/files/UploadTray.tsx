@@ -1,50 +1,85 @@
-// A composer's uploads, with progress, cancel and retry.
+// A composer's uploads, with progress, cancel and retry, and the captions of the sent messages that wait for them.
 
-import { useCallback, useState, type ReactNode } from 'react';
+import type { OutgoingMessage } from '@hubbub/sdk';
+import { Fragment, useCallback, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
+import { usePlain } from '../markdown/usePlain';
+import { useEngine } from '../model/use';
 import { say } from '../words';
+import { t } from '../words/features/unsent';
 import { formatSize, IMAGE_TYPES } from './format';
-import { useFileService } from './service';
+import { useFileService, useOnline } from './service';
+import { byMessage } from './byMessage';
 import { useFiles, type Upload } from './store';
 
-/** `onRestore` gets back the text of a waiting message whose last file was cancelled. */
-export function UploadTray({ composer, onRestore }: { composer: string; onRestore: (text: string) => void }): ReactNode {
+export function UploadTray({ composer }: { composer: string }): ReactNode {
+  const { drafts } = useEngine();
   const { uploads: queue } = useFileService();
   const uploads = useFiles((state) => state.uploads).filter((upload) => upload.composer === composer);
   if (uploads.length === 0) return null;
-  const cancel = (upload: Upload): void => {
-    queue.cancel(upload);
-    if (upload.message?.text && uploads.filter(({ message }) => message === upload.message).length === 1) onRestore(upload.message.text);
+  const sent = byMessage(uploads);
+  const edit = (message: OutgoingMessage): void => {
+    drafts.restore(composer, message.text);
+    queue.unsend(message);
   };
+  const cancel = (upload: Upload): void => {
+    if (upload.message && sent.get(upload.message)?.length === 1) drafts.restore(composer, upload.message.text);
+    queue.cancel(upload);
+  };
+  const card = (upload: Upload): ReactNode => (
+    <UploadCard key={upload.key} upload={upload} onRetry={() => queue.retry(upload)} onCancel={() => cancel(upload)} />
+  );
   return (
-    <ul className="upload-tray" aria-label={say('upload.uploads')}>
-      {uploads.map((upload) => {
-        const { key, file, error, attachment, message, storedBytes } = upload;
-        return (
-          <li key={key} className="file-card">
-            <LocalThumbnail file={file} />
-            <span className="file-text">
-              <bdi title={file.name}>{file.name}</bdi>
-              {error ? <small role="alert">{error}</small> : <small>{message ? say('upload.sendsWhenDone') : formatSize(file.size)}</small>}
-              {!attachment && !error && <progress aria-label={file.name} max={file.size} value={storedBytes} />}
-            </span>
-            {error && (
-              <button type="button" className="icon-btn" aria-label={say('again')} onClick={() => queue.retry(upload)}>
-                <Icon name="retry" size={18} />
-              </button>
-            )}
-            <button
-              type="button"
-              className="icon-btn"
-              aria-label={say('upload.remove', { name: file.name })}
-              onClick={() => cancel(upload)}
-            >
-              <Icon name="close" size={18} />
-            </button>
-          </li>
-        );
-      })}
+    <ul className="upload-tray" aria-label={t('upload.uploads')}>
+      {[...sent].map(([message, group]) => (
+        <Fragment key={group[0]!.key}>
+          {group.map(card)}
+          {message.text && <Caption text={message.text} onEdit={queue.canUnsend(message) ? () => edit(message) : undefined} />}
+        </Fragment>
+      ))}
+      {uploads.filter(({ message }) => !message).map(card)}
     </ul>
+  );
+}
+
+function Caption({ text, onEdit }: { text: string; onEdit?: () => void }): ReactNode {
+  const line = usePlain({ text, imported: false });
+  return (
+    <li className="flex w-full items-center gap-2 ps-1 text-sm text-ink-2">
+      <Icon name="clock" size={15} />
+      <bdi className="truncate">{line}</bdi>
+      {onEdit && (
+        <button type="button" className="btn btn-quiet min-h-8 shrink-0 px-2.5 text-xs pointer-coarse:min-h-11" onClick={onEdit}>
+          <Icon name="pen" size={14} />
+          {say('edit')}
+        </button>
+      )}
+    </li>
+  );
+}
+
+function UploadCard({ upload, onRetry, onCancel }: { upload: Upload; onRetry: () => void; onCancel: () => void }): ReactNode {
+  const { file, attachment, message, storedBytes, willRetry, isLost } = upload;
+  const isOnline = useOnline();
+  const error = willRetry && !isOnline ? undefined : upload.error;
+  const status = message ? t(isOnline ? 'upload.sendsWhenDone' : 'upload.sendsWhenOnline') : formatSize(file.size);
+  return (
+    <li className="file-card">
+      <LocalThumbnail file={file} />
+      <span className="file-text">
+        <bdi title={file.name}>{file.name}</bdi>
+        {error ? <small role="alert">{error}</small> : <small>{status}</small>}
+        {!attachment && !error && <progress aria-label={file.name} max={file.size} value={storedBytes} />}
+      </span>
+      {error && !isLost && (
+        <button type="button" className="icon-btn" aria-label={say('again')} onClick={onRetry}>
+          <Icon name="retry" size={18} />
+        </button>
+      )}
+      <button type="button" className="icon-btn" aria-label={say('upload.remove', { name: file.name })} onClick={onCancel}>
+        <Icon name="close" size={18} />
+      </button>
+    </li>
   );
 }
 

@@ -5,6 +5,7 @@ import { useEffect, useRef, useState, type KeyboardEvent, type ReactNode } from 
 import { useSearchParams } from 'wouter';
 import { Icon } from '../components/Icon';
 import { closeLayer } from '../model/layers';
+import { useEngine } from '../model/use';
 import { toast } from '../model/state';
 import { say } from '../words';
 import { t } from '../words/features/files';
@@ -21,14 +22,15 @@ const closeViewer = (): void => closeLayer('viewer');
 const showModal = (dialog: HTMLDialogElement | null): void => dialog?.showModal();
 
 export function Viewer(): ReactNode {
+  const { client } = useEngine();
   const { api } = useFileService();
   const { items, earlier } = useViewer();
   const id = useSearchParams()[0].get('file') ?? '';
   const index = items.findIndex(({ attachment }) => attachment.id === id);
   const cursor = index === 0 || index === 1 ? earlier : undefined;
   useEffect(() => {
-    if (cursor) loadEarlier(api, cursor).catch(() => undefined);
-  }, [api, cursor]);
+    if (cursor) loadEarlier(client, api, cursor).catch(() => undefined);
+  }, [client, api, cursor]);
   useEffect(() => () => setItems([]), []);
   if (!items[index]) return /^[\w-]+$/.test(id) && <LinkedFile id={id} />;
   return <ViewerDialog item={items[index]} previous={items[index - 1]} next={items[index + 1]} />;

@@ -1,8 +1,9 @@
 // Sizes, durations and upload errors as text.
 
 import { formatBytes } from '@hubbub/sdk/ui';
-import { say, spoken } from '../words';
+import { spoken } from '../words';
 import { sentence } from '../words/errors';
+import { t } from '../words/features/unsent';
 
 export const IMAGE_TYPES = 'image/jpeg,image/png,image/webp,image/gif';
 
@@ -11,13 +12,13 @@ export const formatSize = (bytes: number): string => formatBytes(bytes, spoken()
 export const formatDuration = (ms: number): string => `${Math.floor(ms / 60_000)}:${String(Math.floor(ms / 1000) % 60).padStart(2, '0')}`;
 
 export function uploadError(error: unknown): string {
-  if (error instanceof DOMException) return say('upload.unreadable');
+  if (error instanceof DOMException) return t('upload.unreadable');
   const detail = sentence({ message: error instanceof Error ? error.message : '' });
-  const interrupted = say('upload.interrupted');
+  const interrupted = t('upload.interrupted');
   return sentence(error, {
-    too_long: `${say('upload.tooLarge')} ${detail}`,
+    too_long: `${t('upload.tooLarge')} ${detail}`,
     forbidden: detail,
-    read_only: say('upload.diskFull'),
+    read_only: t('upload.diskFull'),
     offline: interrupted,
     unavailable: interrupted,
   });

@@ -1,14 +1,13 @@
 // Creates the file services once per page, passes them the server's signals, and resets them at sign-out.
 
 import { FileCache, FilesApi, watchSignal } from '@hubbub/sdk';
-import { pictureCache, type Drafts, type LookupCache } from '@hubbub/sdk/browser';
+import { pictureCache, type LookupCache } from '@hubbub/sdk/browser';
 import { useCallback, useSyncExternalStore } from 'react';
 import type { Engine } from '../model/engine';
-import { useApp } from '../model/state';
+import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
 import { DecryptedFiles } from './encrypted';
-import { useFiles } from './store';
 import { UploadQueue } from './uploadQueue';
 
 interface FileService {
@@ -22,13 +21,7 @@ interface FileService {
 
 let service: FileService | undefined;
 
-/** Uploads end with the page and with the login, so the captions of unsent messages return to their drafts. */
-function saveCaptions(drafts: Drafts): void {
-  const waiting = new Map(useFiles.getState().uploads.map(({ message, composer }) => [message, composer]));
-  for (const [message, composer] of [...waiting].reverse()) if (message?.text) drafts.restore(composer, message.text);
-}
-
-function serviceOf({ client, drafts }: Engine): FileService {
+function serviceOf({ client }: Engine): FileService {
   if (service) return service;
   const api = new FilesApi(client.auth);
   const parts = {
@@ -40,11 +33,12 @@ function serviceOf({ client, drafts }: Engine): FileService {
   };
   watchSignal(client, 'file', ({ data }) => parts.files.changed(data));
   watchSignal(client, 'emoji', ({ room }) => parts.emoji.changed(room));
-  window.addEventListener('pagehide', ({ persisted }) => persisted || saveCaptions(drafts));
   useApp.subscribe((now, before) => {
-    if (now.why === 'revoked') saveCaptions(drafts);
-    if (now.me !== before.me) for (const part of Object.values(parts)) part.clear();
+    if (now.me === before.me) return;
+    for (const part of Object.values(parts)) part.clear();
+    if (now.me) parts.uploads.open(now.me);
   });
+  if (getApp().me) parts.uploads.open(getApp().me);
   service = { api, ...parts };
   return service;
 }

@@ -36,3 +36,6 @@ export const sharedOn = (page: SharedFiles | undefined): Shared[] =>
 /** The latest loaded events above `seq`, newest first. */
 export const eventsAfter = (log: RoomLog, seq = 0): Event[] =>
   (log.spans.at(-1)?.events ?? []).filter((event) => event.seq > seq).reverse();
+
+/** Whether a tab of the Files panel lists the file. A sticker is part of the conversation, not a shared file. */
+export const isListed = (attachment: Attachment, kind: string): boolean => (kind === 'all' ? !attachment.sticker : isMedia(attachment));

@@ -1,6 +1,6 @@
 // The state of uploads and custom emoji. Only this file and `slots.tsx` are part of the first load.
 
-import type { Attachment, CustomEmoji, FileId, OutgoingMessage, RoomId } from '@hubbub/sdk';
+import { fallbackText, type Attachment, type CustomEmoji, type FileId, type OutgoingMessage, type RoomId } from '@hubbub/sdk';
 import type { EncryptedFile } from '@hubbub/sdk/e2ee';
 import { create } from 'zustand';
 
@@ -21,6 +21,10 @@ export interface Upload {
   running?: AbortController;
   attachment?: Attachment;
   error?: string;
+  /** The error is temporary, and the queue tries again by itself. */
+  willRetry?: boolean;
+  /** The page was reloaded before the content was stored. `file` has only the name. */
+  isLost?: boolean;
 }
 
 interface FilesState {
@@ -39,8 +43,6 @@ export function sendWithFiles(composer: string, message: OutgoingMessage): void 
     uploads: uploads.map((upload) => (isStaged(upload, composer) ? { ...upload, message } : upload)),
   }));
 }
-
-export const fallbackText = (attachments: Attachment[]): string => attachments.map(({ name }) => name.replace(/[<>]/g, '')).join('\n');
 
 /** Whether the text is only the list of file names that the server gives a message without a caption. */
 export const isFallbackText = ({ attachments = [] }: { attachments?: Attachment[] }, text: string): boolean =>

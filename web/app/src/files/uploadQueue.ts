@@ -1,16 +1,19 @@
 // Runs uploads in the background, whichever room is open, and posts each sent message once its files are stored.
 
-import type { Client, FilesApi } from '@hubbub/sdk';
+import { RequestError, type Client, type FilesApi, type OutgoingMessage, type UserId } from '@hubbub/sdk';
 import { toast } from '../model/state';
-import { toastError } from '../rooms/useBusy';
-import { say } from '../words';
-import { codeOf } from '../words/errors';
+import { codeOf, sentence } from '../words/errors';
+import { t } from '../words/features/unsent';
 import { encryptUpload } from './encrypted';
 import { uploadError } from './format';
+import { byMessage } from './byMessage';
 import { isStaged, useFiles, type Upload } from './store';
+import { StoredMessages, type RestoredUpload } from './storedMessages';
 
 const PARALLEL_MAX = 3;
 const FILES_PER_MESSAGE = 10;
+/** For uploads that fail while the socket stays open. A reconnect retries at once. */
+const RETRY_MS = 30_000;
 
 const all = (): readonly Upload[] => useFiles.getState().uploads;
 const set = (uploads: readonly Upload[]): void => useFiles.setState({ uploads });
@@ -22,12 +25,21 @@ export class UploadQueue {
   private nextKey = 0;
   private readonly client: Client;
   private readonly api: FilesApi;
+  private readonly stored = new StoredMessages((uploads) => this.restore(uploads));
+  /** The messages that are being written to the outbox. They stay stored until that is done. */
+  private readonly posting = new Set<OutgoingMessage>();
 
   constructor(client: Client, api: FilesApi) {
     this.client = client;
     this.api = api;
     useFiles.subscribe(() => this.advance());
+    client.on('ready', () => this.retryTemporary());
     client.rooms.on('change', (room) => all().some((upload) => upload.room === room) && this.advance());
+  }
+
+  /** Continues with the messages that `user` sent from earlier pages. */
+  open(user: UserId): void {
+    this.stored.open(user);
   }
 
   add(files: readonly File[], target: Pick<Upload, 'composer' | 'room' | 'details' | 'message'>): void {
@@ -42,11 +54,22 @@ export class UploadQueue {
   }
 
   warnOfLimit(): void {
-    toast(say('upload.tooMany', { limit: FILES_PER_MESSAGE }));
+    toast(t('upload.tooMany', { limit: FILES_PER_MESSAGE }));
   }
 
   retry({ key }: Upload): void {
-    update(key, { error: undefined });
+    update(key, { error: undefined, willRetry: false });
+  }
+
+  /** False if a file is lost, or if its files and those that were staged since would be too many for one message. */
+  canUnsend(message: OutgoingMessage): boolean {
+    const group = byMessage(all()).get(message) ?? [];
+    return !group.some(({ isLost }) => isLost) && group.length <= this.freePlaces(group[0]?.composer ?? '');
+  }
+
+  /** Takes a sent message back: its files are staged in their composer again. */
+  unsend(message: OutgoingMessage): void {
+    set(all().map((upload) => (upload.message === message ? { ...upload, message: undefined } : upload)));
   }
 
   cancel({ key, id, running }: Upload): void {
@@ -56,27 +79,58 @@ export class UploadQueue {
     if (id) this.api.cancel(id).catch(() => undefined);
   }
 
+  /** The sent messages stay stored for the user's next sign-in. */
   clear(): void {
+    this.stored.close();
     for (const { running } of all()) running?.abort();
     set([]);
+  }
+
+  private restore(uploads: RestoredUpload[]): void {
+    const restored = uploads.map((upload) => ({
+      ...upload,
+      key: this.nextKey++,
+      storedBytes: 0,
+      error: upload.isLost ? t('upload.lost') : undefined,
+    }));
+    set([...all(), ...restored]);
+  }
+
+  private retryTemporary(): void {
+    set(all().map((upload) => (upload.willRetry ? { ...upload, error: undefined, willRetry: false } : upload)));
   }
 
   /** Takes one step. The state change that it makes triggers the next. */
   private advance(): void {
     const uploads = all();
+    this.stored.update(uploads);
     if (uploads.length > 0) addEventListener('beforeunload', confirmLeaving);
     else removeEventListener('beforeunload', confirmLeaving);
-    const done = uploads.find(({ message }) => message && uploads.every((other) => other.message !== message || other.attachment));
+    const done = [...byMessage(uploads)].find(
+      ([message, group]) => !this.posting.has(message) && group.every(({ attachment, error }) => attachment && !error),
+    );
     const waiting = uploads.find(({ running, attachment, error }) => !running && !attachment && !error);
     const exposed = uploads.find(({ room, id, encrypted }) => id && !encrypted && this.isEncrypted(room));
     if (exposed) {
       this.restart(exposed);
-    } else if (done?.message) {
-      const attachments = uploads.flatMap(({ message, attachment }) => (message === done.message && attachment) || []);
-      this.client.send(done.room, { ...done.message, attachments }).catch(toastError);
-      set(uploads.filter(({ message }) => message !== done.message));
-    } else if (waiting && uploads.filter(({ running }) => running).length < PARALLEL_MAX) {
+    } else if (done) {
+      void this.post(...done);
+    } else if (waiting && this.client.connection.state === 'open' && uploads.filter(({ running }) => running).length < PARALLEL_MAX) {
       void this.run(waiting);
+    }
+  }
+
+  private async post(message: OutgoingMessage, group: Upload[]): Promise<void> {
+    const { key, room } = group[0]!;
+    const attachments = group.flatMap(({ attachment }) => attachment ?? []);
+    this.posting.add(message);
+    try {
+      if (this.stored.has(message)) await this.client.send(room, { ...message, attachments });
+      set(all().filter((upload) => upload.message !== message));
+    } catch (error) {
+      update(key, { error: sentence(error) });
+    } finally {
+      this.posting.delete(message);
     }
   }
 
@@ -101,7 +155,10 @@ export class UploadQueue {
       update(key, { running: undefined, attachment: { ...attachment, ...encrypted?.details, ...details } });
     } catch (error) {
       const isGone = ['not_found', 'too_long'].includes(codeOf(error));
-      update(key, { running: undefined, error: uploadError(error), ...(isGone && { id: undefined, storedBytes: 0 }) });
+      // A full disk does not pass soon, so the user is told.
+      const willRetry = error instanceof RequestError && error.temporary && error.code !== 'read_only';
+      if (willRetry) setTimeout(() => this.retryTemporary(), RETRY_MS);
+      update(key, { running: undefined, error: uploadError(error), willRetry, ...(isGone && { id: undefined, storedBytes: 0 }) });
     }
   }
 }

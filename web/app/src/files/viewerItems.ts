@@ -1,11 +1,12 @@
 // The files that the viewer steps through. They stay out of the browser's history, because encrypted ones carry their keys.
 
-import { EMPTY_LOG, type Attachment, type FilesApi, type RoomId } from '@hubbub/sdk';
+import { EMPTY_LOG, type Attachment, type Client, type FilesApi, type RoomId } from '@hubbub/sdk';
 import { create } from 'zustand';
 import { isEncrypted } from '../model/encryption';
 import { openLayer } from '../model/layers';
 import { getApp } from '../model/state';
 import type { MessagePartProps } from '../room/extensions';
+import { listShared } from './listShared';
 import { isMedia, isViewable, sharedBy, sharedIn, sharedOn, type Shared } from './shared';
 
 interface Cursor {
@@ -43,8 +44,8 @@ export function openInRoom({ event, message, pending }: MessagePartProps, first:
   openViewer([...own, ...sharedIn(log, loaded).filter(isOffered)].sort(bySeq), first, encrypted ? undefined : { room, before: seq });
 }
 
-export async function loadEarlier(api: FilesApi, cursor: Cursor): Promise<void> {
-  const page = await api.list(cursor.room, { before: cursor.before });
+export async function loadEarlier(client: Client, api: FilesApi, cursor: Cursor): Promise<void> {
+  const page = await listShared(client, api, cursor.room, cursor.before);
   const { items, earlier } = useViewer.getState();
   if (earlier !== cursor) return;
   const known = new Set(items.map(({ attachment }) => attachment.id));

@@ -1,4 +1,4 @@
-// What each room asks of the user. Every badge, the unread list, the title and the keys for unread rooms derive from this. Pure.
+// What each room asks of the user. Every badge, the title and the keys for unread rooms derive from this. Pure.
 
 import type { Room, RoomId } from '@hubbub/sdk';
 import { isDirectMessage } from './names';
@@ -45,16 +45,6 @@ export function workspaceAttention(
 ): Attention {
   const listed = Object.values(rooms).filter(({ state }) => (state.settings.workspace ?? current) === workspace);
   return totalAttention(listed, preferences);
-}
-
-/** Direct conversations, then rooms with mentions, then the rest. Each group keeps the given order, so that rows rarely move. */
-export function waitingRooms(rooms: readonly Room[], preferences: RoomPreferences): Room[] {
-  const groups: [Room[], Room[], Room[]] = [[], [], []];
-  for (const room of rooms) {
-    const { unread, mentions } = attentionOf(room, preferences);
-    if (unread + mentions > 0) groups[isDirectMessage(room.state) ? 0 : mentions > 0 ? 1 : 2].push(room);
-  }
-  return groups.flat();
 }
 
 /** Adds the unread ones among the messages that Activity lists as mentions. Only Activity knows of keyword matches. */

@@ -121,6 +121,14 @@ export class Engine {
     await this.signedOut();
   }
 
+  /** Resolves to false if the server may have the request already. */
+  async withdraw(cmid: string): Promise<boolean> {
+    const isWithdrawn = await this.client.outbox.withdraw(cmid);
+    // Other tabs take an entry that has left the store for sent.
+    if (isWithdrawn) this.tabs.say(`withdrawn ${cmid}`);
+    return isWithdrawn;
+  }
+
   private async signedOut(): Promise<void> {
     unsent.erase();
     await this.forget(null);
@@ -191,6 +199,7 @@ export class Engine {
     unsent.watch();
     this.tabs.listen((word) => {
       if (word === 'outbox') void outbox.reload();
+      if (word.startsWith('withdrawn ')) void outbox.discard(word.split(' ')[1]!);
       if (word === 'signed-out') void this.signedOut();
       if (word === 'signed-in' && getApp().phase === 'out') location.reload();
     });

@@ -1,6 +1,6 @@
 // Who the ids are: asked in batches, kept in the store and on disk. An id that nobody knows is not asked for again.
 
-import type { Client, Profile, UserId } from '@hubbub/sdk';
+import { EMPTY_LOG, eventAt, SYSTEM_USER, type Client, type Event, type Profile, type UserId } from '@hubbub/sdk';
 import { profileCache, type LookupCache } from '@hubbub/sdk/browser';
 import type { Cache } from './cache';
 import { getApp, setApp } from './state';
@@ -18,6 +18,15 @@ export class People {
     this.cache = cache;
     this.profiles = profileCache(client);
     this.profiles.on('fetched', (found) => { if (getApp().phase === 'in') this.take(found); });
+    client.on('said', (frame) => { if ('event' in frame && frame.event.user === SYSTEM_USER) this.refreshSubject(frame.event); });
+  }
+
+  /** A deleted account sends no profile signal. The server deletes its messages and ends its memberships after it has removed the name. */
+  private refreshSubject({ room, body }: Event): void {
+    if (body === 'erased') return;
+    const log = getApp().rooms[room]?.log ?? EMPTY_LOG;
+    const user = 'delete' in body ? eventAt(log, body.delete.target)?.user : 'member' in body && !body.member.role && body.member.user;
+    if (user && getApp().people[user]) this.refresh(user, 0);
   }
 
   want(ids: readonly UserId[]): void {

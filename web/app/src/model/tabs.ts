@@ -62,7 +62,7 @@ export class Tabs {
   readonly alone = async <T>(act: () => Promise<T>): Promise<T> =>
     navigator.locks ? (await navigator.locks.request('hubbub.refresh', act)) as T : act();
 
-  say(word: 'outbox' | 'signed-out' | 'signed-in'): void {
+  say(word: 'outbox' | `withdrawn ${string}` | 'signed-out' | 'signed-in'): void {
     this.channel?.postMessage(word);
   }
 

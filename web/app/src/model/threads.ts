@@ -13,6 +13,8 @@ interface ThreadState {
 
 export const useThreads = create<ThreadState>(() => ({ summaries: {}, unread: {}, receipts: {} }));
 export const threadKey = (room: string, root: number): string => `${room}/${root}`;
+/** The draft key of a room's composer, or of a thread's. */
+export const composerKey = (room: string, root: number | undefined): string => (root ? threadKey(room, root) : room);
 
 /** The root of a reply that was sent only to its thread. */
 export function threadOnlyRoot(event: Event): number | undefined {

@@ -4,13 +4,17 @@ import { UserStorage, type Drafts } from '@hubbub/sdk/browser';
 
 export const REPLIES_ITEM = 'hubbub.replies';
 export const DOCUMENTS_DATABASE = 'hubbub-documents';
+export const UPLOADS_DATABASE = 'hubbub-uploads';
 /** Releases up to 0.4.0 stored all drafts in this item, including confirmed ones. */
 const LEGACY_DRAFTS_ITEM = 'hubbub.drafts';
 
 export const unsent = new UserStorage('hubbub');
+/** The sent messages whose files are not uploaded yet. Their contents are in `UPLOADS_DATABASE`. */
+export const unsentUploads = new UserStorage('hubbub.unsent.uploads');
 unsent.on('erased', () => {
+  unsentUploads.erase();
   for (const item of [REPLIES_ITEM, LEGACY_DRAFTS_ITEM]) localStorage.removeItem(item);
-  globalThis.indexedDB?.deleteDatabase(DOCUMENTS_DATABASE);
+  for (const name of [DOCUMENTS_DATABASE, UPLOADS_DATABASE]) globalThis.indexedDB?.deleteDatabase(name);
 });
 
 /** The cached rooms must be restored first, because they tell which drafts the server has confirmed. */

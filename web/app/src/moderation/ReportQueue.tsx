@@ -22,6 +22,7 @@ import { useBusy } from '../rooms/useBusy';
 import { t as encryptionText } from '../words/features/e2ee';
 import { t as common } from '../words/features/moderation';
 import { t } from '../words/features/moderation-admin';
+import { translateNodes } from '../words/translateNodes';
 import { CurrentProfile } from './CurrentProfile';
 import { SanctionDialog } from './dialogs';
 import { onNewReport, setOpenReports } from './openReports';
@@ -106,7 +107,8 @@ function ReportCard({ report, rules, onResolved }: { report: MessageReport; rule
       <div className="flex flex-wrap gap-2 text-sm text-ink-2">
         {report.reporters.map(({ user, category }) => (
           <span key={user}>
-            <Badge warning>{common(`category.${category}`)}</Badge> <ProfileTrigger user={user} />
+            <Badge warning>{common(`category.${category}`)}</Badge>{' '}
+            {translateNodes(t, 'reports.by', { name: <ProfileTrigger user={user} /> })}
           </span>
         ))}
         {report.rules.map((id) => (

@@ -2,6 +2,7 @@
 
 import { NotificationsApi } from '@hubbub/sdk';
 import { useState, type ReactNode } from 'react';
+import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
 import { toast } from '../model/state';
 import { toastError, useBusy } from '../rooms/useBusy';
@@ -24,16 +25,29 @@ export default function Offer(): ReactNode {
     if (usePush.getState().state === 'local') toast(t('device.local'));
   };
   return (
-    <div className="m-3 space-y-3 rounded-xl border border-line bg-raised p-3">
-      <p className="text-sm">{t('offer.text')}</p>
-      <div className="flex flex-wrap gap-2">
-        <button type="button" className="btn btn-accent" disabled={busy} onClick={() => void run(enable)}>
-          {t('device.enable')}
-        </button>
-        <button type="button" className="btn btn-quiet" onClick={dismiss}>
-          {t('offer.decline')}
-        </button>
-      </div>
+    <div className="flex shrink-0 items-center gap-2 border-t border-line py-1 ps-4 pe-2 text-sm text-ink-2">
+      <Icon name="bellOff" size={18} />
+      <p className="min-w-0 flex-1 truncate" title={t('offer.text')}>
+        {t('offer.title')}
+      </p>
+      <button
+        type="button"
+        className="btn btn-accent min-h-8 shrink-0 px-2.5 text-xs pointer-coarse:min-h-11"
+        title={t('offer.text')}
+        disabled={busy}
+        onClick={() => void run(enable)}
+      >
+        {t('device.enable')}
+      </button>
+      <button
+        type="button"
+        className="icon-btn size-8 pointer-coarse:size-11"
+        aria-label={t('offer.decline')}
+        title={t('offer.decline')}
+        onClick={dismiss}
+      >
+        <Icon name="close" size={16} />
+      </button>
     </div>
   );
 }

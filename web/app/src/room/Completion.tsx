@@ -1,7 +1,7 @@
 // Completing `@name`, `#channel`, `/command` and `:emoji` while writing, by keyboard or by hand.
 
 import type { RoomState, SlashCommand } from '@hubbub/sdk';
-import { useCallback, useEffect, useId, useLayoutEffect, useMemo, useRef, useState, type RefObject } from 'react';
+import { useCallback, useEffect, useId, useMemo, useState, type RefObject } from 'react';
 import { Avatar } from '../components/Avatar';
 import { loadEmoji } from '../components/EmojiPicker';
 import { useShortcodes } from '../markdown/emoji';
@@ -11,7 +11,8 @@ import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { useRoles } from '../model/useRoles';
 import { composerHooks, wrapped } from '../shell/registry';
-import { channelChoices, commandChoices, emojiChoices, isConfident, userChoices, type Choice, type EmojiRow } from './choices';
+import { channelChoices, commandChoices, customEmojiRows, emojiChoices, isConfident, userChoices, type Choice, type EmojiRow } from './choices';
+import { insertText } from './insertText';
 import { useNameSearch } from './useNameSearch';
 import { say } from '../words';
 
@@ -30,16 +31,6 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   const nonMembers = useApp((state) => state.nonMembers[room?.room ?? '']);
   const word = useMemo(() => (/^\/\S*$/.test(text) && caret >= text.length ? { kind: '/' as const, from: 0, query: text.slice(1) } : completing(text, Math.min(caret, text.length))), [text, caret]);
   const key = word ? `${word.kind}${word.from}` : null;
-
-  /** Where the caret goes with the next text: at once, so that what is typed meanwhile follows it. */
-  const due = useRef<number | null>(null);
-  useLayoutEffect(() => {
-    if (due.current === null) return;
-    field.current?.focus();
-    field.current?.setSelectionRange(due.current, due.current);
-    setCaret(due.current);
-    due.current = null;
-  }, [field, text]);
 
   useEffect(() => { setSelected(null); }, [word?.query, key]);
   useEffect(() => { setClosed(null); }, [key]);
@@ -61,7 +52,7 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   const choices = useMemo<Choice[]>(() => {
     if (!word) return [];
     if (word.kind === '/') return commandChoices(word.query, commands);
-    if (word.kind === ':') return emojiChoices(word.query, [...custom.filter(({ pack }) => !pack).map(({ name }): EmojiRow => [`:${name}:`, name, '', -1]), ...(emoji ?? [])], shortcodes);
+    if (word.kind === ':') return emojiChoices(word.query, [...customEmojiRows(custom), ...(emoji ?? [])], shortcodes);
     return word.kind === '@' ? userChoices(word.query, getApp(), room) : channelChoices(word.query, [...channelsFor(getApp().rooms, room), ...unjoined]);
     // `room` changes with every message; only its role matters here.
   }, [word, commands, emoji, custom, shortcodes, unjoined, people, members, nonMembers, room?.room, room?.role]);
@@ -71,13 +62,13 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
   const setAt = (index: number) => setSelected(choices.at(index)?.key ?? null);
 
   const take = useCallback((choice: Choice | undefined) => {
-    if (!choice || !word) return;
-    const rest = text.slice(Math.min(caret, text.length));
-    const before = text.slice(0, word.from) + (choice.pick ? addPick(picks.current, choice.pick) : word.kind === '/' ? choice.key : choice.symbol) + ' ';
-    const next = before + rest.replace(/^ /, '');
-    if (next === text) field.current?.setSelectionRange(before.length, before.length);
-    else due.current = before.length;
-    setText(next);
+    if (!choice || !word || !field.current) return;
+    const end = Math.min(caret, text.length);
+    const chosen = choice.pick ? addPick(picks.current, choice.pick) : word.kind === '/' ? choice.key : choice.symbol;
+    insertText(field.current, `${chosen} `, word.from, text[end] === ' ' ? end + 1 : end);
+    // A name that was already typed in full causes no change event, but its pick must be saved.
+    if (field.current.value === text) setText(text);
+    setCaret(field.current.selectionStart);
   }, [word, text, caret, picks, setText, field]);
 
   const look = useCallback(() => setCaret(field.current?.selectionStart ?? 0), [field]);
@@ -94,7 +85,7 @@ export function useCompletion(field: RefObject<HTMLTextAreaElement | null>, text
     act[event.key]!();
     return true;
   };
-  return { id, open, choices, at, setAt, take, look, onKey, due };
+  return { id, open, choices, at, setAt, take, look, onKey };
 }
 
 export function Completion({ completion, className = 'absolute inset-x-0 bottom-full z-20 mb-2 max-w-sm' }: { completion: ReturnType<typeof useCompletion>; className?: string }) {

@@ -1,6 +1,6 @@
 // Where one writes. Text is safe at every key: kept here at once, on other devices a moment later.
 
-import { eventAt, type Thread } from '@hubbub/sdk';
+import { eventAt, fallbackText, messageOf, type Attachment, type Thread } from '@hubbub/sdk';
 import { editKey, isSendKey } from '@hubbub/sdk/browser';
 import { useCallback, useEffect, useRef, useState } from 'react';
 import { EmojiPicker } from '../components/EmojiPicker';
@@ -16,12 +16,14 @@ import { roomName } from '../model/names';
 import { editedText, marksWith, pendingMarks, refusedEdit } from '../model/overlay';
 import { getApp, toast, useApp } from '../model/state';
 import { enterSends } from '../model/theme';
+import { composerKey } from '../model/threads';
 import { useEngine } from '../model/use';
 import { isTooLong, knownWireText, lookUpNames, splitLongText } from '../model/wireText';
 import { optional } from '../shell/lazy';
 import { composerHooks, slot } from '../shell/registry';
 import { Completion, useCompletion } from './Completion';
 import { useDraft } from './drafts';
+import { insertText } from './insertText';
 import { MessageField } from './MessageField';
 import { useCommands } from './useCommands';
 import type { Mode } from './useMode';
@@ -50,19 +52,26 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     setText(shown.text);
   }, []);
   const wire = () => knownWireText(id, { text, picks: picks.current });
-  const key = thread ? `${id}/${thread.root}` : id;
+  const key = composerKey(id, thread?.root);
   const draftKey = editing ? editKey(key, mode.seq) : key;
   const saveDraft = useDraft(draftKey, show);
   const hasFiles = composerHooks.useHasFiles(key) && !editing;
   const context = { ...(mode?.kind === 'reply' && { reply: mode.seq }), ...(thread && { thread }) };
+  /** The files of the message that is being edited. With any, its caption may be empty. */
+  const [attachments, setAttachments] = useState<Attachment[]>([]);
+  const mayBeEmpty = editing ? attachments.length > 0 : hasFiles;
   const resolving = useRef(false);
   const pasted = useRef('');
 
   useEffect(() => {
-    if (mode?.kind === 'edit' && !engine.drafts.get(draftKey)) {
-      const { rooms: { [id]: now }, outbox, me } = getApp();
-      const content = now && contentOf(eventAt(now.log, mode.seq), marksWith(now, pendingMarks(outbox, id, me), mode.seq));
-      if (content) show(editedText(refusedEdit(outbox, id, mode.seq)) ?? (content.unreadable ? '' : content.text));
+    const { rooms: { [id]: now }, outbox, me } = getApp();
+    if (mode?.kind === 'edit' && now) {
+      const event = eventAt(now.log, mode.seq);
+      const content = contentOf(event, marksWith(now, pendingMarks(outbox, id, me), mode.seq));
+      const files = content.attachments ?? (event && messageOf(event)?.attachments) ?? [];
+      const current = editedText(refusedEdit(outbox, id, mode.seq)) ?? (content.unreadable ? '' : content.text);
+      setAttachments(files);
+      if (!engine.drafts.get(draftKey)) show(current === fallbackText(files) ? '' : current);
     }
     if (mode || matchMedia('(pointer: fine)').matches) field.current?.focus();
     if (mode?.kind === 'edit') requestAnimationFrame(() => field.current?.setSelectionRange(1e6, 1e6));
@@ -101,13 +110,14 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
   /** `rest` was typed after Enter and stays in the field. */
   const submit = (rest = '') => {
     const said = wire();
-    if (!said && !hasFiles) return;
+    if (!said && !mayBeEmpty) return;
     if (isTooLong(said)) return toast(say('composer.tooLong'));
     if (!canMentionEveryone(room.state) && toWire(said, EVERYONE) !== said) toast(say('composer.notifyDenied'));
     const fail = (error: unknown) => { toast(sentence(error)); engine.drafts.restore(draftKey, said); };
     if (mode?.kind === 'edit') {
       const refused = refusedEdit(getApp().outbox, id, mode.seq);
-      void engine.client.edit(id, mode.seq, said).then(() => refused && engine.client.outbox.discard(refused.cmid)).catch(fail);
+      // The server refuses an empty edit, and stores the file names for a message without a caption.
+      void engine.client.edit(id, mode.seq, said || fallbackText(attachments)).then(() => refused && engine.client.outbox.discard(refused.cmid)).catch(fail);
       return onFinish();
     }
     if (hasFiles) composerHooks.sendWithFiles(key, { text: said, ...context });
@@ -131,12 +141,6 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
     }
   };
 
-  const insert = (piece: string) => {
-    const at = field.current?.selectionStart ?? text.length;
-    completion.due.current = at + piece.length;
-    change(text.slice(0, at) + piece + text.slice(field.current?.selectionEnd ?? at));
-  };
-
   const takeText = (): string => {
     const { attached, kept } = splitLongText(text, pasted.current);
     change(kept);
@@ -153,7 +157,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
         {!editing && may('upload') && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
-        {!editing && slot('composerTray', { composer: key, onRestore: (caption) => engine.drafts.restore(key, caption) })}
+        {!editing && slot('composerTray', { composer: key })}
         <div className="composer-row flex flex-wrap items-end gap-1 p-1">
           {!editing && may('upload') && slot('composerButton', buttonProps)}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>
@@ -164,10 +168,10 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
           />
           {!editing && slot('sendOption', buttonProps)}
           <FormatBar field={field} hasText={text !== ''} />
-          <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim() && !hasFiles} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>
+          <button type="button" aria-label={say(editing ? 'save' : 'composer.send')} disabled={!text.trim() && !mayBeEmpty} onPointerDown={(event) => event.preventDefault()} onClick={send} className="flex size-9 shrink-0 items-center justify-center rounded-lg bg-accent text-accent-ink transition-colors hover:bg-accent-hover disabled:bg-transparent disabled:text-ink-3 pointer-coarse:size-11"><Icon name={editing ? 'check' : 'send'} /></button>
         </div>
       </div>
-      {emoji && <Popover anchor={emoji} onClose={() => setEmoji(null)} label={say('emoji')}><EmojiPicker onPick={(picked) => { setEmoji(null); insert(picked); }} /></Popover>}
+      {emoji && <Popover anchor={emoji} onClose={() => setEmoji(null)} label={say('emoji')}><EmojiPicker onPick={(picked) => { setEmoji(null); if (field.current) insertText(field.current, picked); }} /></Popover>}
     </div>
   );
 }

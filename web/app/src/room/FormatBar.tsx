@@ -6,6 +6,7 @@ import { say } from '../words';
 import { Glyph } from './FormatGlyph';
 import { formatFor } from './formatKeys';
 import { FORMATS, type FormatName } from './formats';
+import { insertText } from './insertText';
 
 const FormatButtons = chunk(() => import('./FormatButtons')).optional((module) => module.FormatButtons);
 
@@ -13,10 +14,7 @@ const ITEM = 'hubbub.formatBar';
 function apply(field: HTMLTextAreaElement | null, name: FormatName): void {
   if (!field) return;
   const { from, to, insert, selection } = FORMATS[name](field.value, field.selectionStart, field.selectionEnd);
-  field.focus();
-  field.setSelectionRange(from, to);
-  // Only `execCommand` keeps the browser's undo history.
-  if (insert || from < to) document.execCommand(insert ? 'insertText' : 'delete', false, insert);
+  insertText(field, insert, from, to);
   field.setSelectionRange(...selection);
 }
 

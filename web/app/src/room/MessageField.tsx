@@ -6,6 +6,7 @@ import { pastedText } from '../markdown/pasted';
 import { isTooLong } from '../model/wireText';
 import type { useCompletion } from './Completion';
 import { DraftMarks } from './DraftMarks';
+import { insertText } from './insertText';
 
 interface MessageFieldProps extends Omit<ComponentProps<'textarea'>, 'ref' | 'value' | 'onChange'> {
   field: RefObject<HTMLTextAreaElement | null>;
@@ -21,8 +22,7 @@ function pasteWithLinks(event: ClipboardEvent<HTMLTextAreaElement>): void {
   const isInCode = codeRanges(value).some(({ from, to }) => from < selectionStart && selectionStart < to);
   if (event.defaultPrevented || !plain || isInCode || isTooLong(plain)) return;
   const text = pastedText(plain, event.clipboardData.getData('text/html'), value.slice(selectionStart, selectionEnd));
-  // Only `execCommand` keeps the browser's undo history.
-  if (text !== plain && document.execCommand('insertText', false, text.replaceAll('\r\n', '\n'))) event.preventDefault();
+  if (text !== plain && insertText(event.currentTarget, text.replaceAll('\r\n', '\n'))) event.preventDefault();
 }
 
 /** `onKeyDown` gets the keys that neither an input method nor the suggestions have used. */

@@ -1,6 +1,6 @@
 // One message: who, when, what, and what others said about it. Looks the same before and after it is acknowledged.
 
-import { isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, withCustom, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
+import { canWithdraw, isPinned, mentionsUser, messageOf, standing, SYSTEM_USER, withCustom, type Entry, type Event, type Marks, type RoomKind } from '@hubbub/sdk';
 import { memo, useState } from 'react';
 import { Avatar } from '../components/Avatar';
 import { Icon } from '../components/Icon';
@@ -27,7 +27,6 @@ import { Tools } from './Tools';
 import { useGestures } from './useGestures';
 import { useIsBlocked } from '../model/moderation';
 import { say } from '../words';
-import { refusal } from '../words/errors';
 import { sayNodes } from '../words/nodes';
 
 const RefusedEdit = lazy(() => import('./RefusedEdit'));
@@ -100,7 +99,7 @@ export const MessageRow = memo(function MessageRow({ event, marks, pending, room
         {reactions.length > 0 && <Reactions event={event} reactions={reactions} me={me} />}
         {slot('messageFooter', { event, deleted })}
         {refused && <Boundary><RefusedEdit event={event} entry={refused} editable={!deleted} /></Boundary>}
-        {failed && <Failed entry={pending} />}
+        {pending && canWithdraw(pending) && slot('unsentFooter', { entry: pending })}
       </div>
       {note && <span role="img" aria-label={note} title={note} className="self-end pb-1 text-ink-3"><Icon name="info" size={14} /></span>}
       {mine && !deleted && <Ticks event={event} pending={pending} room={room} direct={kind === 'direct'} />}
@@ -117,16 +116,5 @@ function Tombstone({ event, marks }: { event: Event; marks: Marks }) {
     <p className="flex items-center gap-1.5 text-sm text-ink-3 italic">
       <Icon name="trash" size={14} />{by === event.user ? say('message.deletedOwn') : <span>{sayNodes('message.deletedBy', { name: <ProfileTrigger user={by} tabbable={false} /> })}</span>}{showsReason ? ` ${say('message.reason', { reason: marks.deleted!.reason! })}` : ''}
     </p>
-  );
-}
-
-function Failed({ entry }: { entry: Entry }) {
-  const actions = useActions();
-  return (
-    <div role="alert" className="mt-1 flex flex-wrap items-center gap-2 text-sm text-danger">
-      <Icon name="alert" size={16} />{say('message.failed')} {entry.error ? refusal(entry.error) : ''}
-      <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs" onClick={() => actions.retry(entry.cmid)}><Icon name="retry" size={14} />{say('again')}</button>
-      <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs" onClick={() => actions.discard(entry.cmid)}><Icon name="trash" size={14} />{say('delete')}</button>
-    </div>
   );
 }

@@ -17,16 +17,17 @@ import { threadOnlyRoot } from '../model/threads';
 import { useEngine } from '../model/use';
 import type { Open } from '../rooms/dialogs';
 import { Boundary } from '../shell/Boundary';
-import { lazy, menuChunk } from '../shell/lazy';
+import { chunk, lazy, menuChunk } from '../shell/lazy';
 import { slot, wrapped } from '../shell/registry';
 import { ActionsContext, type Actions } from './actions';
-import { Announcer } from './Announcer';
 import { Composer } from './Composer';
-import { Header, type PanelName } from './Header';
+import { Header } from './Header';
 import { MessageList, type ListHandle } from './MessageList';
 import type { Shown } from './Panels';
+import { revise } from './revise';
 import { TypingLine } from './TypingLine';
-import { useMode, type Mode } from './useMode';
+import { useEscape } from './useEscape';
+import { useMode } from './useMode';
 import { useOpeningReads } from './useOpeningReads';
 import { openThread, setPanel, usePanel } from './usePanel';
 import { useReceipts } from './useReceipts';
@@ -36,6 +37,7 @@ import { useTypeToCompose } from './useTypeToCompose';
 import { say } from '../words';
 import { sentence } from '../words/errors';
 
+const Announcer = chunk(() => import('./Announcer')).optional((module) => module.Announcer);
 const Panel = lazy(() => import('./Panel'));
 const Panels = menuChunk(() => import('./Panels')).lazy((module) => module.Panels);
 
@@ -63,7 +65,7 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   useOpeningReads(view, connected);
   useShown(id);
   useTypeToCompose();
-  useEscape(mode, finish, panel, setPanel, () => { latest(); list.current?.toEnd(); });
+  useEscape(mode ? finish : panel ? () => setPanel(null) : () => { latest(); list.current?.toEnd(); });
 
   const actions = useMemo<Actions>(() => {
     const { client } = engine;
@@ -86,16 +88,23 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
         copy(imported ? decodeBasic(named) : named, say('message.textCopied'));
       },
       retry: (cmid) => void client.outbox.retry(cmid),
-      discard: (cmid) => void client.outbox.discard(cmid),
+      discard: (cmid) => void engine.withdraw(cmid),
+      revise: (entry) => void revise(engine, entry).then((post) => {
+        if (post?.thread) openThread(post.thread.root);
+        else if (post?.reply) start({ kind: 'reply', seq: post.reply });
+      }),
+      addPeople: () => onOpen({ what: 'invite', room: id }),
       show: (what, event, anchor) => setShown({ what, event, anchor }),
     };
-  }, [engine, id, jump, setLine, start]);
+  }, [engine, id, jump, onOpen, setLine, start]);
 
   const editLast = useCallback(() => {
     const mine = (event: Event) => event.user === getApp().me && messageOf(event) && !threadOnlyRoot(event);
+    const pending = [...view.pending.values()].findLast(({ event }) => !threadOnlyRoot(event));
+    if (pending) return actions.revise(pending.entry);
     const event = view.span?.events.findLast((each) => mine(each) && !marksWith(view.room, view.marks, each.seq).deleted);
     if (event) start({ kind: 'edit', seq: event.seq });
-  }, [view, start]);
+  }, [view, start, actions]);
 
   return (
     <ActionsContext value={actions}>
@@ -133,18 +142,4 @@ function useRoomFacts(id: string, connected: boolean) {
     if (!connected || !known) return;
     void engine.members.load(id).catch(() => undefined);
   }, [engine, id, connected, known]);
-}
-
-/** Esc goes down a ladder: what is being written about, the panel, then to the latest. Dialogs and popovers take it first by themselves. */
-function useEscape(mode: Mode, finish: () => void, panel: PanelName | null, setPanel: (panel: PanelName | null) => void, latest: () => void) {
-  useEffect(() => {
-    const onKey = (event: KeyboardEvent) => {
-      if (event.key !== 'Escape' || event.defaultPrevented || event.isComposing || document.querySelector('dialog[open], [popover]:popover-open')) return;
-      if (mode) finish();
-      else if (panel) setPanel(null);
-      else latest();
-    };
-    addEventListener('keydown', onKey);
-    return () => removeEventListener('keydown', onKey);
-  }, [mode, finish, panel, setPanel, latest]);
 }

@@ -1,6 +1,6 @@
 // What can be done with a message, as one value that rows share: it never changes while a room is open.
 
-import type { Event } from '@hubbub/sdk';
+import type { Entry, Event } from '@hubbub/sdk';
 import { createContext, useContext } from 'react';
 
 export interface Actions {
@@ -16,6 +16,9 @@ export interface Actions {
   copy(event: Event): void;
   retry(cmid: string): void;
   discard(cmid: string): void;
+  /** Returns an unsent message to its composer. */
+  revise(entry: Entry): void;
+  addPeople(): void;
   /** Opens a panel beside `anchor` about this message. */
   show(what: 'emoji' | 'menu' | 'receipts' | 'edits', event: Event, anchor: DOMRect): void;
 }

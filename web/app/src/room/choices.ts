@@ -2,7 +2,7 @@
 
 import { messageOf, type Profile, type Room, type RoomState, type SlashCommand, type UserId } from '@hubbub/sdk';
 import type { ShortcodeTable } from '../markdown/emoji';
-import { EXACT, score, WORD_START, type Pick } from '../model/compose';
+import { EXACT, SCATTERED, score, WORD_START, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE } from '../model/directory';
 import { roleAmong } from '../model/membership';
 import type { State } from '../model/state';
@@ -21,10 +21,11 @@ export interface Choice {
 export type EmojiRow = readonly [emoji: string, label: string, tags: string, group: number];
 
 const CHOICES_MAX = 7;
+const PICKER_CHOICES_MAX = 120;
 /** How far back a message makes its author a recent speaker. */
 const RECENT_EVENTS = 100;
 
-const best = (choices: Choice[]): Choice[] => choices.sort((a, b) => b.rank - a.rank).slice(0, CHOICES_MAX);
+const best = (choices: Choice[], limit: number = CHOICES_MAX): Choice[] => choices.sort((a, b) => b.rank - a.rank).slice(0, limit);
 
 /** The authors of the room's newest loaded messages, the latest last. */
 function recentSpeakers(room: Room | undefined): UserId[] {
@@ -98,17 +99,30 @@ export function channelChoices(query: string, channels: readonly Pick[]): Choice
   );
 }
 
-export function emojiChoices(query: string, rows: readonly EmojiRow[], shortcodes: ShortcodeTable | null): Choice[] {
+export const customEmojiRows = (custom: readonly { name: string; pack?: string }[]): EmojiRow[] =>
+  custom.filter(({ pack }) => !pack).map(({ name }) => [`:${name}:`, name, '', -1]);
+
+/** `query` is in lower case and without colons. Matches that rank below `minRank` are left out. */
+export function emojiChoices(
+  query: string,
+  rows: readonly EmojiRow[],
+  shortcodes: ShortcodeTable | null,
+  { limit = CHOICES_MAX, minRank = WORD_START }: { limit?: number; minRank?: number } = {},
+): Choice[] {
   const names = new Map<string, string[]>();
   for (const [name, emoji] of shortcodes ?? []) if (name.includes(query)) names.set(emoji, [...(names.get(emoji) ?? []), name]);
-  return best(
-    rows.flatMap(([symbol, label, tags]) => {
-      const codes = names.get(symbol) ?? [];
-      const rank = Math.max(score(query, label, ...codes), tags.includes(query) ? score(query, ...tags.split(' ')) - 1 : 0);
-      return rank >= WORD_START ? { key: symbol, label, hint: codes[0] ? `:${codes[0]}:` : '', rank, symbol } : [];
-    }),
-  );
+  const choices = rows.flatMap(([symbol, label, tags]) => {
+    const codes = names.get(symbol) ?? [];
+    const tagRank = ` ${tags} `.includes(` ${query} `) ? EXACT - 1 : ` ${tags}`.includes(` ${query}`) ? WORD_START : 0;
+    const rank = Math.max(score(query, symbol, label, ...codes), tagRank);
+    return rank >= minRank ? { key: symbol, label, hint: codes[0] ? `:${codes[0]}:` : '', rank, symbol } : [];
+  });
+  return best(choices, limit);
 }
+
+/** For the picker, which has room for more matches than the composer's list, and for those inside a word. */
+export const searchEmoji = (typed: string, rows: readonly EmojiRow[], shortcodes: ShortcodeTable | null): Choice[] =>
+  emojiChoices(typed.toLowerCase().replaceAll(':', '').trim(), rows, shortcodes, { limit: PICKER_CHOICES_MAX, minRank: SCATTERED + 1 });
 
 export function commandChoices(query: string, commands: readonly SlashCommand[]): Choice[] {
   return commands

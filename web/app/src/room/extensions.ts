@@ -1,6 +1,6 @@
 // What a feature can add to the room views. It exports a `Feature` from its `register` file, which `features.ts` lists.
 
-import type { Client, Event, Message, OutgoingMessage, RoomId, RoomState, UserId } from '@hubbub/sdk';
+import type { Client, Entry, Event, Message, OutgoingMessage, RoomId, RoomState, UserId } from '@hubbub/sdk';
 import type { ComponentType, ReactNode, RefObject } from 'react';
 import type { IconName } from '../components/Icon';
 import type { Open } from '../rooms/dialogs';
@@ -46,6 +46,9 @@ export interface RoomPanel {
 
 /** The places where components are drawn one after another, with their props. */
 export interface SlotProps extends Record<`menu.${MenuGroup}`, MenuItemProps> {
+  abovePage: object;
+  /** In the banner that reports a lost connection. */
+  offlineNote: object;
   headerButton: { room: RoomState };
   'roomMenu.find': { room: RoomState };
   'roomMenu.settings': { room: RoomState; close: () => void };
@@ -57,8 +60,10 @@ export interface SlotProps extends Record<`menu.${MenuGroup}`, MenuItemProps> {
   overRoom: object;
   authorBadge: { user: UserId; room: RoomId };
   messageFooter: { event: Event; deleted: boolean };
+  /** Below a message that is still queued or was refused. */
+  unsentFooter: { entry: Entry };
   /** `composer` is the draft's key. */
-  composerTray: { composer: string; onRestore: (text: string) => void };
+  composerTray: { composer: string };
   /** Shown while the draft is too long to send. `takeText` removes the excess from the field and returns it. */
   longText: { composer: string; room: RoomId; takeText: () => string };
   composerButton: {

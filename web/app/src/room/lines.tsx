@@ -6,12 +6,15 @@ import { Avatar, Tile } from '../components/Avatar';
 import { Icon } from '../components/Icon';
 import { ProfileTrigger } from '../components/ProfileTrigger';
 import type { Change } from '../model/changes';
+import { useMay } from '../model/moderation';
 import { roomName } from '../model/names';
+import { canAddMembers } from '../model/permissions';
 import { useApp } from '../model/state';
 import { dayOf, exactOf, localDate } from '../model/times';
 import { useToday } from '../model/today';
 import { turnoverOf, type Turnover } from '../model/turnover';
 import { wrapped } from '../shell/registry';
+import { useActions } from './actions';
 import type { View } from './useRoom';
 import { say } from '../words';
 import { listNodes, sayNodes } from '../words/nodes';
@@ -76,6 +79,8 @@ function Said({ event, change, more, me }: SystemProps) {
 
 export function StartOfRoom({ view }: { view: View }) {
   const { state } = view.room;
+  const actions = useActions();
+  const may = useMay(state.room);
   const own = useApp((app) => app.me === state.peer);
   const name = useApp((app) => roomName(view.room, app.people, app.members[state.room], app.me));
   return (
@@ -84,6 +89,7 @@ export function StartOfRoom({ view }: { view: View }) {
       <h2 dir="auto" className="mt-3 text-start text-xl font-semibold tracking-tight wrap-anywhere">{name}</h2>
       <p className="text-sm text-ink-2 wrap-anywhere">{own ? say('start.self') : state.kind === 'direct' ? say('start.direct', { name }) : state.kind === 'channel' ? say('start.channel', { name: `#${name}` }) : say('start.group')}</p>
       {state.settings.topic && <p className="text-sm text-ink-2 wrap-anywhere">{say('start.topic', { topic: state.settings.topic })}</p>}
+      {state.kind === 'channel' && canAddMembers(state) && may('invite') && <button type="button" className="btn btn-quiet mt-3" onClick={actions.addPeople}><Icon name="people" size={18} />{say('invite.people')}</button>}
     </div>
   );
 }

@@ -1,7 +1,7 @@
 // What the composer is doing. A reply target is part of the draft: it survives switching rooms, reloading and editing another message.
 
 import { editKey } from '@hubbub/sdk/browser';
-import { useCallback, useState } from 'react';
+import { useCallback, useEffect, useState } from 'react';
 import { REPLIES_ITEM, unsent } from '../model/unsent';
 import { useEngine } from '../model/use';
 
@@ -29,5 +29,17 @@ export function useMode(room: string): { mode: Mode; start: (mode: NonNullable<M
     if (mode?.kind === 'edit') drafts.set(editKey(room, mode.seq), '');
     start(mode?.kind === 'edit' ? (stored()[room] ?? null) : null);
   }, [drafts, mode, room, start]);
+  // Another tab has finished the edit or the reply. Otherwise the next message here would overwrite or quote the old one.
+  useEffect(() => {
+    if (!mode) return undefined;
+    const follow = ({ key, newValue }: StorageEvent): void => {
+      const next = stored()[room] ?? null;
+      const hasEnded =
+        mode.kind === 'edit' ? !newValue && key?.endsWith(editKey(room, mode.seq)) : key === REPLIES_ITEM && next?.seq !== mode.seq;
+      if (hasEnded) setMode(next);
+    };
+    addEventListener('storage', follow);
+    return () => removeEventListener('storage', follow);
+  }, [mode, room]);
   return { mode, start, finish };
 }

@@ -6,7 +6,7 @@ import { Link, useLocation } from 'wouter';
 import { Avatar, Tile } from '../components/Avatar';
 import { Dialog } from '../components/Dialog';
 import { Icon, Logo } from '../components/Icon';
-import { attentionOf, waitingRooms } from '../model/attention';
+import { attentionOf } from '../model/attention';
 import { isDirectMessage, listed, roomName } from '../model/names';
 import { canAddMembers, canBrowse, canCreateChannel } from '../model/permissions';
 import { useRoomPreferences } from '../model/roomPreferences';
@@ -26,7 +26,7 @@ import { Shortcuts } from '../threads/lazy';
 
 const Alerts = optional<object>(() => import('./Alerts'));
 const parts = () => import('../sections/parts');
-const UnreadRooms = optional(() => import('./UnreadRooms'));
+const UnreadPointers = optional(() => import('./UnreadPointers'));
 const SectionMenu = optional(async () => ({ default: (await parts()).SectionMenu }));
 const SectionTools = optional(async () => ({ default: (await parts()).SectionTools }));
 
@@ -74,33 +74,35 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
       </button>
       <div className="mx-3 flex h-14 shrink-0 gap-1"><Shortcuts /></div>
       {current?.settings.archived && <p className="mx-3 rounded-lg bg-loud-soft px-3 py-2 text-sm text-loud">{say('join.archived')}</p>}
-      <div ref={setScroller} onContextMenu={edit} className="relative min-h-0 flex-1 overflow-y-auto px-2 pb-4">
-        <Alerts />
-        {empty && !greeted ? <Skeleton /> : (
-          <div>
-            {favourites.length > 0 && <Section title={say('notify.favourites')} rooms={favourites} here={here} scroller={scroller} />}
-            {sections.map((own, index) => <Section key={own.id} own={own} title={own.name} rooms={roomsIn(index)} here={here} scroller={scroller} actions={<SectionMenu section={own} />} />)}
-            {(workspace || channels.length > 0) && (
-              <Section title={say('channels')} rooms={channels.filter(isOrdinary)} here={here} scroller={scroller} actions={workspace && canBrowse(current) && (
-                <>
-                  <button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.browse')} title={say('rooms.browse')} onClick={() => onOpen({ what: 'browse', workspace })}><Icon name="compass" size={18} /></button>
-                  {canCreateChannel(current) && <button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('channel.new')} title={say('channel.new')} onClick={() => onOpen({ what: 'channel', workspace })}><Icon name="plus" size={18} /></button>}
-                </>
-              )}>
-                {channels.length === 0 && workspace && canBrowse(current) && <Hint onClick={() => onOpen({ what: 'browse', workspace })}>{say('rooms.findChannel')}</Hint>}
+      <div className="relative flex min-h-0 flex-1 flex-col">
+        <div ref={setScroller} onContextMenu={edit} className="relative min-h-0 flex-1 overflow-y-auto px-2 pb-4">
+          <Alerts />
+          {empty && !greeted ? <Skeleton /> : (
+            <div>
+              {favourites.length > 0 && <Section title={say('notify.favourites')} rooms={favourites} here={here} scroller={scroller} />}
+              {sections.map((own, index) => <Section key={own.id} own={own} title={own.name} rooms={roomsIn(index)} here={here} scroller={scroller} actions={<SectionMenu section={own} />} />)}
+              {(workspace || channels.length > 0) && (
+                <Section title={say('channels')} rooms={channels.filter(isOrdinary)} here={here} scroller={scroller} actions={workspace && canBrowse(current) && (
+                  <>
+                    <button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.browse')} title={say('rooms.browse')} onClick={() => onOpen({ what: 'browse', workspace })}><Icon name="compass" size={18} /></button>
+                    {canCreateChannel(current) && <button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('channel.new')} title={say('channel.new')} onClick={() => onOpen({ what: 'channel', workspace })}><Icon name="plus" size={18} /></button>}
+                  </>
+                )}>
+                  {channels.length === 0 && workspace && canBrowse(current) && <Hint onClick={() => onOpen({ what: 'browse', workspace })}>{say('rooms.findChannel')}</Hint>}
+                </Section>
+              )}
+              <Section title={say('rooms.messages')} rooms={talks.filter(isOrdinary)} here={here} scroller={scroller} actions={<button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.newDirect')} title={say('rooms.newDirect')} onClick={() => onOpen({ what: 'people' })}><Icon name="plus" size={18} /></button>}>
+                {talks.length === 0 && <Hint onClick={() => onOpen({ what: 'people' })}>{say('rooms.write')}</Hint>}
               </Section>
-            )}
-            <Section title={say('rooms.messages')} rooms={talks.filter(isOrdinary)} here={here} scroller={scroller} actions={<button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.newDirect')} title={say('rooms.newDirect')} onClick={() => onOpen({ what: 'people' })}><Icon name="plus" size={18} /></button>}>
-              {talks.length === 0 && <Hint onClick={() => onOpen({ what: 'people' })}>{say('rooms.write')}</Hint>}
-            </Section>
-            <SectionTools list={scroller} />
-          </div>
-        )}
+              {workspace && canAddMembers(current) && <button type="button" className="menu-item mt-2 text-ink-2" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
+              <SectionTools list={scroller} />
+            </div>
+          )}
+        </div>
+        {scroller && <UnreadPointers scroller={scroller} />}
       </div>
-      <UnreadRooms rooms={waitingRooms([...talks, ...channels], preferences).filter((room) => room.state.room !== here)} scroller={scroller} row={(room) => <Line room={room} here={false} repeated />} />
       {greeted && <NotificationOffer />}
       {editing && <Dialog title={roomName(editing, people)} onClose={() => setEditing(undefined)}><RoomNotifications view={{ room: editing }} /></Dialog>}
-      {workspace && canAddMembers(current) && <button type="button" className="btn btn-quiet m-3" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
     </nav>
   );
 }
@@ -115,6 +117,11 @@ function Section({ own, title, rooms, here, scroller, actions, children }: Secti
   const preferences = useRoomPreferences();
   // A collapsed section still shows the open room and unread rooms.
   const shown = expanded ? rooms : rooms.filter((room) => room.state.room === here || attentionOf(room, preferences).unread > 0);
+  // For `UnreadPointers`.
+  const marks = shown.map((room) => {
+    const { unread, mentions } = attentionOf(room, preferences);
+    return room.state.room === here ? '-' : mentions > 0 ? 'm' : unread > 0 ? 'u' : '-';
+  });
   const line = (room: Room) => <Line room={room} here={room.state.room === here} />;
   return (
     <section aria-label={title} data-section={own?.id} className="mt-2 rounded-lg data-drop:bg-hover">
@@ -126,14 +133,16 @@ function Section({ own, title, rooms, here, scroller, actions, children }: Secti
         </h2>
         <div className="flex">{actions}</div>
       </header>
-      {shown.length > PLAIN_ROWS_MAX
-        ? scroller && <VirtualRooms rooms={shown} current={here} scroller={scroller}>{line}</VirtualRooms>
-        : <ul>{shown.map((room) => <li key={room.state.room}>{line(room)}</li>)}{expanded && children}</ul>}
+      <div data-rows={marks.join('')}>
+        {shown.length > PLAIN_ROWS_MAX
+          ? scroller && <VirtualRooms rooms={shown} current={here} scroller={scroller}>{line}</VirtualRooms>
+          : <ul>{shown.map((room) => <li key={room.state.room}>{line(room)}</li>)}{expanded && children}</ul>}
+      </div>
     </section>
   );
 }
 
-const Line = memo(function Line({ room, here, repeated }: { room: Room; here: boolean; repeated?: boolean }) {
+const Line = memo(function Line({ room, here }: { room: Room; here: boolean }) {
   const { state } = room;
   const id = state.room;
   const name = useApp((app) => roomName(room, app.people, app.members[id], app.me));
@@ -143,7 +152,7 @@ const Line = memo(function Line({ room, here, repeated }: { room: Room; here: bo
   const muted = preferences[id]?.muted;
   const fresh = unread > 0;
   return (
-    <Link href={`/r/${id}`} data-room={repeated ? undefined : id} aria-current={here ? 'page' : undefined} data-draft={draft || undefined} className={`flex min-h-9 items-center gap-2.5 rounded-lg px-2 transition-colors pointer-coarse:min-h-11 ${here ? 'bg-accent-soft text-accent-text' : 'hover:bg-hover'} ${fresh ? 'font-semibold text-ink' : here ? 'font-medium' : 'text-ink-2'}`}>
+    <Link href={`/r/${id}`} data-room={id} aria-current={here ? 'page' : undefined} data-draft={draft || undefined} className={`flex min-h-9 items-center gap-2.5 rounded-lg px-2 transition-colors pointer-coarse:min-h-11 ${here ? 'bg-accent-soft text-accent-text' : 'hover:bg-hover'} ${fresh ? 'font-semibold text-ink' : here ? 'font-medium' : 'text-ink-2'}`}>
       <span className="flex w-6 shrink-0 items-center justify-center"><Face room={room} name={name} /></span>
       <span dir="auto" className="min-w-0 flex-1 truncate">{name}</span>
       {slot('roomBadge', { room: state })}

@@ -13,9 +13,9 @@ import { NewMessage } from './NewMessage';
 export type Open =
   | { what: 'people' } | { what: 'switch' } | { what: 'settings'; tab?: SettingsTab } | { what: 'devices' } | { what: 'keys' } | { what: 'workspace' }
   | { what: 'channel'; workspace: string } | { what: 'browse'; workspace: string } | { what: 'invite'; room: string } | { what: 'room'; room: string }
-  | { what: 'inviteLink'; workspace: string };
+  | { what: 'inviteLink'; workspace: string } | { what: 'signOut' };
 
-export default function Dialogs({ open, onOpen, onClose }: { open: Exclude<Open, { what: 'switch' | 'settings' }>; onOpen: (open: Open | null) => void; onClose: () => void }) {
+export default function Dialogs({ open, onOpen, onClose }: { open: Exclude<Open, { what: 'switch' | 'settings' | 'signOut' }>; onOpen: (open: Open | null) => void; onClose: () => void }) {
   switch (open.what) {
     case 'people': return <NewMessage onClose={onClose} />;
     case 'devices': return <Devices onClose={onClose} />;

@@ -24,6 +24,8 @@ import type { Open } from '../rooms/dialogs';
 import { Boundary } from '../shell/Boundary';
 import { lazy } from '../shell/lazy';
 import { SkipLink } from '../shell/regions';
+import { slot } from '../shell/registry';
+import { SignOutPrompt } from '../unsent/register';
 import { say } from '../words';
 
 const Dialogs = lazy(() => import('../rooms/dialogs'));
@@ -52,6 +54,7 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
       <SkipLink />
       <Title />
       <Banner />
+      {slot('abovePage', {})}
       <Boundary><FilesLayer /></Boundary>
       <div className="flex min-h-0 flex-1">
         <div className={`${pageOpen ? 'hidden md:flex' : 'flex'} min-w-0 flex-1 md:flex-none`}>
@@ -77,7 +80,7 @@ export function Chat({ open, onOpen: setOpen }: { open: Open | null; onOpen: (op
       {/* The switcher is not lazy: keys typed straight after Ctrl+K must not reach the composer. */}
       {open && (
         <DialogBoundary onClose={close}>
-          {open.what === 'switch' ? <Switcher onClose={close} /> : open.what === 'settings' ? <Settings tab={open.tab ?? 'preferences'} onTab={(tab) => setOpen({ what: 'settings', tab })} onClose={close} /> : <Dialogs open={open} onOpen={setOpen} onClose={close} />}
+          {open.what === 'switch' ? <Switcher onClose={close} /> : open.what === 'signOut' ? <SignOutPrompt onClose={close} /> : open.what === 'settings' ? <Settings tab={open.tab ?? 'preferences'} onTab={(tab) => setOpen({ what: 'settings', tab })} onClose={close} /> : <Dialogs open={open} onOpen={setOpen} onClose={close} />}
         </DialogBoundary>
       )}
     </div>

@@ -3,7 +3,7 @@
 import { messageOf, type Event, type ThreadPage } from '@hubbub/sdk';
 import { useEffect, useState, type KeyboardEvent, type ReactNode, type SyntheticEvent } from 'react';
 import { Pending } from '../components/List';
-import { marksWith, pendingPosts } from '../model/overlay';
+import { marksWith } from '../model/overlay';
 import { rowKey, timeOf } from '../model/rows';
 import { useApp } from '../model/state';
 import { dayOf } from '../model/times';
@@ -14,7 +14,7 @@ import { MessageRow } from '../room/MessageRow';
 import type { View } from '../room/useRoom';
 import { Boundary } from '../shell/Boundary';
 import { t } from '../words/features/search';
-import type { MergedThread } from './merge';
+import { pendingReplies, type MergedThread } from './merge';
 import { useThreadScroll } from './useThreadScroll';
 
 const GROUP_MS = 5 * 60_000;
@@ -35,9 +35,7 @@ export function ThreadMessages({ view, root, thread: { first, replies }, pages, 
   const me = useApp((state) => state.me);
   const outbox = useApp((state) => state.outbox);
   const [selected, setSelected] = useState<string>();
-  const pending = pendingPosts(outbox, room, me, () => false).filter(
-    ({ event }) => messageOf(event)?.thread?.root === root && !replies.some(({ cmid }) => cmid === event.cmid),
-  );
+  const pending = pendingReplies(outbox, room, root, me, replies);
   const all = [...replies, ...pending.map(({ event }) => event)];
   const opened = pages.data?.[0];
   const firstNew = opened?.read_seq ? replies.find(({ seq }) => seq > opened.read_seq && seq <= opened.summary.last_seq)?.seq : undefined;

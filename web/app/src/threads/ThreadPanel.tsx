@@ -6,7 +6,7 @@ import AssistantDock from '../assistant/Dock';
 import { Icon } from '../components/Icon';
 import { useApi } from '../model/api';
 import { roomLabel } from '../model/names';
-import { useApp } from '../model/state';
+import { getApp, useApp } from '../model/state';
 import { useThreadReceipts } from '../model/threadReceipts';
 import { threadKey } from '../model/threads';
 import { useEngine } from '../model/use';
@@ -15,14 +15,16 @@ import { useClosedRoom } from '../model/moderation';
 import { ActionsContext, useActions, type Actions } from '../room/actions';
 import { Composer } from '../room/Composer';
 import { Panels, type Shown } from '../room/Panels';
+import { revise } from '../room/revise';
 import { TypingLine } from '../room/TypingLine';
+import { useEscape } from '../room/useEscape';
 import { useMode } from '../room/useMode';
 import type { View } from '../room/useRoom';
 import { toastError } from '../rooms/useBusy';
 import { ThreadLevel } from '../notify/ThreadLevel';
 import { say } from '../words';
 import { t } from '../words/features/search';
-import { mergeThread } from './merge';
+import { mergeThread, pendingReplies } from './merge';
 import { PanelRoot } from './ThreadLink';
 import { ThreadMessages } from './ThreadMessages';
 import { useRevision } from './useRevision';
@@ -51,6 +53,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const [broadcast, setBroadcast] = useState(false);
   const closed = useClosedRoom(({ room }) => room === id) || (state.encrypted_since !== undefined && !isSecureContext);
   const panel = useRef<HTMLElement>(null);
+  useEscape(mode && finish, panel);
   const setTyping = useThreadTyping(id, root);
   useThreadReceipts(id, thread.replies.some(({ user }) => user === me) ? root : undefined);
 
@@ -66,14 +69,17 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
       ...roomActions,
       reply: ({ seq }) => start({ kind: 'reply', seq }),
       edit: (event) => withLoaded(event, () => start({ kind: 'edit', seq: event.seq })),
+      revise: (entry) => void revise(engine, entry).then((post) => post?.reply && start({ kind: 'reply', seq: post.reply })),
       copy: (event) => withLoaded(event, () => roomActions.copy(event)),
       show: (what, event, anchor) => setShown({ what, event, anchor }),
       openThread: (other) => (other === root ? panel.current?.querySelector('textarea')?.focus() : roomActions.openThread(other)),
     };
   }, [roomActions, engine, id, root, start]);
   const editLast = (): void => {
+    const pending = pendingReplies(getApp().outbox, id, root, me, thread.replies).at(-1);
     const last = thread.replies.findLast((event) => event.user === me);
-    if (last) actions.edit(last);
+    if (pending) actions.revise(pending.entry);
+    else if (last) actions.edit(last);
   };
   const [opener] = useState(() => document.activeElement);
   useEffect(
@@ -92,11 +98,6 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
           className="thread-panel absolute inset-0 z-20 flex flex-col border-s border-line bg-bg lg:static lg:shrink-0"
           onChange={({ target }) => {
             if (target instanceof HTMLTextAreaElement && mode?.kind !== 'edit') setTyping(target.value.trim() !== '');
-          }}
-          onKeyDown={(event) => {
-            if (event.key !== 'Escape' || !mode || event.defaultPrevented) return;
-            event.preventDefault();
-            finish();
           }}
         >
           <header className="flex h-14 shrink-0 items-center gap-1 border-b border-line ps-4 pe-2">

@@ -1,6 +1,19 @@
 // Pure. Combines a thread's fetched pages with the room's live log.
 
-import { eventAt, mark, messageOf, NO_MARKS, targetOf, type Event, type RoomLog, type ThreadPage } from '@hubbub/sdk';
+import {
+  eventAt,
+  mark,
+  messageOf,
+  NO_MARKS,
+  targetOf,
+  type Entry,
+  type Event,
+  type RoomId,
+  type RoomLog,
+  type ThreadPage,
+  type UserId,
+} from '@hubbub/sdk';
+import { pendingPosts, type Pending } from '../model/overlay';
 
 export interface MergedThread {
   /** Null if the root is deleted or not loaded. */
@@ -24,3 +37,9 @@ export function mergeThread(log: RoomLog, root: number, pages: readonly ThreadPa
   const replies = [...fetched, ...live].filter((event) => messageOf(event)?.thread?.root === root && exists(event));
   return { first: exists(first) ? first : null, replies, marks };
 }
+
+/** The user's replies that only the outbox has. */
+export const pendingReplies = (outbox: readonly Entry[], room: RoomId, root: number, me: UserId, replies: readonly Event[]): Pending[] =>
+  pendingPosts(outbox, room, me, () => false).filter(
+    ({ event }) => messageOf(event)?.thread?.root === root && !replies.some(({ cmid }) => cmid === event.cmid),
+  );

@@ -22,16 +22,11 @@ export default {
   yourName: 'Anzeigename',
 
   'banner.connecting': 'Verbinde …',
-  'banner.kept': 'Was du schreibst, geht raus, sobald du wieder verbunden bist.',
   'banner.offline': 'Du bist offline.',
   'banner.outdated': 'Diese Seite ist zu alt für den Server. Lade sie neu.',
   'banner.renew': 'Jetzt aktualisieren',
   'banner.revoked': 'Dieses Gerät wurde abgemeldet. Melde dich wieder an, um weiterzumachen.',
   'banner.update': 'Es gibt eine neue Version.',
-  'banner.waiting': {
-    one: '{count} Nachricht geht raus, sobald du wieder verbunden bist.',
-    other: '{count} Nachrichten gehen raus, sobald du wieder verbunden bist.',
-  },
 
   'broken.reload': 'Neu laden',
   'broken.load': 'Das konnte nicht geladen werden. Prüfe deine Verbindung.',
@@ -160,7 +155,6 @@ export default {
   'rooms.readAll': 'Alles als gelesen markieren',
   'rooms.title': 'Unterhaltungen',
   'rooms.unread': 'ungelesen',
-  'rooms.unreadList': 'Ungelesen',
   'rooms.write': 'Jemandem schreiben',
 
   'settings.lookDark': 'Dunkel',

@@ -22,13 +22,11 @@ export default {
   yourName: 'Display name',
 
   'banner.connecting': 'Connecting…',
-  'banner.kept': 'Your messages will be sent when you reconnect.',
   'banner.offline': 'You are offline.',
   'banner.outdated': 'This version of Hubbub is out of date. Reload to update.',
   'banner.renew': 'Update now',
   'banner.revoked': 'This device was signed out. Sign in again to continue.',
   'banner.update': 'A new version is available.',
-  'banner.waiting': { one: '{count} message will be sent when you reconnect.', other: '{count} messages will be sent when you reconnect.' },
 
   'broken.reload': 'Reload',
   'broken.load': 'This could not be loaded. Check your connection.',
@@ -156,7 +154,6 @@ export default {
   'rooms.readAll': 'Mark all as read',
   'rooms.title': 'Conversations',
   'rooms.unread': 'unread',
-  'rooms.unreadList': 'Unread',
   'rooms.write': 'Start a conversation',
 
   'settings.lookDark': 'Dark',

@@ -4,6 +4,7 @@ import { defineWords } from '../feature';
 
 export const t = defineWords(
   {
+    'offer.title': 'Notifications',
     'offer.text': 'Get notified of mentions and direct messages, even when this tab is closed.',
     'offer.decline': 'No thanks',
     'device.enable': 'Turn on',
@@ -98,6 +99,7 @@ export const t = defineWords(
   },
   {
     de: {
+      'offer.title': 'Mitteilungen',
       'offer.text': 'Erfahre von Erwähnungen und Direktnachrichten, auch wenn dieser Tab geschlossen ist.',
       'offer.decline': 'Nein, danke',
       'device.enable': 'Einschalten',
@@ -192,6 +194,7 @@ export const t = defineWords(
       'entry.new': 'Neu',
     },
     ar: {
+      'offer.title': 'الإشعارات',
       'offer.text': 'تلقَّ إشعارات بالإشارات والرسائل المباشرة حتى بعد إغلاق هذه الصفحة.',
       'offer.decline': 'لا، شكرًا',
       'device.enable': 'تفعيل',

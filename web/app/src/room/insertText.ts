@@ -1,0 +1,13 @@
+// The one way to put text into a message field. Setting the field's value instead would end the browser's undo history.
+
+/** Replaces the selection, or the given range, as if the user had typed `text`. Returns false if the browser refuses. */
+export function insertText(
+  field: HTMLTextAreaElement,
+  text: string,
+  from: number = field.selectionStart,
+  to: number = field.selectionEnd,
+): boolean {
+  field.focus();
+  field.setSelectionRange(from, to);
+  return text ? document.execCommand('insertText', false, text) : from === to || document.execCommand('delete');
+}

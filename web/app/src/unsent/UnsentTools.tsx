@@ -1,0 +1,49 @@
+// Below a message that is still queued or was refused: why, and what its author can do.
+
+import type { Entry } from '@hubbub/sdk';
+import { useEffect, useState, type ReactNode } from 'react';
+import { Icon, type IconName } from '../components/Icon';
+import { useCanPublish } from '../model/moderation';
+import { useApp } from '../model/state';
+import { useActions } from '../room/actions';
+import { revisablePost } from '../room/revise';
+import { say } from '../words';
+import { refusal } from '../words/errors';
+import { t } from '../words/features/unsent';
+
+/** While online, every message is queued for a moment, and its row must not change height. */
+const DELAY_MS = 2_000;
+
+export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
+  const actions = useActions();
+  const canPublish = useCanPublish(entry.room);
+  const isOffline = useApp(({ awaySince }) => awaySince > 0);
+  const [isLate, setLate] = useState(false);
+  useEffect(() => {
+    const timer = setTimeout(() => setLate(true), DELAY_MS);
+    return () => clearTimeout(timer);
+  }, []);
+  const failed = entry.state === 'failed';
+  if (!failed && !isOffline && !isLate) return null;
+  return (
+    <div
+      role={failed ? 'alert' : undefined}
+      className={`mt-1 flex flex-wrap items-center gap-2 text-sm ${failed ? 'text-danger' : 'text-ink-2'}`}
+    >
+      {failed && <Icon name="alert" size={16} />}
+      {failed ? `${t('failed')} ${entry.error ? refusal(entry.error) : ''}` : t('queued')}
+      {failed && <Tool icon="retry" label={say('again')} onClick={() => actions.retry(entry.cmid)} />}
+      {canPublish && revisablePost(entry) && <Tool icon="pen" label={say('edit')} onClick={() => actions.revise(entry)} />}
+      <Tool icon="trash" label={say('delete')} onClick={() => actions.discard(entry.cmid)} />
+    </div>
+  );
+}
+
+function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: () => void }): ReactNode {
+  return (
+    <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs pointer-coarse:min-h-11" onClick={onClick}>
+      <Icon name={icon} size={14} />
+      {label}
+    </button>
+  );
+}
