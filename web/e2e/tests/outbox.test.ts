@@ -85,6 +85,15 @@ test('a file that was sent offline can be corrected, and is posted once after it
   await eventually(texts).toEqual(['Agenda', 'The plan', 'Done']);
 });
 
+test('a tab that does not hold the socket sends its file after an outage', async () => {
+  const { tab, disconnect, reconnect, secondTab } = await start();
+  const second = await secondTab();
+  await disconnect();
+  await sendFile(second, 'The plan');
+  await reconnect();
+  await tab.message('The plan').getByText('plan.txt').waitFor();
+});
+
 test('a queued message is deleted or corrected in every tab, also in a thread', async () => {
   const { room, agenda, tab, disconnect, reconnect, secondTab, texts } = await start();
   await disconnect();

@@ -94,7 +94,7 @@ export function Sidebar({ onOpen }: { onOpen: (open: Open) => void }) {
               <Section title={say('rooms.messages')} rooms={talks.filter(isOrdinary)} here={here} scroller={scroller} actions={<button type="button" className="icon-btn size-8 pointer-coarse:size-11" aria-label={say('rooms.newDirect')} title={say('rooms.newDirect')} onClick={() => onOpen({ what: 'people' })}><Icon name="plus" size={18} /></button>}>
                 {talks.length === 0 && <Hint onClick={() => onOpen({ what: 'people' })}>{say('rooms.write')}</Hint>}
               </Section>
-              {workspace && canAddMembers(current) && <button type="button" className="menu-item mt-2 text-ink-2" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={18} />{say('invites.people')}</button>}
+              {workspace && canAddMembers(current) && <button type="button" className="mt-2 flex min-h-8 w-full items-center gap-3.5 rounded-lg ps-3 text-xs font-medium text-ink-3 hover:bg-hover pointer-coarse:min-h-11" onClick={() => onOpen({ what: 'inviteLink', workspace })}><Icon name="people" size={16} />{say('invites.people')}</button>}
               <SectionTools list={scroller} />
             </div>
           )}

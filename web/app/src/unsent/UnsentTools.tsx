@@ -30,11 +30,15 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
       role={failed ? 'alert' : undefined}
       className={`mt-1 flex flex-wrap items-center gap-2 text-sm ${failed ? 'text-danger' : 'text-ink-2'}`}
     >
-      {failed && <Icon name="alert" size={16} />}
-      {failed ? `${t('failed')} ${entry.error ? refusal(entry.error) : ''}` : t('queued')}
-      {failed && <Tool icon="retry" label={say('again')} onClick={() => actions.retry(entry.cmid)} />}
-      {canPublish && revisablePost(entry) && <Tool icon="pen" label={say('edit')} onClick={() => actions.revise(entry)} />}
-      <Tool icon="trash" label={say('delete')} onClick={() => actions.discard(entry.cmid)} />
+      <span className="flex items-center gap-2">
+        {failed && <Icon name="alert" size={16} />}
+        {failed ? `${t('failed')} ${entry.error ? refusal(entry.error) : ''}` : t('queued')}
+      </span>
+      <span className="flex flex-wrap gap-2">
+        {failed && <Tool icon="retry" label={say('again')} onClick={() => actions.retry(entry.cmid)} />}
+        {canPublish && revisablePost(entry) && <Tool icon="pen" label={say('edit')} onClick={() => actions.revise(entry)} />}
+        <Tool icon="trash" label={say('delete')} onClick={() => actions.discard(entry.cmid)} />
+      </span>
     </div>
   );
 }
