@@ -48,9 +48,6 @@ export interface OutboxOptions {
   now?: () => number;
 }
 
-/** Whether the server certainly does not have the request: it has never been sent, or was refused. */
-export const canWithdraw = ({ state }: Entry): boolean => state === 'queued' || state === 'failed';
-
 export const OUTBOX_MAX = 500;
 const WINDOW = 6;
 
@@ -147,15 +144,6 @@ export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }>
     if (entry?.state !== 'failed') return;
     await this.discard(cmid);
     await this.add(entry.room, entry.act);
-  }
-
-  /** Removes a request that has never been sent, or was refused. Resolves to false if the server may have it. */
-  async withdraw(cmid: string): Promise<boolean> {
-    // Another page may have sent it.
-    await this.reload();
-    if (!this.entries.some((entry) => entry.cmid === cmid && canWithdraw(entry))) return false;
-    await this.discard(cmid);
-    return true;
   }
 
   async discard(cmid: string): Promise<void> {

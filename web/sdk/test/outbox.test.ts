@@ -4,6 +4,7 @@ import { expect, test, vi } from 'vitest';
 import { RequestError } from '../src/codes';
 import { MemoryOutbox, Outbox } from '../src/outbox';
 import type { Act, Done, Order } from '../src/types';
+import { withdraw } from '../src/withdraw';
 import { ROOM } from './world';
 
 type Sent = { order: Omit<Order, 'id'>; act: Act; answer: (done: Partial<Done>) => void; refuse: (code: string) => void };
@@ -170,8 +171,8 @@ test('a request without an answer cannot be withdrawn, and a refused one can', a
   outbox.setOnline(true);
   const { cmid } = await outbox.add(ROOM, { post: { text: 'a' } });
   await until(() => sent.length === 1);
-  expect(await outbox.withdraw(cmid)).toBe(false);
+  expect(await withdraw(outbox, cmid)).toBe(false);
   sent[0]!.refuse('forbidden');
   await until(() => outbox.entries[0]?.state === 'failed');
-  expect([await outbox.withdraw(cmid), outbox.entries]).toEqual([true, []]);
+  expect([await withdraw(outbox, cmid), outbox.entries]).toEqual([true, []]);
 });

@@ -2,7 +2,7 @@
 
 import fc from 'fast-check';
 import { beforeEach, expect, test, vi } from 'vitest';
-import { messageOf } from '../src';
+import { messageOf, withdraw } from '../src';
 import { editKey } from '../src/browser';
 import { FakeBrowser, FakePage } from './fake-browser';
 import { advance } from './fake-client';
@@ -328,7 +328,7 @@ test('a draft whose upload failed survives an earlier message with its text, and
 test('a withdrawn message is not sent after a reload', async () => {
   const page = await withUnsentText();
   post(page, 'kept');
-  const withdrawn = page.run(({ client }) => client.outbox.withdraw(client.outbox.entries[0]!.cmid));
+  const withdrawn = page.run(({ client }) => withdraw(client.outbox, client.outbox.entries[0]!.cmid));
   await settle();
   await reload(page);
   expect([await withdrawn, posted()]).toEqual([true, ['kept']]);
@@ -338,7 +338,7 @@ test('a message that another tab has sent cannot be withdrawn', async () => {
   const first = await withUnsentText();
   first.client.stop();
   await open(first.browser);
-  const withdrawn = first.run(({ client }) => client.outbox.withdraw(client.outbox.entries[0]!.cmid));
+  const withdrawn = first.run(({ client }) => withdraw(client.outbox, client.outbox.entries[0]!.cmid));
   await settle();
   expect([await withdrawn, posted()]).toEqual([false, ['queued']]);
 });

@@ -1,7 +1,7 @@
 // Where the SDK meets the store: one client a page, its events become state, the screens' wishes become requests.
 // The only file that knows both sides.
 
-import { Client, ReadBatcher, RequestError, trackUnread, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
+import { Client, ReadBatcher, RequestError, trackUnread, withdraw, type HistoryQuery, type MemberEntry, type OidcGrant, type Profile, type Ready, type Room, type RoomId, type ServerEvent, type UserId } from '@hubbub/sdk';
 import { BrowserOutbox, Drafts } from '@hubbub/sdk/browser';
 import { withActivityMentions } from './attention';
 import { serverUrl } from './base';
@@ -123,7 +123,7 @@ export class Engine {
 
   /** Resolves to false if the server may have the request already. */
   async withdraw(cmid: string): Promise<boolean> {
-    const isWithdrawn = await this.client.outbox.withdraw(cmid);
+    const isWithdrawn = await withdraw(this.client.outbox, cmid);
     // Other tabs take an entry that has left the store for sent.
     if (isWithdrawn) this.tabs.say(`withdrawn ${cmid}`);
     return isWithdrawn;

@@ -6,6 +6,7 @@ import type { Client } from '../client';
 import { messageOf } from '../events';
 import type { Entry } from '../outbox';
 import type { OutgoingMessage, RoomId } from '../types';
+import { withdraw } from '../withdraw';
 import { storeOf, useClient } from './provider';
 import { useShown } from './shown';
 import { NOT_LOADED, Timeline, type TimelineState } from './timeline';
@@ -67,7 +68,7 @@ function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeli
     },
     retry: (key) => outbox.retry(key),
     discard: async (key) => {
-      await outbox.withdraw(key);
+      await withdraw(outbox, key);
     },
     edit: (seq, text) => confirm(client.edit(room, seq, text)),
     remove: (seq) => confirm(client.delete(room, seq)),
