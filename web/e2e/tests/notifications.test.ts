@@ -69,7 +69,7 @@ test('a mention offers notifications, which are grouped, clear when read, and op
   await tab.enter(general);
   expect(await button(tab, 'Turn on').count()).toBe(0);
   await mention('are you there?');
-  await sees(tab, 'even when this tab is closed');
+  await tab.page.getByTitle('even when this tab is closed').getByText('Notifications').waitFor();
   await tab.page.getByRole('link', { name: /Activity\s*1/ }).waitFor();
   await picture(tab, 'notify-offer');
   await Promise.all([tab.page.waitForResponse(/push\/attention/), button(tab, 'Turn on').click()]);
