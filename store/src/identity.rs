@@ -1,6 +1,6 @@
 //! What a store records about itself: its ID, the cluster that serves it, and whether a copy into it is complete.
 //!
-//! The row is in the table of grants, which no release encrypts or copies. Release 0.4.0 ignores it, so it needs no feature level.
+//! The row is in the table of grants, which no release encrypts or copies.
 
 use schema::record::{Installation, Key, Record, Table};
 use serde::{Deserialize, Serialize};

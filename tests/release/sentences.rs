@@ -64,3 +64,9 @@ fn messages_that_released_clients_read_are_unchanged() {
     check(from_auth(check_display("a\u{202E}b")), "bad_request: display name …");
     check(from_auth(check_display(&"a".repeat(limits::NAME_CHARS_MAX + 1))), "bad_request: display name …");
 }
+
+#[test]
+fn the_refusal_that_a_joining_node_reads_is_unchanged() {
+    let expected = "the token was already used or is from another cluster; create a new one with `hubbub cluster token`";
+    assert_eq!(::cluster::Refusal::NotInvited.to_string(), expected);
+}

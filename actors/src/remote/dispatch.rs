@@ -28,9 +28,10 @@ impl PeerReceiver for Inbound {
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
         LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
-            Ok(PeerMessage::Begin { .. }) if let Some(position) = Position::from_begin(&frame.body) => {
-                resync::on_link_session_started(ctx, frame.from.node, position);
-            }
+            Ok(PeerMessage::Begin { .. }) => match Position::from_begin(&frame.body) {
+                Some(position) => resync::on_link_session_started(ctx, frame.from.node, position),
+                None => tracing::error!(node = frame.from.node.0, "a peer began a link without a readable position; check its release"),
+            },
             message => {
                 let from = frame.from.node;
                 let bytes = frame.body.len();

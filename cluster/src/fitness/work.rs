@@ -153,7 +153,7 @@ impl WorkLog {
         let mut has_suspect = false;
         for peer in peers {
             let record = self.records.entry(peer.node).or_default();
-            // A new incarnation alone clears nothing, because a sick node activates again and again.
+            // A new incarnation alone clears nothing, because a faulty node activates again and again.
             let is_new = std::mem::replace(&mut record.incarnation, peer.incarnation) != peer.incarnation;
             let has_restarted = is_new && std::mem::take(&mut record.was_disconnected);
             record.was_disconnected |= !peer.is_connected;

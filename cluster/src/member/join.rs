@@ -111,7 +111,7 @@ pub async fn join<T: Transport>(transport: &T, files: &KeyFiles, token: &Token, 
             }
         }
     }
-    // A member that knows the token has the more useful reason.
+    // A member that knows the token has the more useful reason. Released members send only its text.
     let unknown_token = Refusal::NotInvited.to_string();
     if let Some(why) = refusals.into_iter().min_by_key(|why| why.contains(&unknown_token)) {
         return Err(Error::NotLetIn(why));

@@ -180,7 +180,7 @@ fn brief_absence_is_remembered_but_gives_no_other_node_a_grace_period() {
 }
 
 #[test]
-fn sick_node_gives_way_to_the_node_that_it_keeps_down() {
+fn faulty_node_is_marked_down_in_place_of_the_node_that_it_keeps_down() {
     let mut leader = Leader::of(3);
     leader.all_complain_about(2, LATE);
     assert_eq!(leader.run(1), [2]);

@@ -161,7 +161,7 @@ impl<S: Source> Cache<S> {
         self.host.broadcast(S::TOPIC, key.to_string());
     }
 
-    /// Makes every node apply the change in place, so that nobody waits for a reload. Releases before 0.4 evict all entries instead.
+    /// Makes every node apply the change in place, so that nobody waits for a reload.
     pub fn update(&self, change: String) {
         self.source.apply(&change);
         self.host.broadcast(S::TOPIC, change);

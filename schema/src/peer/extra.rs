@@ -17,8 +17,7 @@ pub enum ExtraMessage {
     MuteCounts { rooms: Vec<RoomId> },
     /// To a room's owner: ends `MuteCounts`. The owner replies with the current count, as `Told`.
     UnmuteCounts { room: RoomId },
-    /// The sender has received the one-way messages of the recipient's `process` up to this number. Like `Renew`, it is sent only to a
-    /// node whose `Begin` had a `Position`.
+    /// The sender has received the one-way messages of the recipient's `process` up to this number.
     Received { process: u64, through: u64 },
     /// To a subscriber: the sender has dropped these topics or missed a request about them.
     Renew { topics: Vec<Topic> },

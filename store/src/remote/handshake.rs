@@ -72,9 +72,10 @@ pub async fn check_store(stream: &mut impl Stream, decoder: &mut Decoder, expect
 
 fn rejection_error(frame: &Frame) -> HandshakeError {
     match frame {
-        Frame::Refused { why: Refusal::Version } => {
-            HandshakeError::Refused("the store process has an incompatible version; upgrade it first if it is older, or else this node")
-        }
+        Frame::Refused { why: Refusal::Version } => HandshakeError::Refused(
+            "the store process has an incompatible version; upgrade it first if it is older, or else this node; \
+             to skip a release, stop all nodes and upgrade them together",
+        ),
         Frame::Refused { why: Refusal::Secret } => {
             HandshakeError::Refused("the store process rejected the secret; set store.secret_file to the file it was started with")
         }
