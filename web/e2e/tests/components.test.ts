@@ -1,8 +1,5 @@
 // The components' features in a browser, through the <hubbub-chat> element on a page of another origin.
 
-import { once } from 'node:events';
-import { createServer } from 'node:http';
-import type { AddressInfo } from 'node:net';
 import { FilesApi, ModerationApi, ServerClient } from '@hubbub/sdk';
 import { withButtons } from '@hubbub/sdk/bots';
 import type { Browser, BrowserContextOptions } from 'playwright-core';
@@ -10,25 +7,21 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { Actor } from '../api/support/actor';
 import { Backend, range } from '../src/backend';
 import { eventually, openBrowser, Tab } from '../src/browser';
+import { type EchoSite, startEchoSite } from '../src/echo-site';
 import { Widget } from '../src/live-chat';
 import { picture, serious } from '../src/look';
 import { storedRows } from '../src/release/storage';
 
 let backend: Backend;
 let browser: Browser;
+let site: EchoSite;
 let origin: string;
 
-/** Responds with the `body` of its query, so that it serves both pages and tokens. */
-const site = createServer((request, response) => {
-  const policy = `default-src 'self' ${backend.node.url} ${backend.node.url.replace('http', 'ws')}; require-trusted-types-for 'script'`;
-  response.writeHead(200, { 'content-type': 'text/html; charset=utf-8', 'content-security-policy': policy });
-  response.end(new URL(request.url!, origin).searchParams.get('body'));
-});
 const echo = (body: string): string => `${origin}/?${new URLSearchParams({ body }).toString()}`;
 
 beforeAll(async () => {
-  await once(site.listen(0, '127.0.0.1'), 'listening');
-  origin = `http://127.0.0.1:${(site.address() as AddressInfo).port}`;
+  site = await startEchoSite(() => backend.node.url);
+  origin = site.origin;
   [backend, browser] = await Promise.all([Backend.start({ HUBBUB_EDGE_ORIGINS: origin }), openBrowser()]);
 });
 afterAll(async () => {
