@@ -112,16 +112,17 @@ async fn a_node_neither_restarts_nor_joins_beside_an_outdated_release() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_stopped_outdated_member_blocks_a_rolling_upgrade_but_not_one_with_all_nodes_stopped() {
-    let (machines, mut nodes) = Machines::with_cluster([PREVIOUS, PREVIOUS, OUTDATED]).await;
+    // The outdated member founds the cluster, because it could not join one with a higher level.
+    let (machines, mut nodes) = Machines::with_cluster([OUTDATED, PREVIOUS, PREVIOUS]).await;
     stop(nodes.pop()).await;
+    stop(Some(nodes.remove(0))).await;
+    assert_refused(machines.start(2, CURRENT, None).await);
     stop(nodes.pop()).await;
-    assert_refused(machines.start(1, CURRENT, None).await);
-    stop(nodes.pop()).await;
-    let upgraded = tokio::try_join!(machines.start(0, CURRENT, None), machines.start(1, CURRENT, None)).unwrap();
+    let upgraded = tokio::try_join!(machines.start(1, CURRENT, None), machines.start(2, CURRENT, None)).unwrap();
     for node in [&upgraded.0, &upgraded.1] {
         assert_eq!(node.member.required_level(), Capability::CURRENT.level(), "the store must refuse the third member");
     }
-    assert!(machines.start(2, OUTDATED, None).await.is_err(), "the leader refuses it too");
+    assert!(machines.start(0, OUTDATED, None).await.is_err(), "the leader refuses it too");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
