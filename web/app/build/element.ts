@@ -37,6 +37,7 @@ async function buildScript(outDir: string, name: string, source: string): Promis
       lib: { entry: join(import.meta.dirname, '../element', source), formats: ['es'] },
       reportCompressedSize: false,
       rolldownOptions: {
+        optimization: { inlineConst: { mode: 'all', pass: 2 } },
         preserveEntrySignatures: 'allow-extension',
         output: { minify: true, comments: false, entryFileNames: name, chunkFileNames: 'assets/element-[name]-[hash].js' },
       },

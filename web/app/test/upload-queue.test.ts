@@ -1,7 +1,7 @@
 // A sent message with files is posted once, or stays visible, through outages and reloads.
 
 import 'fake-indexeddb/auto';
-import { RequestError, type Client, type FilesApi, type OutgoingMessage } from '@hubbub/sdk';
+import { RequestError, type Client, type Entry, type FilesApi, type OutgoingMessage } from '@hubbub/sdk';
 import { IDBFactory } from 'fake-indexeddb';
 import { beforeEach, expect, test, vi } from 'vitest';
 import en from '../src/words/en';
@@ -33,15 +33,21 @@ async function openPage(user: string = 'ann') {
   const { unsentMessages } = await import('../src/unsent/messages');
   const connection = { state: 'waiting' };
   const on = vi.fn<(name: string, listener: () => void) => void>();
-  const send = vi.fn(async (_room: string, message: OutgoingMessage) => posted.push(message));
+  const send = vi.fn(async ({ act }: Entry) => {
+    if ('post' in act) posted.push(act.post);
+  });
   const upload = vi.fn(async (_room: string, file: File) => ({ attachment: { id: await file.text() } }));
-  const client = { connection, on, send, rooms: { on: vi.fn(), encrypted: new Map() } };
-  const queue = new UploadQueue(client as unknown as Client, { upload } as unknown as FilesApi);
+  const outbox = { entries: [] as Entry[], reload: vi.fn() };
+  const room = { log: { head: 0 }, state: { head: 7 } };
+  const client = { connection, on, outbox, rooms: { on: vi.fn(), encrypted: new Map(), all: new Map([['room', room]]) } };
+  const queue = new UploadQueue(client as unknown as Client, { upload } as unknown as FilesApi, { put: send });
   unsent.open(user);
   queue.open(user);
   const uploads = () => useFiles.getState().uploads;
   return {
     queue,
+    outbox,
+    room,
     send,
     upload,
     uploads,
@@ -133,4 +139,45 @@ test.each(['a sign-out', "another user's sign-in"])('%s erases the caption and t
   else await openPage('ben');
   expect(JSON.stringify(items)).not.toContain('Budget');
   await vi.waitFor(async () => expect(await indexedDB.databases()).toEqual([]));
+});
+
+test('deleting a message whose first file failed does not post its other files', async () => {
+  const page = await openPage();
+  page.upload.mockImplementation(async (_room, { name }) => {
+    if (name === 'huge.txt') throw new Error('too large');
+    return { attachment: { id: name } };
+  });
+  await page.say('Budget', 'huge', 'figures');
+  page.connect();
+  await vi.waitUntil(() => page.uploads()[0]?.error && page.uploads()[1]?.attachment);
+  page.queue.cancel(...page.uploads());
+  await new Promise((resolve) => setTimeout(resolve));
+  expect([posted, page.uploads(), page.stored()]).toEqual([[], [], []]);
+});
+
+/** A page that ends after it has written the message to the outbox, and before it has removed its own record. */
+async function crashWhilePosting(): Promise<Entry> {
+  const crashed = await openPage();
+  crashed.send.mockReturnValueOnce(new Promise(() => undefined));
+  await crashed.say('Budget', 'figures');
+  crashed.connect();
+  return vi.waitUntil(() => crashed.send.mock.calls[0]?.[0]);
+}
+
+test('a message that may have been posted is repeated with its cmid and the earlier head', async () => {
+  const { cmid } = await crashWhilePosting();
+  const page = await openPage();
+  page.room.state.head = 9;
+  page.connect();
+  await vi.waitUntil(() => page.stored().length === 0);
+  expect(page.send.mock.calls).toMatchObject([[{ cmid, after: 7, state: 'sent' }]]);
+});
+
+test('a message that is still in the outbox is not added again', async () => {
+  const entry = await crashWhilePosting();
+  const page = await openPage();
+  page.outbox.entries.push(entry);
+  page.connect();
+  await vi.waitUntil(() => page.stored().length === 0);
+  expect(posted).toEqual([]);
 });

@@ -51,7 +51,7 @@ export interface OutboxOptions {
 export const OUTBOX_MAX = 500;
 const WINDOW = 6;
 
-export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry }> {
+export class Outbox extends Emitter<{ change: readonly Entry[]; failed: Entry; withdrawn: string }> {
   entries: readonly Entry[] = [];
   private sending = new Set<string>();
   /** Rooms that wait before the next try, and how often each was put off in a row. */

@@ -11,5 +11,7 @@ export async function withdraw(outbox: Outbox, cmid: string): Promise<boolean> {
   await outbox.reload();
   if (!outbox.entries.some((entry) => entry.cmid === cmid && canWithdraw(entry))) return false;
   await outbox.discard(cmid);
+  // The brackets reach a protected method. A public one would add to every bundle.
+  outbox['emit']('withdrawn', cmid);
   return true;
 }

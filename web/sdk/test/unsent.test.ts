@@ -342,3 +342,35 @@ test('a message that another tab has sent cannot be withdrawn', async () => {
   await settle();
   expect([await withdrawn, posted()]).toEqual([false, ['queued']]);
 });
+
+test('a withdrawn message also leaves another tab that had loaded it', async () => {
+  const listeners: ((event: { key: string }) => void)[] = [];
+  vi.stubGlobal('addEventListener', (name: string, listener: () => void) => name === 'storage' && listeners.push(listener));
+  const first = await open();
+  const second = await open(first.browser);
+  first.browser.goOffline();
+  post(first, 'mistake');
+  await settle();
+  void second.run(({ client }) => client.outbox.reload());
+  await settle();
+  expect(second.client.outbox.entries).toHaveLength(1);
+  const setItem = vi.spyOn(Object.getPrototypeOf(first.browser.items) as Storage, 'setItem');
+  void first.run(({ client }) => withdraw(client.outbox, client.outbox.entries[0]!.cmid));
+  await settle();
+  for (const [key] of setItem.mock.calls) second.run(() => listeners.at(-1)!({ key }));
+  setItem.mockRestore();
+  first.browser.isOnline = true;
+  await settle();
+  expect([second.client.outbox.entries, posted(), storedKeys(first)]).toEqual([[], [], []]);
+});
+
+test('a sent draft does not return if the history request fails at first', async () => {
+  const { laptop, phone } = await withLostReply();
+  post(phone, 'Book the room');
+  write(phone, '');
+  await settle();
+  const reopened = new FakePage(server, laptop.browser);
+  vi.spyOn(reopened.client.connection, 'history').mockRejectedValueOnce(new Error('unavailable'));
+  await settle();
+  expect([draftOf(reopened), draftOf(phone), storedKeys(reopened)]).toEqual(['', '', []]);
+});

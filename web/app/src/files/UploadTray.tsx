@@ -5,6 +5,8 @@ import { Fragment, useCallback, useState, type ReactNode } from 'react';
 import { Icon } from '../components/Icon';
 import { usePlain } from '../markdown/usePlain';
 import { useEngine } from '../model/use';
+import { useActions } from '../room/actions';
+import { restoreDraft } from '../room/revise';
 import { say } from '../words';
 import { t } from '../words/features/unsent';
 import { formatSize, IMAGE_TYPES } from './format';
@@ -13,17 +15,22 @@ import { byMessage } from './byMessage';
 import { useFiles, type Upload } from './store';
 
 export function UploadTray({ composer }: { composer: string }): ReactNode {
-  const { drafts } = useEngine();
+  const engine = useEngine();
+  const actions = useActions();
   const { uploads: queue } = useFileService();
   const uploads = useFiles((state) => state.uploads).filter((upload) => upload.composer === composer);
   if (uploads.length === 0) return null;
   const sent = byMessage(uploads);
+  const restore = (message: OutgoingMessage): void => {
+    restoreDraft(engine, composer, message);
+    if (message.reply) actions.reply({ seq: message.reply });
+  };
   const edit = (message: OutgoingMessage): void => {
-    drafts.restore(composer, message.text);
+    restore(message);
     queue.unsend(message);
   };
   const cancel = (upload: Upload): void => {
-    if (upload.message && sent.get(upload.message)?.length === 1) drafts.restore(composer, upload.message.text);
+    if (upload.message?.text && sent.get(upload.message)?.length === 1) restore(upload.message);
     queue.cancel(upload);
   };
   const card = (upload: Upload): ReactNode => (

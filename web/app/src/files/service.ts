@@ -8,6 +8,7 @@ import { getApp, useApp } from '../model/state';
 import { useEngine } from '../model/use';
 import { EmojiCache } from './emojiCache';
 import { DecryptedFiles } from './encrypted';
+import { isRefusedRepeat } from './postOnce';
 import { UploadQueue } from './uploadQueue';
 
 interface FileService {
@@ -21,11 +22,12 @@ interface FileService {
 
 let service: FileService | undefined;
 
-function serviceOf({ client }: Engine): FileService {
+function serviceOf(engine: Engine): FileService {
   if (service) return service;
+  const { client, outboxStore } = engine;
   const api = new FilesApi(client.auth);
   const parts = {
-    uploads: new UploadQueue(client, api),
+    uploads: new UploadQueue(client, api, outboxStore),
     files: new FileCache(api),
     decrypted: new DecryptedFiles(),
     pictures: pictureCache(client, api),
@@ -33,6 +35,7 @@ function serviceOf({ client }: Engine): FileService {
   };
   watchSignal(client, 'file', ({ data }) => parts.files.changed(data));
   watchSignal(client, 'emoji', ({ room }) => parts.emoji.changed(room));
+  client.outbox.on('failed', (entry) => isRefusedRepeat(entry) && void engine.withdraw(entry.cmid));
   useApp.subscribe((now, before) => {
     if (now.me === before.me) return;
     for (const part of Object.values(parts)) part.clear();

@@ -4,6 +4,7 @@
 import { uuidv7, type OutgoingMessage, type UserId } from '@hubbub/sdk';
 import { unsentUploads } from '../model/unsent';
 import { byMessage } from './byMessage';
+import type { Attempt } from './postOnce';
 import type { Upload } from './store';
 import { loadContents, removeContents, saveContents } from './storedContents';
 
@@ -13,13 +14,21 @@ interface StoredMessage extends Pick<Upload, 'composer' | 'room'> {
   message: OutgoingMessage;
   /** `index` is the file's place in the stored contents, which are written only once. */
   files: { index: number; name: string; details: Upload['details'] }[];
+  /** The room's head before the first attempt to post the message. */
+  after?: number;
 }
 
 interface Owned {
+  /** Also the message's cmid. */
   id: string;
   contents: File[];
   /** How many files the stored message lists. */
   count: number;
+}
+
+function read(id: string): StoredMessage | undefined {
+  const json = unsentUploads.get(id);
+  return json ? (JSON.parse(json) as StoredMessage) : undefined;
 }
 
 export class StoredMessages {
@@ -46,9 +55,13 @@ export class StoredMessages {
     for (const id of this.locks.keys()) this.unlock(id);
   }
 
-  /** False if another tab has sent or removed the message, which is possible only without locks. */
-  has(message: OutgoingMessage): boolean {
-    return unsentUploads.get(this.owned.get(message)?.id ?? '') !== undefined;
+  /** Records an attempt to post. Returns undefined if another tab has sent or removed the message, which is possible only without locks. */
+  beginPost(message: OutgoingMessage, head: number): Attempt | undefined {
+    const id = this.owned.get(message)?.id ?? '';
+    const stored = read(id);
+    if (!stored) return undefined;
+    unsentUploads.set(id, JSON.stringify({ ...stored, after: stored.after ?? head } satisfies StoredMessage));
+    return { cmid: id, after: stored.after ?? null };
   }
 
   /** Makes the storage match the queue. */
@@ -70,7 +83,7 @@ export class StoredMessages {
     owned.count = group.length;
     const { composer, room } = group[0]!;
     const files = group.map(({ file, details }) => ({ index: owned.contents.indexOf(file), name: file.name, details }));
-    unsentUploads.set(owned.id, JSON.stringify({ composer, room, message, files } satisfies StoredMessage));
+    unsentUploads.set(owned.id, JSON.stringify({ composer, room, message, files, after: read(owned.id)?.after } satisfies StoredMessage));
   }
 
   private create(message: OutgoingMessage, group: Upload[]): Owned {
@@ -87,10 +100,10 @@ export class StoredMessages {
 
   private async restore(id: string, signal: AbortSignal): Promise<void> {
     const stored = unsentUploads.get(id) ? await loadContents(id) : undefined;
-    const json = unsentUploads.get(id);
+    const record = read(id);
     if (signal.aborted) return;
-    if (!json) return this.unlock(id);
-    const { composer, room, message, files } = JSON.parse(json) as StoredMessage;
+    if (!record) return this.unlock(id);
+    const { composer, room, message, files } = record;
     const contents = stored ?? [];
     const isLost = !stored;
     for (const { index, name } of files) contents[index] ??= new File([], name);

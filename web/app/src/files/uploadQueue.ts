@@ -1,12 +1,13 @@
 // Runs uploads in the background, whichever room is open, and posts each sent message once its files are stored.
 
-import { RequestError, type Client, type FilesApi, type OutgoingMessage, type UserId } from '@hubbub/sdk';
+import { RequestError, type Client, type FilesApi, type OutboxStore, type OutgoingMessage, type UserId } from '@hubbub/sdk';
 import { toast } from '../model/state';
 import { codeOf, sentence } from '../words/errors';
 import { t } from '../words/features/unsent';
 import { encryptUpload } from './encrypted';
 import { uploadError } from './format';
 import { byMessage } from './byMessage';
+import { postOnce } from './postOnce';
 import { isStaged, useFiles, type Upload } from './store';
 import { StoredMessages, type RestoredUpload } from './storedMessages';
 
@@ -25,13 +26,15 @@ export class UploadQueue {
   private nextKey = 0;
   private readonly client: Client;
   private readonly api: FilesApi;
+  private readonly outboxStore: Pick<OutboxStore, 'put'>;
   private readonly stored = new StoredMessages((uploads) => this.restore(uploads));
   /** The messages that are being written to the outbox. They stay stored until that is done. */
   private readonly posting = new Set<OutgoingMessage>();
 
-  constructor(client: Client, api: FilesApi) {
+  constructor(client: Client, api: FilesApi, outboxStore: Pick<OutboxStore, 'put'>) {
     this.client = client;
     this.api = api;
+    this.outboxStore = outboxStore;
     useFiles.subscribe(() => this.advance());
     client.on('ready', () => this.retryTemporary());
     client.rooms.on('change', (room) => all().some((upload) => upload.room === room) && this.advance());
@@ -72,11 +75,14 @@ export class UploadQueue {
     set(all().map((upload) => (upload.message === message ? { ...upload, message: undefined } : upload)));
   }
 
-  cancel({ key, id, running }: Upload): void {
-    running?.abort();
-    set(all().filter((upload) => upload.key !== key));
-    // If this fails, the upload expires on the server.
-    if (id) this.api.cancel(id).catch(() => undefined);
+  /** To delete a message, pass all its uploads in one call. A message is posted as soon as its remaining files are stored. */
+  cancel(...uploads: Upload[]): void {
+    set(all().filter((upload) => !uploads.some(({ key }) => key === upload.key)));
+    for (const { id, running } of uploads) {
+      running?.abort();
+      // If this fails, the upload expires on the server.
+      if (id) this.api.cancel(id).catch(() => undefined);
+    }
   }
 
   /** The sent messages stay stored for the user's next sign-in. */
@@ -125,13 +131,19 @@ export class UploadQueue {
     const attachments = group.flatMap(({ attachment }) => attachment ?? []);
     this.posting.add(message);
     try {
-      if (this.stored.has(message)) await this.client.send(room, { ...message, attachments });
+      const attempt = this.stored.beginPost(message, this.headOf(room));
+      if (attempt) await postOnce(this.client, this.outboxStore, { ...attempt, room, post: { ...message, attachments } });
       set(all().filter((upload) => upload.message !== message));
     } catch (error) {
       update(key, { error: sentence(error) });
     } finally {
       this.posting.delete(message);
     }
+  }
+
+  private headOf(room: string): number {
+    const known = this.client.rooms.all.get(room);
+    return known ? Math.max(known.log.head, known.state.head) : 0;
   }
 
   private isEncrypted(room: string): boolean {

@@ -40,7 +40,7 @@ export class Engine {
   /** The seqs that Activity lists as mentions, by room. */
   activityMentions: ReadonlyMap<RoomId, readonly number[]> = new Map();
   private readonly cache = cache;
-  private readonly outboxStore = new BrowserOutbox(unsent, cache.database());
+  readonly outboxStore = new BrowserOutbox(unsent, cache.database());
   private readonly tabs = new Tabs();
   private readonly signOut = new SignOut(() => this.client.auth.revoke(), this.tabs.alone);
   private dirty = new Set<RoomId>();

@@ -1,6 +1,15 @@
 // What the room's timeline needs to know about threads. The screens in `threads/` load later and fill the store.
 
-import { indexAt, messageOf, unreadCount, type Event, type Room, type ThreadReceipt, type ThreadSummary } from '@hubbub/sdk';
+import {
+  indexAt,
+  messageOf,
+  unreadCount,
+  type Event,
+  type OutgoingMessage,
+  type Room,
+  type ThreadReceipt,
+  type ThreadSummary,
+} from '@hubbub/sdk';
 import { create } from 'zustand';
 
 /** All are keyed by `threadKey`. */
@@ -9,6 +18,8 @@ interface ThreadState {
   unread: Readonly<Record<string, number>>;
   /** Those of other members. */
   receipts: Readonly<Record<string, ThreadReceipt[]>>;
+  /** Unsent replies whose text is back in the draft. The thread's panel restores their quote and broadcast option, and removes them. */
+  revised?: Readonly<Record<string, OutgoingMessage>>;
 }
 
 export const useThreads = create<ThreadState>(() => ({ summaries: {}, unread: {}, receipts: {} }));

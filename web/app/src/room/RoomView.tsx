@@ -24,7 +24,7 @@ import { Composer } from './Composer';
 import { Header } from './Header';
 import { MessageList, type ListHandle } from './MessageList';
 import type { Shown } from './Panels';
-import { revise } from './revise';
+import { isSuperseded, revise } from './revise';
 import { TypingLine } from './TypingLine';
 import { useEscape } from './useEscape';
 import { useMode } from './useMode';
@@ -101,9 +101,9 @@ function Conversation({ room, seq, onOpen }: { room: Room; seq: number | null; o
   const editLast = useCallback(() => {
     const mine = (event: Event) => event.user === getApp().me && messageOf(event) && !threadOnlyRoot(event);
     const pending = [...view.pending.values()].findLast(({ event }) => !threadOnlyRoot(event));
-    if (pending) return actions.revise(pending.entry);
     const event = view.span?.events.findLast((each) => mine(each) && !marksWith(view.room, view.marks, each.seq).deleted);
-    if (event) start({ kind: 'edit', seq: event.seq });
+    if (pending && !isSuperseded(pending.entry, event)) actions.revise(pending.entry);
+    else if (event) start({ kind: 'edit', seq: event.seq });
   }, [view, start, actions]);
 
   return (

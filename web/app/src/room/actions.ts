@@ -4,7 +4,7 @@ import type { Entry, Event } from '@hubbub/sdk';
 import { createContext, useContext } from 'react';
 
 export interface Actions {
-  reply(event: Event): void;
+  reply(event: Pick<Event, 'seq'>): void;
   openThread(root: number): void;
   edit(event: Event): void;
   remove(event: Event): void;

@@ -1,4 +1,4 @@
-// The one way to put text into a message field. Setting the field's value instead would end the browser's undo history.
+// Inserts a suggestion, an emoji, formatting or pasted text at the caret. Setting the field's value would end the browser's undo history.
 
 /** Replaces the selection, or the given range, as if the user had typed `text`. Returns false if the browser refuses. */
 export function insertText(

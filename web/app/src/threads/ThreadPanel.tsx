@@ -8,14 +8,14 @@ import { useApi } from '../model/api';
 import { roomLabel } from '../model/names';
 import { getApp, useApp } from '../model/state';
 import { useThreadReceipts } from '../model/threadReceipts';
-import { threadKey } from '../model/threads';
+import { threadKey, useThreads } from '../model/threads';
 import { useEngine } from '../model/use';
 import { usePages } from '../model/usePages';
 import { useClosedRoom } from '../model/moderation';
 import { ActionsContext, useActions, type Actions } from '../room/actions';
 import { Composer } from '../room/Composer';
 import { Panels, type Shown } from '../room/Panels';
-import { revise } from '../room/revise';
+import { isSuperseded, revise } from '../room/revise';
 import { TypingLine } from '../room/TypingLine';
 import { useEscape } from '../room/useEscape';
 import { useMode } from '../room/useMode';
@@ -51,6 +51,13 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const { mode, start, finish } = useMode(threadKey(id, root));
   const [shown, setShown] = useState<Shown | null>(null);
   const [broadcast, setBroadcast] = useState(false);
+  const revised = useThreads((threads) => threads.revised?.[threadKey(id, root)]);
+  if (revised?.thread?.broadcast && !broadcast) setBroadcast(true);
+  useEffect(() => {
+    if (!revised) return;
+    if (revised.reply) start({ kind: 'reply', seq: revised.reply });
+    useThreads.setState({ revised: undefined });
+  }, [revised, start]);
   const closed = useClosedRoom(({ room }) => room === id) || (state.encrypted_since !== undefined && !isSecureContext);
   const panel = useRef<HTMLElement>(null);
   useEscape(mode && finish, panel);
@@ -69,7 +76,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
       ...roomActions,
       reply: ({ seq }) => start({ kind: 'reply', seq }),
       edit: (event) => withLoaded(event, () => start({ kind: 'edit', seq: event.seq })),
-      revise: (entry) => void revise(engine, entry).then((post) => post?.reply && start({ kind: 'reply', seq: post.reply })),
+      revise: (entry) => void revise(engine, entry),
       copy: (event) => withLoaded(event, () => roomActions.copy(event)),
       show: (what, event, anchor) => setShown({ what, event, anchor }),
       openThread: (other) => (other === root ? panel.current?.querySelector('textarea')?.focus() : roomActions.openThread(other)),
@@ -78,7 +85,7 @@ export function ThreadPanel({ view: roomView, root, focus, onClose }: ThreadPane
   const editLast = (): void => {
     const pending = pendingReplies(getApp().outbox, id, root, me, thread.replies).at(-1);
     const last = thread.replies.findLast((event) => event.user === me);
-    if (pending) actions.revise(pending.entry);
+    if (pending && !isSuperseded(pending.entry, last)) actions.revise(pending.entry);
     else if (last) actions.edit(last);
   };
   const [opener] = useState(() => document.activeElement);

@@ -14,7 +14,8 @@ import { useEngine } from '../model/use';
 import { usePanel } from '../room/usePanel';
 import { say } from '../words';
 import { t } from '../words/features/unsent';
-import type { UnsentMessage } from './messages';
+import { useListedRange } from './listedRange';
+import { isShownIn, type UnsentMessage } from './messages';
 import { useUnsent } from './useUnsent';
 
 const BUTTON = 'btn btn-quiet min-h-8 shrink-0 px-2.5 text-xs pointer-coarse:min-h-11';
@@ -25,10 +26,13 @@ export function NotSentNotice(): ReactNode {
   const { root: openRoot } = usePanel();
   // Uploads are shown by their composer.
   const hasComposer = useCanPublish(open ?? '');
-  const isShown = ({ room, root, source }: UnsentMessage): boolean =>
-    room === open && (root === undefined || root === openRoot) && (hasComposer || !Array.isArray(source));
-  const failed = useUnsent().filter((message) => message.failed && !isShown(message));
-  return failed[0] && <Notice message={failed[0]} count={failed.length} isOpen={failed[0].room === open && !failed[0].root} />;
+  const range = useListedRange((state) => state.range);
+  const unsent = useUnsent().filter((message) => message.failed);
+  // The log changes with every message, and is needed only after a failure.
+  const log = useApp(({ rooms }) => (unsent.length > 0 ? rooms[open ?? '']?.log : undefined));
+  const failed = unsent.filter((message) => !(log && message.room === open && isShownIn(message, { log, range, openRoot, hasComposer })));
+  const [first] = failed;
+  return first && <Notice message={first} count={failed.length} isOpen={first.room === open && !first.root && !first.target} />;
 }
 
 function Notice({ message, count, isOpen }: { message: UnsentMessage; count: number; isOpen: boolean }): ReactNode {
@@ -37,8 +41,7 @@ function Notice({ message, count, isOpen }: { message: UnsentMessage; count: num
   const { uploads } = useFileService();
   const place = useApp((state) => roomLabel(state, room));
   const line = usePlain({ text, imported: false });
-  const remove = (): void =>
-    Array.isArray(source) ? source.forEach((upload) => uploads.cancel(upload)) : void engine.withdraw(source.cmid);
+  const remove = (): void => (Array.isArray(source) ? uploads.cancel(...source) : void engine.withdraw(source.cmid));
   const copy = (): void =>
     void copyText(fromWire(text, getApp().people).text).then(
       () => toast(say('message.textCopied')),

@@ -1,8 +1,9 @@
 // The user's messages that the server has not confirmed, from the outbox and from the upload queue. Pure.
 
-import { fallbackText, type Entry, type OutgoingMessage, type RoomId } from '@hubbub/sdk';
+import { eventAt, fallbackText, type Entry, type OutgoingMessage, type RoomId, type RoomLog } from '@hubbub/sdk';
 import { byMessage } from '../files/byMessage';
 import type { Upload } from '../files/store';
+import { threadOnlyRoot } from '../model/threads';
 
 export interface UnsentMessage {
   room: RoomId;
@@ -40,3 +41,27 @@ export const unsentMessages = (outbox: readonly Entry[], uploads: readonly Uploa
   ...outbox.flatMap(fromEntry),
   ...[...byMessage(uploads)].map(fromUploads),
 ];
+
+/** The seqs in the room's list. `to` is infinite while the list is at the head, where pending messages appear. */
+export interface ListedRange {
+  from: number;
+  to: number;
+}
+
+interface OpenRoom {
+  log: RoomLog;
+  /** Undefined until the list is drawn. */
+  range?: ListedRange;
+  openRoot: number | null;
+  hasComposer: boolean;
+}
+
+/** Whether the open room shows one of its unsent messages in its list, its open thread or a composer. */
+export function isShownIn({ root, target, source }: UnsentMessage, { log, range, openRoot, hasComposer }: OpenRoom): boolean {
+  if (Array.isArray(source)) return hasComposer && (root === undefined || root === openRoot);
+  const edited = target === undefined ? null : eventAt(log, target);
+  const thread = edited ? threadOnlyRoot(edited) : root;
+  if (thread !== undefined) return thread === openRoot;
+  if (!range) return true;
+  return target === undefined ? range.to === Infinity : !!edited && target >= range.from && target <= range.to;
+}

@@ -10,6 +10,7 @@ export const SignOutPrompt = parts.lazy((module) => module.SignOutPrompt);
 export const unsent: Feature = {
   slots: {
     abovePage: parts.optional<object>((module) => module.NotSentNotice),
+    aboveComposer: parts.optional((module) => module.ReportListedRange),
     offlineNote: parts.optional<object>((module) => module.WaitingCount),
     unsentFooter: parts.optional((module) => module.UnsentTools),
   },

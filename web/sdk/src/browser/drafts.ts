@@ -139,9 +139,10 @@ export class Drafts extends Emitter<{ change: string }> {
     const page = await client.connection.history({ room, after, limit: HISTORY_PAGE }).catch(() => undefined);
     const draft = this.stored(room);
     if (draft?.text !== text || client.connection.state !== 'open') return;
-    const isSent = page?.events.some((event) => event.user === client.rooms.me && messageOf(event)?.text.includes(text.trim()));
+    if (!page) return failures < RETRIES_MAX ? this.schedule(room, failures + 1) : undefined;
+    const isSent = page.events.some((event) => event.user === client.rooms.me && messageOf(event)?.text.includes(text.trim()));
     if (isSent) return this.store(room, undefined);
-    this.store(room, { ...draft, after: page && page.to < page.head ? page.to : undefined });
+    this.store(room, { ...draft, after: page.to < page.head ? page.to : undefined });
     this.schedule(room, failures);
   }
 

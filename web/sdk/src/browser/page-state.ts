@@ -50,6 +50,12 @@ export class PageState {
       storage.erase();
       if (ownsOutbox) client.outbox.clear();
     };
+    // Other tabs take an entry that has left the store for sent. A short-lived item, whose key is the cmid, tells them to drop it.
+    client.outbox.on('withdrawn', (cmid) => {
+      storage.set(cmid, '');
+      storage.set(cmid, undefined);
+    });
+    storage.on('changedElsewhere', (key) => client.outbox.seen(key));
     client.outbox.on('failed', ({ cmid, room, act, at }) => {
       if (!ownsOutbox || at >= attachedAt || 'post' in act) return;
       // The action that would handle this refusal ended with an earlier page.

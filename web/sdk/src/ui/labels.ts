@@ -99,8 +99,11 @@ const ENGLISH = {
   failed: (error: { code?: string; message: string }): string => `Failed: ${error.message}`,
 };
 
-/** The texts of the components. A function takes the values that its text contains. */
-export type Labels = typeof ENGLISH;
+/** Keys that were added after `Labels` was released. They are optional, so that a complete translation still compiles. */
+type AddedLabel = 'unsent' | 'open';
+
+/** The texts of the components. A function takes the values that its text contains. An omitted text is shown in English. */
+export type Labels = Omit<typeof ENGLISH, AddedLabel> & Partial<Pick<typeof ENGLISH, AddedLabel>>;
 
 /** The English texts. */
-export const DEFAULT_LABELS: Labels = ENGLISH;
+export const DEFAULT_LABELS: Required<Labels> = ENGLISH;

@@ -99,7 +99,7 @@ function Byline({ message: { user, own, at, streaming }, layout }: Pick<MessageP
 }
 
 function Notes({
-  message: { key, text, status, queued, error, edited, custom, attachments },
+  message: { key, text, status, queued, error, edited, custom, attachments, reply, thread },
 }: Pick<MessageProps, 'message'>): ReactElement {
   const { labels } = useSettings();
   const { member, rights } = useRoomView();
@@ -107,7 +107,9 @@ function Notes({
   const stream = custom?.['hubbub:stream'] as { outcome?: unknown } | null | undefined;
   const choices = member && (
     <>
-      {rights.post && !attachments && !custom && <Choice label={labels.edit} onClick={() => run(member.revise(key, text))} />}
+      {rights.post && !attachments && !custom && !reply && !thread && (
+        <Choice label={labels.edit} onClick={() => run(member.revise(key, text))} />
+      )}
       <Choice label={labels.discard} onClick={() => run(member.discard(key))} />
     </>
   );

@@ -48,7 +48,7 @@ export interface CommonProps {
 }
 
 interface Settings extends Pick<CommonProps, 'locale' | 'hide'> {
-  labels: Labels;
+  labels: Required<Labels>;
   parts: Partial<Parts>;
   emoji: readonly string[];
   time: Intl.DateTimeFormat;

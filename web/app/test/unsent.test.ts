@@ -1,0 +1,40 @@
+// Which unsent messages the open room shows, and what returns to the composer.
+
+import type { Act, Entry, Event, RoomLog } from '@hubbub/sdk';
+import { expect, test, vi } from 'vitest';
+import type { Engine } from '../src/model/engine';
+import { useThreads } from '../src/model/threads';
+import { isSuperseded, revise } from '../src/room/revise';
+import { isShownIn, unsentMessages } from '../src/unsent/messages';
+
+const refused = (act: Act): Entry => ({ cmid: 'b', room: 'room', act, at: 0, after: 0, state: 'failed' });
+const events = [
+  { seq: 1, body: { message: { text: 'Root' } } },
+  { seq: 2, body: { message: { text: 'Reply', thread: { root: 1 } } } },
+];
+const log = { head: 2, spans: [{ from: 1, events }] } as unknown as RoomLog;
+
+test.each([
+  ['a post at the head', { post: { text: 'a' } }, Infinity, null, true],
+  ['a post while older messages are listed', { post: { text: 'a' } }, 1, null, false],
+  ['an edit of a listed message', { edit: { target: 1, text: 'a' } }, 1, null, true],
+  ['an edit in a closed thread', { edit: { target: 2, text: 'a' } }, Infinity, null, false],
+  ['an edit in the open thread', { edit: { target: 2, text: 'a' } }, Infinity, 1, true],
+])('whether the room shows the refusal of %s', (_, act, to, openRoot, isShown) => {
+  const [message] = unsentMessages([refused(act)], []);
+  expect(isShownIn(message!, { log, range: { from: 1, to }, openRoot, hasComposer: true })).toBe(isShown);
+});
+
+test('only a refused message is superseded, and only by a later one', () => {
+  const entry = refused({ post: { text: 'a' } });
+  expect(isSuperseded(entry, { cmid: 'c' } as Event)).toBe(true);
+  expect(isSuperseded(entry, { cmid: 'a' } as Event)).toBe(false);
+  expect(isSuperseded({ ...entry, state: 'queued' }, { cmid: 'c' } as Event)).toBe(false);
+});
+
+test("a revised reply hands its quote and broadcast option to the thread's panel", async () => {
+  const post = { text: 'a', reply: 2, thread: { root: 1, broadcast: true } };
+  const engine = { withdraw: async () => true, drafts: { restore: vi.fn() } };
+  await revise(engine as unknown as Engine, refused({ post }));
+  expect(useThreads.getState().revised).toEqual({ 'room/1': post });
+});
