@@ -9,6 +9,7 @@ pub mod check;
 pub mod client;
 pub mod cluster;
 mod compat;
+mod consistency;
 mod counting;
 mod deployment;
 mod elasticity;

@@ -15,7 +15,7 @@ pub use random::Random;
 use crate::measure::ActionKind;
 use crate::scenario::{Persona, Scenario, Think};
 use load::LoadCurve;
-use random::Weights;
+pub(crate) use random::Weights;
 
 pub use crate::compat::aliases::plan::*;
 

@@ -3,6 +3,7 @@
 pub mod access_log;
 mod additions;
 mod built_in;
+mod episodes;
 mod fault;
 mod position;
 mod span;
@@ -16,6 +17,7 @@ use serde::{Deserialize, Serialize};
 pub(crate) use additions::{Additions, FullScenario};
 pub use built_in::{BUILT_IN, built_in};
 pub(crate) use built_in::{built_in_names, built_in_text};
+pub(crate) use episodes::vary_faults;
 pub use fault::{FaultKind, FaultRequirement, Which};
 pub use span::Span;
 pub use validate::ScenarioError;
