@@ -38,11 +38,10 @@ impl Check<'_> {
         let probes: Probes = population.rooms.iter().copied().zip(posted).collect();
         // The open connections are judged first, because a request or a new connection could repair them.
         self.check_connections(&probes).await;
-        let users = stream::iter(0..USERS).map(|user| self.check_routes(user, &probes));
-        users.buffer_unordered(CONCURRENT_USERS).try_collect::<()>().await?;
-        population.users.iter().for_each(|user| user.expected.borrow_mut().settle());
         self.findings.borrow_mut().checks += 1;
-        Ok(())
+        population.users.iter().for_each(|user| user.expected.borrow_mut().settle());
+        let users = stream::iter(0..USERS).map(|user| self.check_routes(user, &probes));
+        users.buffer_unordered(CONCURRENT_USERS).try_collect().await
     }
 
     fn record(&self, user: usize, breaches: Vec<Breach>) {

@@ -1,6 +1,8 @@
 //! Pure. Collects the results of all checks and adds them to the run's report.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+
+use schema::RoomId;
 
 use super::judge::{Breach, Fact};
 use crate::report::{Figure, Offence, Offending, RunReport, Verdict, judge};
@@ -8,11 +10,31 @@ use crate::report::{Figure, Offence, Offending, RunReport, Verdict, judge};
 /// The limit applies to each fact.
 const DESCRIBED_MAX: usize = 20;
 
+/// One wrong value of one user, however many connections, routes and checks have seen it.
+struct Violation {
+    occasion: String,
+    user: String,
+    breach: Breach,
+    sources: BTreeSet<String>,
+}
+
+impl Violation {
+    fn to_offence(&self) -> Offence {
+        let Self { occasion, user, breach: Breach { fact, room, expected, found, .. }, sources } = self;
+        let kind = match fact {
+            Fact::Delivery => Offending::Lost,
+            Fact::Removal => Offending::Unauthorised,
+            _ => Offending::Wrong,
+        };
+        let room = room.as_ref().map_or_else(|| "(none)".to_owned(), RoomId::to_string);
+        let sources = sources.iter().map(String::as_str).collect::<Vec<_>>().join(", ");
+        Offence { kind, room, seq: None, what: format!("{occasion}, user {user}: expected {expected}, found {found}; seen by {sources}") }
+    }
+}
+
 #[derive(Default)]
 pub struct Findings {
-    /// A breach that lasts through several checks counts once.
-    seen: BTreeSet<(String, Breach)>,
-    offences: Vec<(Fact, Offence)>,
+    violations: BTreeMap<Fact, Vec<Violation>>,
     pub checks: u32,
     pub connections: usize,
     /// The rooms of open connections that were not judged, because the server had sent `behind`.
@@ -22,41 +44,36 @@ pub struct Findings {
 
 impl Findings {
     pub fn count(&self) -> usize {
-        self.offences.len()
+        self.violations.values().map(Vec::len).sum()
     }
 
     /// `occasion` says when the check ran.
     pub fn add(&mut self, occasion: &str, user: &str, breach: Breach) {
-        // Each check expects a newer probe.
-        if !self.seen.insert((user.to_owned(), Breach { expected: String::new(), ..breach.clone() })) {
-            return;
+        let source = breach.source.clone();
+        let violations = self.violations.entry(breach.fact).or_default();
+        // The expected values may differ, because each check posts a newer probe.
+        let is_same = |known: &&mut Violation| known.user == user && known.breach.room == breach.room && known.breach.found == breach.found;
+        match violations.iter_mut().find(is_same) {
+            Some(known) => _ = known.sources.insert(source),
+            None => violations.push(Violation { occasion: occasion.to_owned(), user: user.to_owned(), breach, sources: [source].into() }),
         }
-        let Breach { fact, room, source, expected, found } = breach;
-        let kind = match fact {
-            Fact::Delivery => Offending::Lost,
-            Fact::Removal => Offending::Unauthorised,
-            _ => Offending::Wrong,
-        };
-        let room = room.map_or_else(|| "(none)".to_owned(), |room| room.to_string());
-        let what = format!("{occasion}, user {user}, {source}: expected {expected}, found {found}");
-        self.offences.push((fact, Offence { kind, room, seq: None, what }));
     }
 
     pub fn add_to(self, report: &mut RunReport) {
         let detail = format!("{} connections, {} acknowledged changes, {} rooms behind", self.connections, self.changes, self.behind);
         report.figures.push(Figure::gain("consistency checks", f64::from(self.checks), "checks").with_detail(detail));
-        let mut facts: Vec<Fact> = Vec::new();
-        for (fact, offence) in self.offences {
-            let integrity = &mut report.integrity;
-            match offence.kind {
-                Offending::Lost => integrity.lost += 1,
-                Offending::Unauthorised => integrity.unauthorised += 1,
-                _ => integrity.wrong += 1,
+        let integrity = &mut report.integrity;
+        for violations in self.violations.values() {
+            for (number, offence) in violations.iter().map(Violation::to_offence).enumerate() {
+                match offence.kind {
+                    Offending::Lost => integrity.lost += 1,
+                    Offending::Unauthorised => integrity.unauthorised += 1,
+                    _ => integrity.wrong += 1,
+                }
+                integrity.offences.extend((number < DESCRIBED_MAX).then_some(offence));
             }
-            if facts.iter().filter(|other| **other == fact).count() < DESCRIBED_MAX {
-                facts.push(fact);
-                integrity.offences.push(offence);
-            }
+        }
+        if self.count() > 0 {
             report.verdict = Verdict::Red;
             report.exit_code = judge::RED;
         }
@@ -82,6 +99,6 @@ mod tests {
         let mut report = green();
         findings.add_to(&mut report);
         assert_eq!((report.verdict, report.exit_code, report.integrity.lost), (Verdict::Red, judge::RED, 1));
-        assert_eq!(report.integrity.offences[0].what, "at the end, user ada, tab: expected seq 7, found nothing");
+        assert_eq!(report.integrity.offences[0].what, "at the end, user ada: expected seq 7, found nothing; seen by tab");
     }
 }

@@ -8,17 +8,17 @@ use schema::{RoomId, UserId};
 use super::expected::{Expected, ExpectedRoom, Position};
 use super::view::{RoomView, View};
 
-/// The part of the promise that was broken.
+/// The part of the promise that was broken, in the order of the report.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fact {
     Delivery,
     Removal,
     RoomList,
-    Marker,
-    Unread,
-    Draft,
-    Status,
     Availability,
+    Status,
+    Draft,
+    Unread,
+    Marker,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -115,7 +115,8 @@ fn check_head(id: RoomId, probe: Position, found: &RoomView, recorder: &mut Reco
 fn check_own_state(room: &ExpectedRoom, found: &RoomView, recorder: &mut Recorder<'_, '_>) -> bool {
     let is_marker_valid = room.allows_marker(found.marker);
     if !is_marker_valid {
-        recorder.add(Fact::Marker, format!("the read marker at {}", describe(room.marker())), describe(found.marker));
+        let expected = format!("the read marker at {} of a member since seq {}", describe(room.marker()), room.changed_at());
+        recorder.add(Fact::Marker, expected, describe(found.marker));
     }
     let is_draft_valid = room.draft.allows(|text| *text == found.draft);
     if !is_draft_valid {

@@ -22,6 +22,7 @@ use futures_util::future::{join_all, try_join_all};
 use tokio::sync::{RwLock, watch};
 use tokio::time::Instant;
 
+use crate::report::RunReport;
 use crate::run::{self, RunEvent, RunEventSink};
 use crate::scenario::Scenario;
 use check::Check;
@@ -109,7 +110,7 @@ impl<'a> Checker<'a> {
     }
 
     /// Adds the breaches to a judged report, and fails it if there are any.
-    pub fn add_to(self, report: &mut crate::report::RunReport) {
+    pub fn add_to(self, report: &mut RunReport) {
         let mut findings = self.findings.into_inner();
         findings.changes = self.population.changes.get();
         findings.add_to(report);
@@ -122,13 +123,19 @@ impl<'a> Checker<'a> {
             let is_due =
                 |progress: &Progress| progress.is_load_over || (progress.faults_started > checked_faults && self.is_quiet(progress));
             let Ok(progress) = updates.wait_for(is_due).await.map(|progress| progress.clone()) else { return };
+            let before = self.findings.borrow().count();
+            let announce = |occasion: &str, note: &str| {
+                let found = self.findings.borrow().count() - before;
+                on_event(RunEvent::Wanted(format!("consistency check {occasion}: {found} new violations{note}")));
+            };
             let Some((occasion, healed_at)) = progress.healed.filter(|_| !progress.is_load_over) else {
-                return self.check("at the end", Instant::now(), on_event).await;
+                self.check("at the end", Instant::now()).await;
+                return announce("at the end", "");
             };
             checked_faults = progress.faults_started;
             tokio::select! {
-                () = self.check(&occasion, healed_at, on_event) => {}
-                _ = updates.wait_for(|progress| progress.faults_started > checked_faults) => {}
+                () = self.check(&occasion, healed_at) => announce(&occasion, ""),
+                _ = updates.wait_for(|progress| progress.faults_started > checked_faults) => announce(&occasion, ", cut short by the next fault"),
             }
         }
     }
@@ -139,20 +146,17 @@ impl<'a> Checker<'a> {
         progress.healed.as_ref().is_some_and(|(_, healed_at)| next_at.is_none_or(|next_at| *healed_at + REPAIR_TIME + ALLOWANCE < next_at))
     }
 
-    async fn check(&self, occasion: &str, healed_at: Instant, on_event: RunEventSink<'_>) {
+    async fn check(&self, occasion: &str, healed_at: Instant) {
         // A fault may have replaced a node.
         if let Some(cluster) = &self.options.group
             && let Ok(addresses) = cluster.addresses().await
         {
             self.population.nodes.replace(addresses);
         }
-        let before = self.findings.borrow().count();
         let check = Check { population: &self.population, findings: &self.findings, occasion };
         if let Err(error) = check.run(&self.gate, healed_at).await {
             self.add_failure(occasion, &error);
         }
-        let found = self.findings.borrow().count() - before;
-        on_event(RunEvent::Wanted(format!("consistency check {occasion}: {found} new violations")));
     }
 
     fn add_failure(&self, occasion: &str, error: &anyhow::Error) {

@@ -95,7 +95,7 @@ impl Population {
         let host = Login::new(accounts.remove(USERS));
         let users = accounts.into_iter().enumerate().map(|(index, account)| {
             let mut expected = Expected::default();
-            rooms.iter().zip(&members).for_each(|(room, members)| expected.room(*room).set_member(0, members.contains(&index)));
+            rooms.iter().zip(&members).for_each(|(room, members)| expected.room(*room).set_member(1, members.contains(&index)));
             User { login: Login::new(account), expected: RefCell::new(expected), devices: std::array::from_fn(|_| Device::new()) }
         });
         let users = users.collect();
