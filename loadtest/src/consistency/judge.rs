@@ -159,15 +159,17 @@ pub fn status<'a>(user: UserId, expected: &Expected, watchers: impl IntoIterator
     for observation in watchers {
         let mut recorder = Recorder { observation, room: None, breaches: &mut breaches };
         let found = observation.view.statuses.get(&user).copied();
-        let Some(valid) = found.filter(|found| expected.status.allows(|chosen| visible(*chosen) == *found)) else {
+        // After a cluster change, a node withholds `offline` for up to 20 s in case the user reconnects. Nobody appears online meanwhile.
+        let shown = found.unwrap_or(Status::Offline);
+        if !expected.status.allows(|chosen| visible(*chosen) == shown) {
             let chosen = expected.status.acknowledged;
             let found = found.map_or_else(|| "no status".to_owned(), |found| format!("{found:?}"));
             recorder.add(Fact::Status, format!("the status {:?} (chosen: {chosen:?})", visible(chosen)), found);
             continue;
-        };
-        let (source, other) = *reference.get_or_insert((&observation.source, valid));
-        if valid != other {
-            recorder.add(Fact::Status, format!("the status {other:?}, as on {source}"), format!("{valid:?}"));
+        }
+        let (source, other) = *reference.get_or_insert((&observation.source, shown));
+        if shown != other {
+            recorder.add(Fact::Status, format!("the status {other:?}, as on {source}"), format!("{shown:?}"));
         }
     }
     breaches

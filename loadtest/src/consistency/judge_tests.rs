@@ -133,8 +133,9 @@ fn an_invisible_user_must_appear_offline() {
     expected.acknowledge(Change::Status(Status::Invisible));
     let sees =
         |status| connection([ServerEvent::Presence(Presence { users: vec![UserStatus { user: user(2), status, last_seen: None }] })]);
-    assert_eq!(status(user(2), &expected, &[sees(Status::Offline)]), []);
-    assert_eq!(status(user(2), &expected, &[sees(Status::Online), connection([])]).len(), 2);
+    assert_eq!(status(user(2), &expected, &[sees(Status::Offline), connection([])]), []);
+    assert_eq!(status(user(2), &expected, &[sees(Status::Online)]).len(), 1);
+    assert_eq!(status(user(2), &member(), &[connection([])]).len(), 1);
     expected.add_uncertain(Change::Status(Status::Busy));
     assert_eq!(status(user(2), &expected, &[sees(Status::Busy)]), []);
     assert_eq!(status(user(2), &expected, &[sees(Status::Busy), sees(Status::Offline)]).len(), 1);

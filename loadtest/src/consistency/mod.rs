@@ -133,9 +133,10 @@ impl<'a> Checker<'a> {
                 return announce("at the end", "");
             };
             checked_faults = progress.faults_started;
+            let next_fault = updates.wait_for(|progress| progress.faults_started > checked_faults);
             tokio::select! {
                 () = self.check(&occasion, healed_at) => announce(&occasion, ""),
-                _ = updates.wait_for(|progress| progress.faults_started > checked_faults) => announce(&occasion, ", cut short by the next fault"),
+                _ = next_fault => announce(&occasion, ", cut short by the next fault"),
             }
         }
     }

@@ -53,7 +53,7 @@ async fn connect(user: &User, target: Target) -> Result<Observation> {
     socket.push(&ClientEvent::Watch(client::Watch { id: 1, users: vec![id] }));
     // The first status may be a placeholder, until the session's node has answered.
     let watch = async {
-        while !judge::status(id, &user.expected.borrow(), [&observation]).is_empty() {
+        while observation.view.statuses.is_empty() || !judge::status(id, &user.expected.borrow(), [&observation]).is_empty() {
             match socket.next_event().await? {
                 ServerEvent::Error(refusal) => bail!("`watch` was refused: {}", refusal.message),
                 frame => observation.view.apply(frame),
