@@ -158,6 +158,7 @@ async fn join_cluster(config: &Config, health: &Health, store: &Opened, peers: A
     if standalone.is_none() && !config.cluster.listen.is_empty() {
         features::task::spawn(invites.publish_tokens(member.clone()));
         features::task::spawn(exclusions::exchange(member.membership().clone(), store.records.clone()));
+        features::task::spawn(fitness::probe_store(member.membership().clone(), store.records.clone()));
     }
     logs::set_node_id(member.ring().node().0);
     feature_level::start(member.clone(), store.records.clone(), level).await?;

@@ -5,6 +5,7 @@ pub(crate) mod commit_queue;
 pub(crate) mod full_disk;
 pub(crate) mod overload;
 pub mod shed;
+mod throughput;
 
 use schema::ErrorCode;
 use schema::client::RoomCommand;

@@ -35,6 +35,8 @@ pub struct Request {
     pub audience: u32,
     /// A message in a room whose viewers have a budget. The audience causes that room's demand, and must not silence its hosts.
     pub has_priority: bool,
+    /// The part of the pressure that requests have provably caused, on a node that is short of CPU time. From 1, it counts at any demand.
+    pub cpu_pressure: f32,
 }
 
 #[derive(Debug, Default)]
@@ -77,11 +79,15 @@ impl Overload {
         let jitter = fraction(request.room, now_ms / GAP_MS);
         let threshold_min = if request.has_priority { THRESHOLD_PRIORITY } else { THRESHOLD_MIN };
         let threshold = weight.clamp(threshold_min, THRESHOLD_MAX) * (0.75 + jitter / 2.0);
-        let is_serious = now_ms < self.serious_until_ms;
-        if is_serious && pressure >= threshold.min(THRESHOLD_MIN) {
+        let pressure = match request.cpu_pressure {
+            _ if now_ms < self.serious_until_ms => pressure,
+            cpu_pressure @ 1.0.. => cpu_pressure,
+            _ => return Ok(()),
+        };
+        if pressure >= threshold.min(THRESHOLD_MIN) {
             self.until_ms = now_ms + HOLD_MS;
         }
-        if !is_serious || pressure < threshold {
+        if pressure < threshold {
             return Ok(());
         }
         Err((RETRY_MIN_MS * (1.0 + fraction(request.room, !now_ms))) as u32)
@@ -133,6 +139,7 @@ mod tests {
             tenant: Some(RoomId::from_bytes([tenant; 16])),
             audience: 2,
             has_priority: false,
+            cpu_pressure: 0.0,
         }
     }
 
@@ -172,6 +179,14 @@ mod tests {
     fn a_few_requests_are_admitted_at_any_pressure() {
         let mut overload = Overload::default();
         assert!((0..500).all(|n| overload.admit(request(n % 3, 1), 50.0, n * 20).is_ok()));
+    }
+
+    #[test]
+    fn a_few_requests_are_refused_only_for_the_backlog_that_they_cause() {
+        for (cpu_pressure, is_refused) in [(0.9, false), (1.3, true)] {
+            let decision = Overload::default().admit(Request { cpu_pressure, ..request(0, 1) }, 50.0, 0);
+            assert_eq!(decision.is_err(), is_refused);
+        }
     }
 
     #[test]

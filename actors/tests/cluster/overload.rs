@@ -76,7 +76,7 @@ async fn typing_gives_way_until_the_overload_ends() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_late_runtime_shows_in_health_but_refuses_no_post() {
+async fn a_late_runtime_shows_in_health_but_refuses_no_single_post() {
     let cluster = TestCluster::new(2).await;
     let ada = cluster.user_owned_by(1);
     let room = cluster.create_group(1, 1, ada, &[]).await;

@@ -10,7 +10,7 @@ use crate::ring::NodeId;
 /// Late rounds, of 16, that count against a serving node, and that keep a node down.
 const LATE_ROUNDS_TO_MARK_DOWN: u32 = 6;
 const LATE_ROUNDS_TO_KEEP_DOWN: u32 = 4;
-const MUCH_WORSE_FACTOR: u64 = 3;
+pub(super) const MUCH_WORSE_FACTOR: u64 = 3;
 /// An idle node has work with only this many peers.
 const SAMPLE_SIZE: usize = 4;
 /// Load does not explain so long a wait for one probe.
@@ -53,6 +53,8 @@ pub(super) struct Comparison {
     pub stopped: BTreeSet<NodeId>,
     /// The nodes whose own runtime is delayed.
     pub loaded: BTreeSet<NodeId>,
+    /// Those of them whose delay alone makes their work with any peer late.
+    pub overloaded: BTreeSet<NodeId>,
     pairs: BTreeMap<NodeId, BTreeMap<NodeId, Evidence>>,
     /// Observers and the peers that they find late.
     complaints: BTreeSet<(NodeId, NodeId)>,
@@ -91,10 +93,12 @@ impl Comparison {
         late.iter().any(|pair| pair.is_disconnected) || is_late && 2 * self.serving.iter().filter(is_degraded).count() < peers
     }
 
-    /// The peers that keep a node down: their work with it is still late, although they work well with the others.
+    /// The peers that keep a node down: their work with it is still late, although they work well with the others. An overloaded
+    /// peer does not count, because it may stay overloaded until the node returns.
     pub fn blocking_peers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
         let is_blocking = move |(peer, pair): &(NodeId, Evidence)| {
-            pair.is_disconnected || pair.is_late(LATE_ROUNDS_TO_KEEP_DOWN) && !self.is_comparable(*peer, node, pair.weight())
+            let is_explained = || self.overloaded.contains(peer) || self.is_comparable(*peer, node, pair.weight());
+            pair.is_disconnected || pair.is_late(LATE_ROUNDS_TO_KEEP_DOWN) && !is_explained()
         };
         self.pairs_of(node).filter(is_blocking).map(|(peer, _)| peer)
     }

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use schema::timing::PauseDetector;
 
-use super::comparison::{Comparison, Evidence};
-use super::monitor::{Report, StoreAccess};
+use super::comparison::{Comparison, Evidence, MUCH_WORSE_FACTOR};
+use super::monitor::{Report, StoreAccess, StoreLatency};
 use super::{CHECK_GAP_MAX_MS, CLOCK_SKEW_MS_MAX, Fault, UNANSWERED_MS_MAX};
 use crate::ring::NodeId;
 use crate::state::{State, Status};
@@ -16,6 +16,9 @@ const REPORT_LIFETIME_MS: u64 = 400;
 const JUST_DOWN_MS: u64 = 30_000;
 /// Once load has moved with the rooms, it marks no node down until it has been absent for this long.
 const LOAD_GRACE_MS: u64 = 60_000;
+/// Store latencies that count against a serving node, and that keep a node down.
+const STORE_MS_TO_MARK_DOWN: u64 = 1_000;
+const STORE_MS_TO_KEEP_DOWN: u64 = 500;
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Findings {
@@ -111,7 +114,9 @@ impl Judge {
                 2 * remaining > running || running == 2 && remaining == 1
             };
             let may_be_load = comparison.may_be_load(node);
-            if !comparison.should_mark_down(node, &worse) || !has_successor() || !is_minority() {
+            // Slots are moving back to that peer, which would be just as overloaded with all of them.
+            let is_being_relieved = may_be_load && comparison.overloaded.contains(&node) && self.has_peer_just_returned(state, node);
+            if !comparison.should_mark_down(node, &worse) || !has_successor() || !is_minority() || is_being_relieved {
                 worse.push(node);
             } else if may_be_load && (self.follows_overloaded(state, node, now_ms) || now_ms < self.load_grace_until_ms) {
                 // The load came with the rooms, and would go on to their next owner.
@@ -130,6 +135,10 @@ impl Judge {
         {
             faults.entry(*node).or_insert(Fault::Links);
         }
+    }
+
+    fn has_peer_just_returned(&self, state: &State, node: NodeId) -> bool {
+        self.recently_down.keys().any(|other| *other != node && state.has_status(*other, Status::Active))
     }
 
     /// Whether another node was just marked down under load. That is assumed of a running node that an earlier leader marked down.
@@ -155,6 +164,7 @@ impl Judge {
         }
         for (from, Reporter { report, .. }) in self.reporters(state, now_ms) {
             comparison.loaded.extend(report.is_loaded.then_some(from));
+            comparison.overloaded.extend(report.is_overloaded.then_some(from));
             for late in &report.late {
                 let Some(node) = state.nodes.get(&late.node).filter(|_| late.node != from) else { continue };
                 let unanswered_ms = if late.incarnation == node.incarnation { late.unanswered_ms } else { 0 };
@@ -205,7 +215,7 @@ fn find_faults(state: &State, reporters: &Reporters<'_>) -> Findings {
     let is_store_shared = 2 * up().filter(|reporter| reporter.report.store == StoreAccess::Working).count() >= up().count();
     let mut faults = BTreeMap::new();
     for (node, reporter) in reporters {
-        if reporter.report.has_lost_store() && is_store_shared {
+        if reporter.report.has_lost_store() && is_store_shared || has_slow_store(reporter, reporters) {
             faults.insert(*node, Fault::Store);
         } else if clock_base_ms.is_some_and(|base_ms| base_ms.abs_diff(reporter.clock_base_ms) > CLOCK_SKEW_MS_MAX) {
             faults.insert(*node, Fault::Clock);
@@ -221,6 +231,21 @@ fn find_faults(state: &State, reporters: &Reporters<'_>) -> Findings {
         faults.retain(|node, fault| state.has_status(*node, Status::Down) && *fault != Fault::Store);
     }
     Findings { faults, clock_base_ms }
+}
+
+/// Whether the node's fastest recent store probe was slow, and much slower than every recent probe of half of the nodes that are up.
+/// Comparing the two extremes blames no node for being the first to notice that the store is slow for all, or the last to see it recover.
+fn has_slow_store(suspect: &Reporter<'_>, reporters: &Reporters<'_>) -> bool {
+    let limit_ms = if suspect.is_down { STORE_MS_TO_KEEP_DOWN } else { STORE_MS_TO_MARK_DOWN };
+    let Some(slow) = suspect.report.store_latency.filter(|latency| latency.min_ms >= limit_ms) else { return false };
+    // An overloaded runtime lengthens or postpones its own probes. That must not move slots, and the rule for late work covers it.
+    let is_credible = |report: &Report| suspect.is_down || !report.is_overloaded;
+    // The nodes that take over have some slow probes meanwhile, which must not let the suspect return.
+    let typical_ms = |latency: StoreLatency| if suspect.is_down { latency.min_ms } else { latency.max_ms };
+    let is_faster = |report: &Report| report.store_latency.is_some_and(|latency| typical_ms(latency) <= slow.min_ms / MUCH_WORSE_FACTOR);
+    let up = || reporters.values().filter(|reporter| !reporter.is_down).map(|reporter| reporter.report);
+    let witnesses = up().filter(|report| report.store == StoreAccess::Working && is_faster(report) && is_credible(report));
+    is_credible(suspect.report) && 2 * witnesses.count() >= up().count()
 }
 
 fn majority_clock(reporters: &Reporters<'_>) -> Option<i64> {

@@ -13,7 +13,7 @@ mod work;
 use serde::{Deserialize, Serialize};
 
 pub use judge::{Findings, Judge};
-pub use monitor::{Monitor, Report, StoreAccess};
+pub use monitor::{Monitor, Report, StoreAccess, StoreLatency};
 pub use standing::{Observation, Standing};
 pub use work::{Lateness, Peer, WorkLog};
 
@@ -28,7 +28,7 @@ pub const UNANSWERED_MS_MAX: u64 = 3_000;
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 #[serde(rename_all = "snake_case")]
 pub enum Fault {
-    #[error("this node cannot reach the store, and other nodes can")]
+    #[error("this node cannot reach the store, or waits much longer for it than other nodes")]
     Store,
     #[error("this node's clock differs from the other nodes' by more than 30 s")]
     Clock,

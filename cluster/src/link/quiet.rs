@@ -104,6 +104,10 @@ impl QuietLinks {
         self.0.recovery.get().is_some_and(|recovery| recovery.is_loaded())
     }
 
+    pub(crate) fn is_overloaded(&self) -> bool {
+        self.0.recovery.get().is_some_and(|recovery| recovery.is_overloaded())
+    }
+
     pub(super) fn now_ms(&self) -> u64 {
         self.0.started.get_or_init(Instant::now).elapsed().as_millis() as u64
     }

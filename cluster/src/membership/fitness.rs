@@ -1,7 +1,7 @@
 //! Feeds the decisions in [`crate::fitness`] and publishes this node's fitness.
 
 use std::sync::{Arc, Weak};
-use std::time::SystemTime;
+use std::time::{Duration, SystemTime};
 
 use parking_lot::Mutex;
 use tokio::sync::watch;
@@ -137,6 +137,11 @@ impl Membership {
         self.inner.fitness.core.lock().environment = Some(environment);
     }
 
+    /// Records how long a read of the store took, whatever its result. All nodes must read the same row, about once a second.
+    pub fn on_store_probe(&self, latency: Duration) {
+        self.inner.fitness.core.lock().monitor.on_store_probe(latency.as_millis() as u64);
+    }
+
     /// Why this node must not serve clients, or `None` while it is fit.
     pub fn watch_fitness(&self) -> watch::Receiver<Option<Fault>> {
         self.inner.fitness.unfit.subscribe()
@@ -179,13 +184,14 @@ impl Membership {
         connected.sort_unstable();
         let (late, unreachable) = self.check_work(state, &connected);
         let is_loaded = self.inner.mesh.quiet_links().is_loaded();
+        let is_overloaded = self.inner.mesh.quiet_links().is_overloaded();
         let leading = (self.is_leader() && self.no_quorum_since().is_none()).then_some(local);
 
         let core = &mut *fitness.core.lock();
         let now_ms = fitness.now_ms();
         let reaches_store = core.reaches_store();
         let wall_ms = core.wall_ms();
-        core.report = Report { late, unreachable, is_loaded, ..core.monitor.check(reaches_store, wall_ms, now_ms) };
+        core.report = Report { late, unreachable, is_loaded, is_overloaded, ..core.monitor.check(reaches_store, wall_ms, now_ms) };
         core.judge.on_heartbeat(local, self.incarnation(), Some(core.report.clone()), now_ms);
         core.judge.set_connected(connected);
         match core.judge.check(state, leading, now_ms) {

@@ -47,7 +47,18 @@ impl Delay {
     }
 
     pub fn has_stalled(&self, now_ms: u64) -> bool {
-        now_ms < self.stalled_until_ms || self.due_ms.is_some_and(|due_ms| now_ms >= due_ms + STALL_MS)
+        now_ms < self.stalled_until_ms || self.is_stalled(now_ms)
+    }
+
+    /// Neither a moderate delay nor a single pause that has ended counts. The median would follow too late, because a starved runtime
+    /// takes many seconds for each sample.
+    pub fn is_overloaded(&self, now_ms: u64) -> bool {
+        let long_delays = self.samples_ms.iter().filter(|ms| **ms >= STALL_MS / 2).count();
+        long_delays >= 2 || self.is_stalled(now_ms)
+    }
+
+    fn is_stalled(&self, now_ms: u64) -> bool {
+        self.due_ms.is_some_and(|due_ms| now_ms >= due_ms + STALL_MS)
     }
 }
 
@@ -63,6 +74,20 @@ mod tests {
         delay.record(9_000);
         assert_eq!((delay.latest_ms(), delay.standing_ms()), (8_000, 0));
         assert!(delay.has_stalled(9_001) && !delay.has_stalled(9_000 + STALL_HOLD_MS));
+    }
+
+    #[test]
+    fn overload_is_a_repeated_long_delay_or_a_stall_that_has_not_ended() {
+        for (samples_ms, expected) in [(&[8_000, 0][..], false), (&[200; SAMPLES], false), (&[300, 0, 300, 0], true)] {
+            let mut delay = Delay::default();
+            for late_ms in samples_ms {
+                delay.expect(0);
+                delay.record(*late_ms);
+            }
+            delay.expect(8_000);
+            assert_eq!(delay.is_overloaded(8_000), expected, "{samples_ms:?}");
+            assert!(delay.is_overloaded(8_000 + STALL_MS));
+        }
     }
 
     #[test]

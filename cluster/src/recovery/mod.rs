@@ -131,6 +131,11 @@ impl Recovery {
         self.delay_ms() >= LATE_MS || self.has_stalled() || self.state.lock().delay.longest_ms() >= 3 * LATE_MS
     }
 
+    /// Whether a lasting delay of the runtime can explain that this node's work with its peers takes a second or more.
+    pub(crate) fn is_overloaded(&self) -> bool {
+        self.update(|state, now_ms| state.delay.is_overloaded(now_ms))
+    }
+
     /// Whether load on either side can explain a slow response from `peer`.
     pub fn is_either_late(&self, peer: NodeId) -> bool {
         self.delay_ms() >= LATE_MS || self.has_stalled() || self.state.lock().late_peers.contains_key(&peer)

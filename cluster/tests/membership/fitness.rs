@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicI64, Ordering};
+use std::time::Duration;
 
 use cluster::Status;
 use cluster::fitness::{Environment, Fault};
@@ -70,6 +71,10 @@ impl Fleet {
         self.machines[index].has_store.store(has_store, Ordering::Relaxed);
     }
 
+    fn probe_store(&self, index: usize, times: usize, latency_ms: u64) {
+        (0..times).for_each(|_| self.node(index).on_store_probe(Duration::from_millis(latency_ms)));
+    }
+
     fn close_port(&self, index: usize) {
         (0..self.names.len()).for_each(|other| self.cluster.net.block_dialling(self.node(other).node(), self.node(index).node()));
     }
@@ -110,6 +115,29 @@ async fn node_without_the_store_gives_way_until_it_has_it_again() {
         assert_eq!(fleet.unfit(sick), Some(Fault::Store));
         fleet.set_store(sick, true);
         fleet.wait_until_all_are_fit().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn node_with_a_slow_store_hands_over_until_the_store_is_fast_again() {
+    for (count, sick) in [(3, 0), (3, 1), (2, 0)] {
+        let fleet = Fleet::of(count).await;
+        (0..count).for_each(|index| fleet.probe_store(index, 5, if index == sick { 2_000 } else { 5 }));
+        fleet.assert_costs_only(sick).await;
+        assert_eq!(fleet.unfit(sick), Some(Fault::Store));
+        fleet.probe_store(sick, 1, 5);
+        fleet.wait_until_all_are_fit().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn shared_slow_store_moves_nothing_although_the_nodes_notice_it_at_different_times() {
+    let fleet = Fleet::of(3).await;
+    let version = fleet.node(0).state().version;
+    for (latency_ms, probes) in [(5, [5, 5, 5]), (2_000, [4, 0, 0]), (2_000, [0, 1, 1]), (2_000, [5, 4, 4]), (5, [0, 4, 4])] {
+        (0..3).for_each(|index| fleet.probe_store(index, probes[index], latency_ms));
+        fleet.cluster.advance(2_000).await;
+        assert_eq!(fleet.node(0).state().version, version);
     }
 }
 

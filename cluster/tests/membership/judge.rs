@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster::fitness::{Judge, Lateness, Report, UNANSWERED_MS_MAX};
+use cluster::fitness::{Judge, Lateness, Report, StoreLatency, UNANSWERED_MS_MAX};
 use cluster::{Command, NodeId, State, Status};
 
 use crate::membership::fixture::spec;
@@ -45,6 +45,24 @@ impl Leader {
 
     fn all_complain_about(&mut self, node: u64, delay: Delay) {
         (1..=self.reports.len() as u64).filter(|from| *from != node).for_each(|from| self.complain(from, node, delay));
+    }
+
+    fn overload(&mut self, node: u64) {
+        let report = self.reports.get_mut(&node).unwrap();
+        report.is_loaded = true;
+        report.is_overloaded = true;
+    }
+
+    fn mark_down(&mut self, node: u64) {
+        let incarnation = self.state.nodes[&NodeId(node)].incarnation;
+        self.state.apply(self.state.version + 1, &Command::Down { node: NodeId(node), incarnation });
+    }
+
+    /// One latency for each node, in order.
+    fn set_store_latencies(&mut self, latencies_ms: &[u64]) {
+        for (report, ms) in self.reports.values_mut().zip(latencies_ms) {
+            report.store_latency = Some(StoreLatency { min_ms: *ms, max_ms: *ms });
+        }
     }
 
     fn clear(&mut self) {
@@ -170,8 +188,7 @@ fn loaded_next_owner_of_a_hot_room_stays_up_although_its_own_requests_are_late()
 fn brief_absence_is_remembered_but_gives_no_other_node_a_grace_period() {
     let mut leader = Leader::of(3);
     leader.run(1);
-    let incarnation = leader.state.nodes[&NodeId(2)].incarnation;
-    leader.state.apply(leader.state.version + 1, &Command::Down { node: NodeId(2), incarnation });
+    leader.mark_down(2);
     leader.judge.on_state(&leader.state, leader.now_ms);
     leader.activate(2);
     leader.all_complain_about(3, LATE);
@@ -195,4 +212,87 @@ fn silence_of_an_earlier_process_is_not_held_against_the_next() {
     leader.all_complain_about(3, CUT);
     leader.activate(3);
     assert!(leader.run(1).is_empty());
+}
+
+#[test]
+fn overloaded_nodes_keep_no_peer_down_that_the_cluster_lane_reaches() {
+    for (count, delay) in [(2, LATE), (2, CUT), (3, LATE), (3, CUT)] {
+        let mut leader = Leader::of(count);
+        leader.run(1);
+        leader.mark_down(count);
+        for survivor in 1..count {
+            leader.complain(count, survivor, delay);
+            leader.reports.get_mut(&survivor).unwrap().is_loaded = true;
+        }
+        assert_eq!(leader.run(40), [count], "moderate load does not explain late work");
+
+        (1..count).for_each(|survivor| leader.overload(survivor));
+        leader.reports.get_mut(&count).unwrap().unreachable = vec![NodeId(1)];
+        assert_eq!(leader.run(1), [count]);
+
+        leader.reports.get_mut(&count).unwrap().unreachable.clear();
+        assert_eq!(leader.run(1), [0; 0]);
+    }
+}
+
+#[test]
+fn node_stays_down_while_any_peer_with_spare_time_finds_it_late() {
+    let mut leader = Leader::of(3);
+    leader.all_complain_about(3, LATE);
+    assert_eq!(leader.run(1), [3]);
+    leader.overload(1);
+    assert_eq!(leader.run(5), [3]);
+}
+
+#[test]
+fn overloaded_node_gets_time_to_pass_slots_to_a_peer_that_has_returned() {
+    let mut leader = Leader::of(2);
+    leader.run(1);
+    leader.mark_down(2);
+    leader.run(1);
+    leader.overload(1);
+    leader.complain(2, 1, CUT);
+    assert_eq!(leader.run(25), [0; 0]);
+    assert_eq!(leader.run(10), [1]);
+}
+
+#[test]
+fn node_with_a_slow_store_is_down_until_it_is_well_below_the_limit() {
+    for (count, sick) in [(2, 1), (3, 1), (3, 3), (5, 2)] {
+        let mut leader = Leader::of(count);
+        for (slow_ms, expected) in [(900, vec![]), (1_000, vec![sick]), (500, vec![sick]), (400, vec![])] {
+            leader.set_store_latencies(&Vec::from_iter((1..=count).map(|node| if node == sick { slow_ms } else { 20 })));
+            assert_eq!(leader.run(1), expected);
+        }
+    }
+}
+
+#[test]
+fn slow_store_marks_no_node_down_unless_half_of_the_nodes_are_known_to_be_much_faster() {
+    // A node without a latency runs an earlier release.
+    for latencies_ms in [&[2_000, 2_000, 2_000][..], &[1_100, 900, 400], &[2_000, 2_000, 5], &[2_000]] {
+        let mut leader = Leader::of(3);
+        leader.set_store_latencies(latencies_ms);
+        assert!(leader.run(5).is_empty(), "{latencies_ms:?}");
+    }
+}
+
+#[test]
+fn store_latency_of_an_overloaded_node_marks_neither_it_nor_its_peer_down() {
+    for loaded in [1, 2] {
+        let mut leader = Leader::of(2);
+        leader.set_store_latencies(&[2_000, 5]);
+        leader.overload(loaded);
+        assert!(leader.run(5).is_empty());
+    }
+}
+
+#[test]
+fn node_with_a_slow_store_stays_down_while_the_takeover_delays_some_probes_of_its_peer() {
+    let mut leader = Leader::of(2);
+    leader.set_store_latencies(&[5, 2_000]);
+    assert_eq!(leader.run(1), [2]);
+    leader.overload(1);
+    leader.reports.get_mut(&1).unwrap().store_latency = Some(StoreLatency { min_ms: 5, max_ms: 2_000 });
+    assert_eq!(leader.run(5), [2]);
 }

@@ -9,7 +9,9 @@ use cluster::Membership;
 use cluster::fitness::Environment;
 use cluster::recovery::Recovery;
 use parking_lot::Mutex;
-use tokio::time::Instant;
+use schema::record::{Key, Table};
+use store::Records;
+use tokio::time::{Instant, timeout};
 
 use crate::edge::{IoWorkers, Listener};
 use crate::telemetry::health::Health;
@@ -21,6 +23,9 @@ const SPREAD_MS_PER_CONNECTION: usize = 1;
 const SPREAD_MS_MAX: usize = 5_000;
 /// A node that keeps stalling may also have lost its store.
 const STALL_GRACE: Duration = Duration::from_secs(30);
+const STORE_PROBE_INTERVAL: Duration = Duration::from_secs(1);
+/// Twice the latency that makes a node unfit. A longer wait would only postpone that verdict.
+const STORE_PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 struct StoreCheck<F> {
     is_healthy: F,
@@ -50,6 +55,28 @@ pub fn connect(membership: &Membership, health: &Health, recovery: Arc<Recovery>
     health.ready_while("fitness", move || unfit.borrow().map_or(Ok(()), |fault| Err(fault.to_string())));
     let membership = membership.clone();
     health.live_while("membership", move || membership.check_running().map_err(|error| error.to_string()));
+}
+
+/// Measures the store's latency for the leader to compare, until the membership stops. The node's own calls cannot show it, because a
+/// node that is down makes almost none. `records` must not queue behind them.
+pub async fn probe_store(membership: Membership, records: Arc<dyn Records>) {
+    let mut ticks = actors::tick::interval(STORE_PROBE_INTERVAL);
+    let probe = async {
+        loop {
+            ticks.tick().await;
+            // The row does not exist. All nodes read the same one, so that a slow partition affects them equally. Idle nodes already
+            // poll this table, so measurements of reads leave it out.
+            let key = Key::new(Table::JobIndexes, &[b"store probe"], &[]);
+            let started = Instant::now();
+            // `StoreCheck` reports a store that fails.
+            _ = timeout(STORE_PROBE_TIMEOUT, records.get(key)).await;
+            membership.on_store_probe(started.elapsed());
+        }
+    };
+    tokio::select! {
+        () = probe => {}
+        _ = membership.stopped() => {}
+    }
 }
 
 /// Sends all clients to other nodes whenever this one becomes unfit, and refuses new ones until it is fit.

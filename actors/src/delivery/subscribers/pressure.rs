@@ -22,6 +22,8 @@ pub(crate) const PRESSURE_NOTICE: &str = "node.pressure";
 const REPORT_INTERVAL_MS: u64 = 50;
 /// Short, so that a node that has stopped or recovered holds nobody back.
 const REPORT_LIFETIME_MS: u64 = 150;
+/// A process that exhausts its CPU quota early in each period of 100 ms has at least this runtime pressure.
+const RUNTIME_LATE: f32 = 0.5;
 
 #[derive(Default)]
 pub(crate) struct Pressure {
@@ -41,12 +43,13 @@ impl Subscribers {
     /// Decides on a request that may be refused under overload. Errors: the retry delay in milliseconds.
     pub(crate) fn admit(&self, room: RoomId, is_reaction: bool) -> Result<(), u32> {
         let now_ms = self.peers.uptime.elapsed_ms();
-        let pressure = self.local_pressure_at(now_ms).max(self.remote_pressure(room, now_ms));
+        let cpu_pressure = self.cpu_pressure(now_ms);
+        let pressure = self.queue_pressure(now_ms).max(cpu_pressure).max(self.remote_pressure(room, now_ms));
         if pressure < PRESSURE_MIN {
             return Ok(());
         }
         let has_priority = !is_reaction && self.has_budgeted_viewers(room);
-        let request = Request { room, tenant: self.tenant_of(room), audience: self.audience(room), has_priority };
+        let request = Request { room, tenant: self.tenant_of(room), audience: self.audience(room), has_priority, cpu_pressure };
         let mut overload = self.pressure.overload.lock();
         let decision = overload.admit(request, pressure, now_ms);
         self.pressure.overloaded_until_ms.store(overload.until_ms(), Relaxed);
@@ -63,7 +66,8 @@ impl Subscribers {
     }
 
     pub(crate) fn local_pressure(&self) -> f32 {
-        self.local_pressure_at(self.peers.uptime.elapsed_ms()).max(self.runtime_pressure())
+        let now_ms = self.peers.uptime.elapsed_ms();
+        self.queue_pressure(now_ms).max(self.cpu_pressure(now_ms)).max(self.runtime_pressure())
     }
 
     /// Like the runtime's, but I/O workers that are behind also leave none.
@@ -71,9 +75,15 @@ impl Subscribers {
         if self.output_delay_ms() >= TARGET_DELAY_MS / 2 { Headroom::Exhausted } else { self.peers.recovery.headroom() }
     }
 
-    /// It refuses no post: recovery work gives way instead, and posts that cause it also fill the commit queue.
+    /// By itself it refuses no post, because recovery work may be its cause, and that gives way instead.
     fn runtime_pressure(&self) -> f32 {
         pressure_of(self.peers.recovery.delay_ms() as u32)
+    }
+
+    /// The rooms' backlog while the runtime is late. Its unit is a second, because each of a post's many turns then waits for the CPU, and
+    /// no number of refusals would meet the target delay.
+    fn cpu_pressure(&self, now_ms: u64) -> f32 {
+        if self.runtime_pressure() < RUNTIME_LATE { 0.0 } else { self.pressure.commits.backlog_seconds(now_ms) }
     }
 
     /// Counts a request that was sent to a room on this node.
@@ -110,7 +120,7 @@ impl Subscribers {
         self.queues.iter().map(|queue| queue.delay_ms()).max().unwrap_or(0)
     }
 
-    fn local_pressure_at(&self, now_ms: u64) -> f32 {
+    fn queue_pressure(&self, now_ms: u64) -> f32 {
         pressure_of(self.output_delay_ms()).max(self.pressure.commits.pressure(now_ms))
     }
 
