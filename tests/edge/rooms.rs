@@ -56,6 +56,17 @@ fn removal_before_the_initial_sync_is_the_last_event_delivered() {
 }
 
 #[test]
+fn worker_reports_the_subscriptions_that_earlier_commands_leave() {
+    let edge = TestEdge::new();
+    let (_client, connection) = edge.member(user(1), &[room(1), room(2)]);
+    edge.send_command(WorkerCommand::Batch { room: room(1), events: vec![removal(2, 1)], removed: Some(user(1)) });
+    edge.send_command(WorkerCommand::Join { connection, user: user(1), room: room(3) });
+    assert_eq!(edge.subscriptions(connection), Some(vec![room(2), room(3)]));
+    edge.send_command(WorkerCommand::Close { connection, code: CloseCode::Busy });
+    assert_eq!(edge.subscriptions(connection), None);
+}
+
+#[test]
 fn join_for_another_user_does_not_subscribe_the_connection() {
     let edge = TestEdge::new();
     let (mut client, connection) = edge.member(user(1), &[room(1)]);

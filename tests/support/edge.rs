@@ -137,6 +137,13 @@ impl TestEdge {
     pub fn send_command(&self, command: WorkerCommand) {
         self.queues[0].push(command);
     }
+    /// Asks the worker for the connection's rooms, in ID order.
+    pub fn subscriptions(&self, connection: ConnectionId) -> Option<Vec<RoomId>> {
+        let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+        let mut rooms = runtime.block_on(self.queues[0].subscriptions(connection))?;
+        rooms.sort_unstable();
+        Some(rooms)
+    }
     /// Returns the worker's next event, skipping `Left` and viewer counts.
     pub fn next_worker_event(&self) -> WorkerEvent {
         loop {

@@ -9,7 +9,7 @@ use schema::peer::SessionRoom;
 use schema::{CloseCode, ConnectionId, RoomId, SlotId, UserId};
 
 use super::{Connector, initial_sync};
-use crate::delivery::subscribers::{DeferredRoom, Omission, PreparedJoins, ReplayBudget, WaitingConnection};
+use crate::delivery::subscribers::{DeferredRoom, Omission, PreparedJoins, ReplayBudget, Scope, WaitingConnection};
 use crate::history::Reader;
 use crate::routing::reconciler::{Job, Verdict};
 use crate::session::Attachment;
@@ -35,7 +35,10 @@ pub async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, waiting:
     let attachment = ctx.presence.attachments(user).into_iter().find(|attachment| attachment.connection == connection);
     let Some(attachment) = attachment else { return verdicts };
     // The role, the read marker and the draft may have changed since the initial sync.
-    let listed = session_rooms(ctx, user, attachment).await.unwrap_or_default();
+    let mut fetch = ctx.delivery.start_fetch(user, connection, Scope::Rooms);
+    let listed = session_rooms(ctx, user, attachment).await;
+    let is_outdated = listed.is_none();
+    let listed = listed.unwrap_or_default();
     let mut listed: HashMap<RoomId, SessionRoom> = listed.into_iter().map(|entry| (entry.room, entry)).collect();
     // A room that only the client has named may not exist, and its omission would then count against the slot.
     let known = rooms.iter().filter(|(room, deferred)| deferred.session_room.since > 0 || listed.contains_key(room));
@@ -49,6 +52,9 @@ pub async fn join_rooms(ctx: &Arc<Connector>, connection: ConnectionId, waiting:
     while let Some((room, verdict)) = results.next().await {
         let worst = verdicts.entry(ctx.reader.slot(room)).or_insert(verdict);
         *worst = verdict.max(*worst);
+        if is_outdated && verdict == Verdict::Done {
+            fetch.mark_outdated();
+        }
     }
     verdicts
 }

@@ -24,6 +24,7 @@ const CONCURRENT_USERS: usize = 64;
 
 /// Detaches a local connection. Must be called for every attachment, and ends an initial sync that is in progress.
 pub fn detach(ctx: &Connector, user: UserId, connection: ConnectionId) {
+    ctx.subscribers.forget_connection(connection);
     match ctx.router.session_owner(user) {
         None => detach_at_session_owner(ctx, user, connection, ctx.router.elapsed_ms()),
         Some(owner) => {

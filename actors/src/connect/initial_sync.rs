@@ -1,5 +1,5 @@
 //! The initial sync, from an authenticated `hello` to `ready`: the user's rooms, one subscription per room, and missed events. It activates
-//! no room and, unless another device missed a room, no passive session, so a reconnect storm reads rows instead of creating actors.
+//! no room and no passive session, so a reconnect storm reads rows instead of creating actors.
 //!
 //! A connection subscribes first and then reads missed events up to the head that the subscription returned, which leaves no gap. The I/O
 //! worker buffers live events until the initial sync has been written.
@@ -27,13 +27,13 @@ use crate::connect::room_limit::excess_rooms;
 use crate::connect::unavailable::{self, UnavailableSlots};
 use crate::connect::{ConnectRequest, Connector, deferred, disconnect};
 use crate::delivery::room_state;
-use crate::delivery::subscribers::{DeferredRoom, PreparedJoins, WaitingConnection};
+use crate::delivery::subscribers::{DeferredRoom, Fetch, PreparedJoins, Scope, WaitingConnection};
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
 use crate::error::code_of;
 use crate::history::{Confirmation, Reader, View, empty_if_damaged};
 use crate::limits::RETRY_NODE_MS;
 use crate::session::core::{Core, Loaded, SessionRoom};
-use crate::session::{Attachment, SessionMessage, load, load_rooms};
+use crate::session::{Attachment, SessionMessage, load};
 use crate::telemetry::metrics::{Resumed, metrics};
 
 /// Maximum concurrent room subscriptions per connection.
@@ -58,8 +58,10 @@ struct InitialSync {
 pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), Refusal> {
     let started = Instant::now();
     let ConnectRequest { user, login, connection, .. } = request;
+    ctx.subscribers.track_connection(connection);
+    let fetch = ctx.delivery.start_fetch(user, connection, Scope::RoomList);
     ctx.presence.attach(user, Attachment { connection, login });
-    let sync = build_initial_sync(ctx, request).await.map_err(|refusal| {
+    let sync = build_initial_sync(ctx, request, &fetch).await.map_err(|refusal| {
         disconnect::detach(ctx, user, connection);
         ctx.subscribers.deferred.lock().cancel(connection);
         Refusal { retry_after_ms: refusal.code.is_temporary().then_some(RETRY_NODE_MS), ..refusal }
@@ -87,7 +89,7 @@ pub async fn attach_at_session_owner(
     user_rooms(ctx, user, attachment, again).await
 }
 
-async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<InitialSync, Refusal> {
+async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest, fetch: &Fetch) -> Result<InitialSync, Refusal> {
     let ConnectRequest { user, device, login, connection, mut resume } = request;
     let refusal = |error: store::Error| Refusal::new(0, code_of(error));
     if ctx.router.session_owner(user).is_some_and(|owner| ctx.peers.unreachable_seconds(owner) >= OWNER_LOST_SECONDS) {
@@ -105,6 +107,7 @@ async fn build_initial_sync(ctx: &Arc<Connector>, request: ConnectRequest) -> Re
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, session_rooms.iter().map(|entry| entry.room)));
     }
     session_rooms.retain(|entry| !excess.contains(&entry.room));
+    fetch.record_initial_sync(&session_rooms);
     let prepared =
         ctx.subscribers.prepare_joins(&ctx.reader, &session_rooms, &resume, |slot| ctx.peers.jobs.lock().is_unserved(slot)).await;
     check_open()?;
@@ -263,8 +266,8 @@ async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> R
     }
 }
 
-/// Registers a local connection with the user's session owner and returns the user's rooms. `again` means that the connection has its rooms
-/// already, so read markers and drafts may be omitted.
+/// Registers a local connection with the user's session owner and returns the user's rooms. `again` means that the connection is being
+/// repaired. An owner of release 0.5.0 may then omit read markers and drafts.
 ///
 /// Fails with `unavailable` if the session owner does not respond or cannot serve the session.
 pub async fn try_attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {
@@ -328,16 +331,7 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     let grant = ctx.router.session_grant(user);
     let generation = ctx.sessions.asleep.generation_for(user);
     let snapshot = ctx.sessions.cached_snapshot(user);
-    let is_fully_cached = snapshot.as_ref().is_some_and(|snapshot| snapshot.told.is_some());
-    let loaded = if again { load_rooms(&ctx.sessions, user, snapshot).await } else { load(&ctx.sessions, user, snapshot).await };
-    let loaded = loaded.map_err(code_of)?;
-    // Another device may lack a room if it connected earlier or was synced from older state during this read. The session subscribes it.
-    let announced: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
-    let is_room_missing = ctx.presence.attachments(user).len() > 1 && loaded.rooms.keys().any(|room| !announced.contains(room));
-    if is_room_missing && ctx.sessions.directory.is_passive(user) {
-        // Any message activates the session, which then sends the missing rooms.
-        ctx.sessions.send_to_session(user, if is_fully_cached { SessionMessage::Tick } else { SessionMessage::Reload });
-    }
+    let loaded = load(&ctx.sessions, user, snapshot).await.map_err(code_of)?;
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
@@ -348,9 +342,7 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|entry| entry.room)));
     let is_owner = || ctx.router.owns_session(user, grant);
     ctx.delivery.update_online_counts(ctx.presence.set_initial_status(&ctx.subscribers, user, attachment.connection, chosen, is_owner));
-    if is_fully_cached || !again {
-        ctx.sessions.cache_while_connected(user, grant, generation, &core.snapshot());
-    }
+    ctx.sessions.cache_while_connected(user, grant, generation, &core.snapshot());
     // A session that activated concurrently overrides the presence and the snapshot that were just set.
     if attach_if_active(ctx, user, attachment, again).is_some() {
         ctx.presence.take_snapshot(user);

@@ -3,7 +3,7 @@
 pub mod deferred;
 pub mod disconnect;
 pub mod initial_sync;
-mod room_limit;
+pub(crate) mod room_limit;
 mod unavailable;
 
 use std::sync::Arc;

@@ -14,7 +14,7 @@ use crate::error::code_of;
 use crate::history::Reader;
 
 /// Returns the rooms to which the connection is not subscribed. A bot is refused instead, because it must miss no event.
-pub(super) async fn excess_rooms(reader: &Reader, user: UserId, rooms: &[SessionRoom]) -> Result<HashSet<RoomId>, Refusal> {
+pub(crate) async fn excess_rooms(reader: &Reader, user: UserId, rooms: &[SessionRoom]) -> Result<HashSet<RoomId>, Refusal> {
     if rooms.len() <= CONNECTED_ROOMS_MAX {
         return Ok(HashSet::new());
     }

@@ -1,9 +1,6 @@
-//! Subscribes connections to rooms and sends them ephemeral events.
+//! Subscribes connections to rooms and sends them ephemeral events. `memberships.rs` decides to which rooms.
 
-use std::future::poll_fn;
-use std::pin::pin;
 use std::sync::Arc;
-use std::task::Poll;
 
 use cluster::{NodeId, Ring};
 use schema::peer::SessionRoom;
@@ -13,7 +10,7 @@ use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, U
 use crate::delivery::presence::{OnlineDeltas, Presence};
 use crate::delivery::relay::Relay;
 use crate::delivery::subscribers::{DeferredRoom, ReplayBudget, Subscribers};
-use crate::history::{Reader, View, room_state};
+use crate::history::{Reader, View};
 use crate::limits::RETRY_MS;
 use crate::routing::{FORWARD_TIMEOUT_MS, Peers, PendingSessionRequests, Router};
 use crate::telemetry::metrics::metrics;
@@ -85,7 +82,7 @@ impl Delivery {
         Ok(true)
     }
     /// Sends the room's state again if the mentions in `entry`, which the connection has received, are not those as of `view`.
-    async fn correct_mentions(&self, user: UserId, entry: &SessionRoom, connection: ConnectionId, view: &View) {
+    pub(super) async fn correct_mentions(&self, user: UserId, entry: &SessionRoom, connection: ConnectionId, view: &View) {
         if self.reader.with_mentions(user, entry.clone(), view).await.mentions != entry.mentions {
             self.subscribers.send_room_state(user, &self.with_mentions(user, entry.clone()).await, connection, view.removed);
         }
@@ -101,43 +98,6 @@ impl Delivery {
         }
         session_room
     }
-    /// Subscribes the user's connections to a room and sends them its state.
-    pub async fn add_room_to_connections(&self, user: UserId, entry: &SessionRoom, connections: Vec<ConnectionId>) {
-        for connection in connections {
-            // A deferred join replaces this one, because it also replays missed events. The room may be deferred while this one waits.
-            let mut join = pin!(self.join(user, entry, connection));
-            let is_deferred = || self.subscribers.deferred.lock().contains(connection, entry.room);
-            match poll_fn(|cx| if is_deferred() { Poll::Ready(Ok(None)) } else { join.as_mut().poll(cx) }).await {
-                Ok(Some(view)) => {
-                    // Sent before any lookup, because clients drop events of rooms they do not know yet.
-                    self.subscribers.send(connection, ServerEvent::Room(room_state(user, entry, &view)));
-                    self.correct_mentions(user, entry, connection, &view).await;
-                }
-                Ok(None) => {}
-                // The client gets the room with its next initial sync.
-                Err(error) => {
-                    tracing::warn!(%error, room = %entry.room, "failed to subscribe a connection to a room; closing the connection");
-                    self.subscribers.close(connection, CloseCode::Busy);
-                }
-            }
-        }
-    }
-
-    /// A room that becomes hidden has no removal event to end its subscriptions, and only `ready` can tell a client that it is gone. The
-    /// local `connections` are therefore closed, also if the check fails.
-    pub(crate) fn close_if_hidden(self: &Arc<Self>, user: UserId, room: RoomId, connections: Vec<ConnectionId>) {
-        if connections.is_empty() || !self.reader.has_customers() {
-            return;
-        }
-        let ctx = self.clone();
-        tokio::spawn(async move {
-            let is_visible = ctx.reader.without_hidden(user, vec![room]).await.is_ok_and(|rooms| !rooms.is_empty());
-            if !is_visible {
-                connections.into_iter().for_each(|connection| ctx.subscribers.close(connection, CloseCode::Busy));
-            }
-        });
-    }
-
     pub(crate) fn typing(self: &Arc<Self>, room: RoomId, user: UserId, on: bool) {
         self.if_member(room, user, move |ctx| ctx.relay.typing(room, user, on, ctx.router.elapsed_ms()));
     }

@@ -17,6 +17,7 @@ use schema::hash::FastMap;
 use schema::refusal::RequestError;
 use schema::wire::Format;
 use schema::{CloseCode, ConnectionId, Event, RoomId, ServerEvent, UserId};
+use tokio::sync::oneshot;
 
 pub use super::routed_receipts::RoutedReceipts;
 pub use crate::history::EncodedPage;
@@ -272,6 +273,17 @@ struct Inbox {
     delay_ms: AtomicU32,
     /// By slab index, so that a later connection replaces the entry of a closed one.
     snapshot_viewers: Mutex<FastMap<u32, SnapshotViewer>>,
+    /// `None` until the worker first takes them. A worker that was written for an earlier release never does.
+    inquiries: Mutex<Option<Vec<Inquiry>>>,
+}
+
+/// Asks an I/O worker to which rooms a connection is subscribed as a member. [`WorkerCommand`] is released, so it cannot carry this.
+#[doc(hidden)]
+#[derive(Debug)]
+pub struct Inquiry {
+    pub connection: ConnectionId,
+    /// Dropped if the connection has closed.
+    pub answer: oneshot::Sender<Vec<RoomId>>,
 }
 
 /// A connection of level 5 that has sent `subscribe`. The released request types cannot carry its level and user to the actors.
@@ -295,7 +307,13 @@ struct Queue {
 impl WorkerQueue {
     /// `wake` is called when the queue becomes non-empty, so at most once per iteration of the worker's event loop.
     pub fn new(worker: u16, bytes_max: usize, wake: impl Fn() + Send + Sync + 'static) -> Self {
-        let inbox = Inbox { queue: Mutex::default(), bytes_max, delay_ms: AtomicU32::new(0), snapshot_viewers: Mutex::default() };
+        let inbox = Inbox {
+            queue: Mutex::default(),
+            bytes_max,
+            delay_ms: AtomicU32::new(0),
+            snapshot_viewers: Mutex::default(),
+            inquiries: Mutex::default(),
+        };
         Self { lot: worker, inbox: Arc::new(inbox), wake: Arc::new(wake) }
     }
 
@@ -343,6 +361,30 @@ impl WorkerQueue {
         std::mem::swap(&mut queue.items, into);
         queue.bytes = 0;
         (std::mem::take(&mut queue.overflowed), queue.since.take())
+    }
+
+    /// The connection's rooms once the commands queued so far have run. `None` if it has closed. A worker that answers no inquiries
+    /// counts as having none, because a repeated `Join` is harmless.
+    #[doc(hidden)]
+    pub async fn subscriptions(&self, connection: ConnectionId) -> Option<Vec<RoomId>> {
+        let (answer, rooms) = oneshot::channel();
+        let is_first = match &mut *self.inbox.inquiries.lock() {
+            Some(inquiries) => {
+                inquiries.push(Inquiry { connection, answer });
+                inquiries.len() == 1
+            }
+            None => return Some(Vec::new()),
+        };
+        if is_first {
+            (self.wake)();
+        }
+        rooms.await.ok()
+    }
+
+    /// The worker must call this before it takes the commands, and answer after it has run them.
+    #[doc(hidden)]
+    pub fn take_inquiries(&self) -> Vec<Inquiry> {
+        self.inbox.inquiries.lock().replace(Vec::new()).unwrap_or_default()
     }
 
     /// The worker must call this before it passes on the connection's `subscribe`.

@@ -1,4 +1,4 @@
-//! Confirms with the session owners that they received the notifications of membership changes.
+//! Confirms with the session owners that they have learnt of changes made elsewhere: memberships, and writes of a user's own state.
 //!
 //! A change in a tail is notified again after a link reset, a move or a takeover. Before it leaves the tail, the projector asks the user's
 //! session owner to confirm it. If the request fails, the change goes to an outbox, which is retried, and this process sets a mark in the
@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 use super::Reader;
 use crate::journal::for_each_change;
-use crate::routing::UnconfirmedChanges;
+use crate::routing::{ChangeId, UnconfirmedChanges};
 
 /// Short, because a round of projection waits for the response.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
@@ -79,6 +79,15 @@ impl Reader {
                 }
             });
         }
+        self.confirm(unconfirmed).await
+    }
+
+    /// Makes sure that a remote session owner, or its successor, learns of a stored change. Errors: the mark could not be stored.
+    pub(crate) async fn confirm_change(&self, change: ChangeId) -> Result<(), Error> {
+        self.confirm(UnconfirmedChanges { changes: vec![change], ..UnconfirmedChanges::default() }).await
+    }
+
+    async fn confirm(&self, mut unconfirmed: UnconfirmedChanges) -> Result<(), Error> {
         // After a failure the outbox takes all changes, so that an unresponsive peer delays only one round.
         if !self.has_unconfirmed_changes() {
             unconfirmed = self.send_confirmations(unconfirmed, |_| false).await;

@@ -153,15 +153,6 @@ impl Reader {
         rooms_in(&rows, recent)
     }
 
-    /// Like `rooms_of` without hidden rooms, but asks every owner, because it repairs sessions that may have missed notifications.
-    pub(crate) async fn rooms_from_all_owners(&self, user: UserId) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
-        let recent = self.recent_memberships(user, false).await;
-        let rows = self.room_list_rows(user).await?;
-        let mut rooms = rooms_in(&rows, recent)?;
-        self.remove_hidden(user, &mut rooms).await?;
-        Ok(rooms)
-    }
-
     /// Asks every owner, and fails if a slot does not answer, because a room that was just joined could then be missing.
     pub async fn all_rooms_of(&self, user: UserId) -> Result<Vec<RoomId>, store::Error> {
         let (recent, is_complete) = self.collect_memberships(user, false).await;
@@ -214,12 +205,14 @@ pub fn room_list(user: UserId) -> Range {
 }
 
 /// Merges room list rows with `recent`, which must have been read before the rows. Fails with `Corrupt` if a row cannot be decoded.
-pub fn rooms_in(rows: &[Row], recent: Vec<MembershipChange>) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
+pub fn rooms_in(rows: &[Row], mut recent: Vec<MembershipChange>) -> Result<BTreeMap<RoomId, (Role, u64)>, store::Error> {
     let mut rooms = BTreeMap::new();
     for row in rows {
         let row: RoomListEntry = decode(row)?;
         rooms.insert(row.room, (row.role, row.seq));
     }
+    // Several nodes may have reported a room's changes, in any order.
+    recent.sort_by_key(|(.., seq)| *seq);
     for (room, role, seq) in recent {
         if rooms.get(&room).is_none_or(|(_, stored_seq)| *stored_seq < seq) {
             match role {
@@ -229,4 +222,17 @@ pub fn rooms_in(rows: &[Row], recent: Vec<MembershipChange>) -> Result<BTreeMap<
         }
     }
     Ok(rooms)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn highest_seq_wins_in_any_order() {
+        let room = RoomId::from_bytes([1; 16]);
+        let (joined, left, returned) = ((room, Some(Role::Member), 5), (room, None, 6), (room, Some(Role::Guest), 7));
+        assert!(rooms_in(&[], vec![left, joined]).unwrap().is_empty());
+        assert_eq!(rooms_in(&[], vec![returned, left, joined]).unwrap(), [(room, (Role::Guest, 7))].into());
+    }
 }

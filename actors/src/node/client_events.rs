@@ -14,7 +14,6 @@ use crate::history::View;
 use crate::limits::shed::Class;
 use crate::limits::{OVERLOADED, RETRY_NODE_MS};
 use crate::session::core::BEYOND_HEAD;
-use crate::session::unsaved::Unsaved;
 use crate::telemetry::metrics::metrics;
 
 impl Node {
@@ -86,19 +85,21 @@ impl Node {
             ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(user, connection, room)),
             event => event,
         };
+        let peers = &self.services.peers;
+        self.services.subscribers.record_request(connection, &event);
+        // Without local subscribers the marker could not be validated, so it is not retained for resending.
+        if let ClientEvent::Read(e) = &event
+            && peers.is_clustered()
+            && !is_beyond_head
+            && self.services.subscribers.audience(e.room) > 0
+        {
+            peers.record_marker(user, e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq });
+        }
         let Some(owner) = self.services.router.session_owner(user) else {
             return self.services.sessions.handle_client_event(user, connection, event, is_beyond_head, precondition);
         };
-        let peers = &self.services.peers;
-        let mut can_wait = false;
-        if let ClientEvent::Read(e) = &event {
-            // Without local subscribers the marker could not be validated, so it is not retained for resending.
-            if !is_beyond_head && self.services.subscribers.audience(e.room) > 0 {
-                peers.record_marker(user, e.room, ReadMarker { seq: e.seq, ordinal: e.ordinal, delivered: e.seq });
-            }
-            // A connection has few requests in flight, so a series of markers must not wait for a batch at every step.
-            can_wait = !peers.session_requests.lock().has_any(connection);
-        }
+        // A connection has few requests in flight, so a series of markers must not wait for a batch at every step.
+        let can_wait = matches!(event, ClientEvent::Read(_)) && !peers.session_requests.lock().has_any(connection);
         let request = session_request_id(&event).map(|id| (connection, id));
         self.services.delivery.forward_to_session_owner(owner, request, || {
             if let Some(precondition) = precondition {
@@ -183,11 +184,8 @@ impl Node {
         self.check_member(room, user).await?;
         let view = self.services.reader.view(room).await.map_err(code_of)?.ok_or(ErrorCode::NotFound)?;
         let (seq, ordinal) = validate_marker(&view, seq, ordinal).ok_or(BEYOND_HEAD)?;
-        let mut unsaved = Unsaved::default();
         let marker = ReadMarker { seq, ordinal, delivered: seq };
-        unsaved.add_markers(vec![(room, marker)]);
-        unsaved.write(&*self.services.reader.records, user).await.map_err(code_of)?;
-        if self.services.sessions.send_marker(user, room, marker, false) { Ok(()) } else { Err(ErrorCode::Unavailable.into()) }
+        Ok(self.services.sessions.store_marker(user, room, marker).await.map_err(code_of)?)
     }
 }
 

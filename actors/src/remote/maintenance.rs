@@ -62,7 +62,6 @@ fn tick(ctx: &Arc<Inbound>) {
     subscribers.evict_idle(Instant::now());
     ctx.sessions.asleep.expire(Instant::now());
     peers.handovers.lock().expire(Instant::now());
-    peers.forwarded_markers.lock().expire(Instant::now().into_std());
     peers.expire_forwards();
     ctx.early.release_ready(ctx);
     ctx.rooms.forwards.expire();
@@ -77,6 +76,9 @@ fn tick(ctx: &Arc<Inbound>) {
         let table = ctx.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);
         let unreachable: HashSet<NodeId> = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();
+        if unreachable.is_empty() {
+            peers.forwarded_markers.lock().expire();
+        }
         let incomplete = peers.notifications.lock().take_incomplete(&unreachable);
         peers.unreachable_owners.lock().tick(unreachable);
         rescan::schedule_users(ctx, incomplete);

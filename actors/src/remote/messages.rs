@@ -8,15 +8,15 @@ use cluster::recovery::Work;
 use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange};
 use schema::server::UserStatus;
 use schema::timing::Backoff;
-use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+use schema::{RoomId, ServerEvent};
 
 use super::maintenance::LATE_NOTICE;
-use super::resubscriptions;
+use super::{rescan, resubscriptions};
 use crate::delivery::subscribers::{PRESSURE_NOTICE, Resubscription, SubscribeRequest};
 use crate::remote::Inbound;
 use crate::room::Request;
 use crate::room::reply::{Destination, Responder};
-use crate::routing::REQUEST_DEADLINE;
+use crate::routing::{ChangeId, REQUEST_DEADLINE, marker_change};
 
 /// How long a subscribe request waits for this node to start serving the room's slot. The subscriber does not repeat it soon.
 pub(super) const SERVING_TIMEOUT: Duration = Duration::from_secs(30);
@@ -62,23 +62,16 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         // Forwarded on the relay's next tick. Nodes with different tables would otherwise bounce it in a tight loop.
         PeerMessage::Receipt { room, user, seq, delivered } => ctx.relay.receipt(room, user, seq, delivered),
         PeerMessage::Online { room, count } => ctx.relay.set_remote_count(room, (from, table), count),
-        PeerMessage::Changed { user, room, seq, change } => {
-            if ctx.router.session_owner(user).is_some() && table <= ctx.ring.version() {
-                // The new session owner may have fetched the cached session already, or be about to.
-                ctx.sessions.invalidate_cached_updates(user, matches!(change, UserChange::Mentioned { .. }));
-                return ctx.sessions.notify(user, room, seq, change);
-            }
-            if ctx.router.session_owner(user).is_none() && !matches!(change, UserChange::Mentioned { .. }) {
-                ctx.peers.received_changes.lock().record((user, room, seq), tokio::time::Instant::now().into_std());
-            }
-            ctx.sessions.handle_notification(user, room, seq, change);
-        }
+        PeerMessage::Changed { user, room, seq, change } => handle_change(ctx, (from, table), (user, room, seq), change),
         PeerMessage::Said { user, connection, event, beyond } => {
             ctx.sessions.handle_client_event(user, ctx.peers.local_connection_id(from, connection), event, beyond, None);
         }
         // Dropped, because nodes with different tables would bounce it between them.
         PeerMessage::Marked { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}
         PeerMessage::Marked { user, room, seq, ordinal, again, delivered } => {
+            if !again {
+                record_received(ctx, marker_change(user, room, seq));
+            }
             ctx.sessions.send_marker(user, room, ReadMarker { seq, ordinal, delivered: delivered.max(seq) }, again);
         }
         PeerMessage::Detached { user, connection } => {
@@ -98,12 +91,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         }
         PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
         PeerMessage::Send { .. } => {}
-        PeerMessage::Enter { user, room, connections } => handle_enter(ctx.clone(), user, room, connections),
-        // The removal event ends the subscriptions, and may still be on its way.
-        PeerMessage::Exit { user, room, connections } => {
-            ctx.delivery.update_online_counts(ctx.presence.remove_room(subscribers, user, room));
-            ctx.delivery.close_if_hidden(user, room, connections);
-        }
+        PeerMessage::Enter { user, room, connections } => drop(tokio::spawn(ctx.delivery.enter_room(user, room, connections))),
+        PeerMessage::Exit { user, room, connections } => ctx.delivery.exit_room(user, room, connections),
         PeerMessage::Notice { kind, data, .. } if kind == PRESSURE_NOTICE => subscribers.record_remote_pressure(from, &data),
         PeerMessage::Notice { kind, .. } if kind == LATE_NOTICE => ctx.peers.recovery.record_late_peer(from),
         PeerMessage::Notice { to, kind, data } => ctx.delivery.receive_notice(to, kind, data),
@@ -177,10 +166,33 @@ pub(super) async fn subscribe(ctx: &Inbound, from: NodeId, room: RoomId, request
     Ok(())
 }
 
-/// Subscribes the user's local connections to a room that the user joined.
-fn handle_enter(ctx: Arc<Inbound>, user: UserId, session_room: schema::peer::SessionRoom, connections: Vec<ConnectionId>) {
-    tokio::spawn(async move {
-        ctx.delivery.update_online_counts(ctx.presence.add_room(&ctx.subscribers, user, session_room.room));
-        ctx.delivery.add_room_to_connections(user, &session_room, connections).await;
-    });
+fn handle_change(ctx: &Arc<Inbound>, (from, table): (NodeId, u64), (user, room, seq): ChangeId, change: UserChange) {
+    let is_mention = matches!(change, UserChange::Mentioned { .. });
+    if ctx.router.session_owner(user).is_some() && table <= ctx.ring.version() {
+        // The new session owner may be about to fetch the cached session.
+        ctx.sessions.invalidate_cached_updates(user, is_mention);
+        // The room's owner resends a membership change once it has the table, but not a mention.
+        if is_mention {
+            ctx.sessions.notify(user, room, seq, change);
+        }
+        return;
+    }
+    // A former owner's join may have been undone so long ago that the session no longer knows the removal's seq.
+    let newest_table = ctx.peers.tail_users.lock().newest_table();
+    let may_be_former_owner =
+        (table <= ctx.ring.version() && ctx.reader.owner(room) != Some(from)) || table.max(ctx.ring.version()) < newest_table;
+    if matches!(change, UserChange::Joined { .. }) && may_be_former_owner {
+        return rescan::schedule_users(ctx, [user]);
+    }
+    if !is_mention {
+        record_received(ctx, (user, room, seq));
+    }
+    ctx.sessions.handle_notification(user, room, seq, change);
+}
+
+/// Spares the session a reread when the sender asks for its confirmation.
+fn record_received(ctx: &Inbound, change: ChangeId) {
+    if ctx.router.session_owner(change.0).is_none() {
+        ctx.peers.received_changes.lock().record(change, tokio::time::Instant::now().into_std());
+    }
 }

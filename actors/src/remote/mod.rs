@@ -5,6 +5,7 @@ mod early;
 mod extra;
 mod maintenance;
 mod messages;
+mod reattach;
 mod repairs;
 mod rescan;
 mod resubscriptions;

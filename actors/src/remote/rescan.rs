@@ -1,14 +1,12 @@
-//! Rereads the room lists of users with local sessions who may have missed a membership change. `history/confirm.rs` finds those users.
+//! Rereads the rows of users whose local sessions may have missed a change. `history/confirm.rs` finds those users.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
-use cluster::recovery::Work;
-use futures_util::{StreamExt, stream};
+use schema::UserId;
 use schema::timing::Backoff;
-use schema::{RoomId, UserId};
 use store::locks::NodeMutex;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -16,9 +14,7 @@ use tokio::time::Instant;
 use crate::history::Mark;
 use crate::remote::Inbound;
 use crate::routing::UnconfirmedChanges;
-use crate::session::SessionMessage;
 
-const CONCURRENT_USERS_MAX: usize = 64;
 /// Requests that arrive within one delay share one pass. The delay grows while the store is unavailable.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
 /// Long enough for a peer that is still running to send its unconfirmed changes and remove its mark.
@@ -97,11 +93,10 @@ fn schedule(ctx: &Arc<Inbound>, add: impl FnOnce(&mut Pending)) {
         loop {
             tokio::time::sleep(backoff.next_delay()).await;
             let Some(ctx) = ctx.upgrade() else { return };
-            let are_marks_read = read_marks(&ctx).await;
-            let are_users_read = rescan_users(&ctx).await;
-            if are_marks_read && are_users_read {
+            if read_marks(&ctx).await {
                 backoff.reset();
             }
+            rescan_users(&ctx);
             if ctx.rescans.stop_if_idle() {
                 return;
             }
@@ -145,7 +140,7 @@ async fn read_marks(ctx: &Arc<Inbound>) -> bool {
             Err(_) => true,
         };
         if is_marked {
-            tracing::info!(node = node.0, "a node has unconfirmed membership changes; rereading the room lists of connected users");
+            tracing::info!(node = node.0, "a node has unconfirmed changes; rereading the state of connected users");
             ctx.sessions.asleep.invalidate_updates();
             ctx.rescans.0.lock().all_users = true;
         }
@@ -153,42 +148,15 @@ async fn read_marks(ctx: &Arc<Inbound>) -> bool {
     true
 }
 
-/// Returns false if the store was unavailable.
-async fn rescan_users(ctx: &Arc<Inbound>) -> bool {
+fn rescan_users(ctx: &Inbound) {
     let (mut users, all_users) = {
         let mut pending = ctx.rescans.0.lock();
         (std::mem::take(&mut pending.users), std::mem::take(&mut pending.all_users))
     };
     if all_users {
         users.extend(ctx.presence.attachments_matching(|_| true).into_iter().map(|(user, _)| user));
+        ctx.sessions.directory.for_each_active(|user, _| _ = users.insert(user));
     }
-    let results = stream::iter(users).map(|user| rescan_user(ctx, user)).buffer_unordered(CONCURRENT_USERS_MAX);
-    let failed: Vec<UserId> = results.filter_map(std::future::ready).collect().await;
-    ctx.rescans.0.lock().users.extend(&failed);
-    failed.is_empty()
-}
-
-/// Reloads an active session. For a passive one, reads only the room list and activates the session if the list has changed. Returns the
-/// user if the store was unavailable: activating every session would only add to its load.
-async fn rescan_user(ctx: &Arc<Inbound>, user: UserId) -> Option<UserId> {
-    let _permit = ctx.peers.recovery.admit(Work::Reattachment, 1).await;
-    // A session that has moved, or is passive and has no connection, reads the room list when it is next used.
-    let is_remote = ctx.router.session_owner(user).is_some();
-    if is_remote || ctx.sessions.directory.send_if_active(user, SessionMessage::Reload) || !ctx.presence.is_attached(user) {
-        return None;
-    }
-    match has_room_list_changed(ctx, user).await {
-        Ok(false) => {}
-        Err(store::Error::Unknown(_)) => return Some(user),
-        Ok(true) | Err(_) => ctx.sessions.send_to_session(user, SessionMessage::Reload),
-    }
-    None
-}
-
-/// Whether the user's rooms differ from those that their connections are subscribed to. Errors: the store is unavailable.
-async fn has_room_list_changed(ctx: &Inbound, user: UserId) -> Result<bool, store::Error> {
-    let subscribed: HashSet<RoomId> = ctx.presence.rooms_of(user).into_iter().collect();
-    let rooms = ctx.reader.rooms_from_all_owners(user).await?;
-    let missing = subscribed.iter().copied().filter(|room| !rooms.contains_key(room));
-    Ok(rooms.keys().any(|room| !subscribed.contains(room)) || !ctx.reader.departed_rooms(user, missing).await.is_empty())
+    // The new owner of a session that has moved got no valid snapshot.
+    ctx.sessions.reread(users.into_iter().filter(|user| ctx.router.session_owner(*user).is_none()));
 }

@@ -1,6 +1,6 @@
 //! Tells the reconciler about links and tables, and renews or drops what it names.
 
-use std::collections::HashSet;
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use tokio::time::Instant;
 use super::{TableDiff, rescan};
 use crate::journal::SlotMessage;
 use crate::remote::Inbound;
+use crate::routing::ForwardedMarker;
 use crate::routing::reconciler::{CHANGES_MAX, Details, Job, Ledger};
 use crate::session::Attachment;
 
@@ -28,7 +29,9 @@ pub(super) fn on_link_up(ctx: &Arc<Inbound>, node: NodeId) {
 
 /// Resends the matching users' unprojected membership changes to their session owners.
 fn resend_membership_changes(ctx: &Arc<Inbound>, filter: impl Fn(UserId) -> bool) {
-    ctx.reader.memberships().matching(filter).into_iter().for_each(|(user, change)| ctx.sessions.notify_membership(user, change));
+    // The tail of a slot that has just moved away may be outdated. Its new owner sends the changes.
+    let changes = ctx.reader.memberships().matching(filter).into_iter().filter(|(_, (room, ..))| ctx.reader.owner(*room).is_none());
+    changes.for_each(|(user, change)| ctx.sessions.notify_membership(user, change));
 }
 
 /// Handles `Begin`: the inbound link from `node` is up, and earlier messages may have been lost.
@@ -186,10 +189,11 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
     ctx.subscribers.renew_rooms(&ctx.reader, owner, rooms);
     // This also watches again those who still have a watcher.
     ctx.delivery.unwatch(watched);
-    if !users.is_empty() || !connections.is_empty() {
+    if !connections.is_empty() {
         users.extend(ctx.presence.attachments_matching(|connection| connections.contains(&connection)).into_iter().map(|(user, _)| user));
-        reattach(ctx, |user| users.contains(&user), |_| is_outage_long);
     }
+    let users = users.into_iter().map(|user| (user, ctx.peers.forwarded_markers.lock().of(user))).collect();
+    reattach(ctx, users, |_| is_outage_long);
 }
 
 /// Renews everything in these slots. `needs_refresh` selects those whose session owner was unreachable for long.
@@ -200,15 +204,14 @@ fn renew_slots(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(Sl
     ctx.relay.resend_counts(&is_affected_room);
     ctx.relay.resend_receipts(&is_affected_room);
     ctx.delivery.watch(ctx.presence.watched(is_affected));
-    reattach(ctx, is_affected, needs_refresh);
-}
-
-/// Queues a reattachment for each matching user who has a local connection or a recent read marker.
-fn reattach(ctx: &Inbound, is_affected: impl Fn(UserId) -> bool, needs_refresh: impl Fn(SlotId) -> bool) {
-    // Collected now, because they may expire before each user is handled.
-    let mut users = ctx.peers.forwarded_markers.lock().matching(&is_affected);
+    let mut users = ctx.peers.forwarded_markers.lock().matching(is_affected);
     let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());
     attached.into_iter().filter(|(user, _)| is_affected(*user)).for_each(|(user, _)| _ = users.entry(user).or_default());
+    reattach(ctx, users, needs_refresh);
+}
+
+/// Queues a reattachment for each user. Their recent markers go with the job, because they may expire before it runs.
+fn reattach(ctx: &Inbound, users: HashMap<UserId, Vec<ForwardedMarker>>, needs_refresh: impl Fn(SlotId) -> bool) {
     let mut jobs = ctx.peers.jobs.lock();
     for (user, markers) in users {
         let slot = ctx.router.session_slot(user);

@@ -1,7 +1,6 @@
 //! The single response that every room request gets, and the permits that the request holds until then.
 
 use std::sync::Arc;
-use std::time::Instant;
 
 use cluster::NodeId;
 use schema::peer;
@@ -10,6 +9,7 @@ use schema::refusal::RequestError;
 use schema::server::{Done, Refusal};
 use schema::{Cmid, ConnectionId, ErrorCode, RoomId, ServerEvent, rest};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 
 use crate::delivery::subscribers::{AddressedResponse, Subscribers};
 use crate::error::Refused;

@@ -1,8 +1,7 @@
-//! Pure. The read markers that this node recently forwarded to remote session owners. An owner saves them a few seconds later,
-//! so they are resent to its successor in case it fails first.
+//! Pure. The read markers that this node recently passed to sessions. A session saves them a few seconds later, so they are resent to its
+//! successor in case it fails or is replaced first.
 
 use std::collections::HashMap;
-use std::time::{Duration, Instant};
 
 use schema::peer::ReadMarker;
 use schema::{RoomId, UserId};
@@ -10,7 +9,7 @@ use schema::{RoomId, UserId};
 use crate::routing::directory::shrink_if_sparse;
 
 /// Longer than a session owner takes to save a marker.
-const TTL: Duration = Duration::from_secs(15);
+const TTL_SECONDS: u8 = 15;
 /// Markers beyond these limits are lost if their session owner crashes. The per-user limit stops one user from taking all the space.
 const MARKERS_MAX: usize = 65_536;
 const MARKERS_PER_USER_MAX: usize = 1_000;
@@ -25,21 +24,21 @@ pub struct ForwardedMarkers {
 pub struct ForwardedMarker {
     pub room: RoomId,
     pub marker: ReadMarker,
-    at: Instant,
+    seconds_left: u8,
 }
 
 impl ForwardedMarkers {
     /// Returns false if a limit is reached.
-    pub fn record(&mut self, user: UserId, room: RoomId, marker: ReadMarker, at: Instant) -> bool {
+    pub fn record(&mut self, user: UserId, room: RoomId, marker: ReadMarker) -> bool {
         let markers = self.users.entry(user).or_default();
         if let Some(entry) = markers.iter_mut().find(|entry| entry.room == room) {
             let marker = if entry.marker.seq > marker.seq { entry.marker } else { marker };
-            *entry = ForwardedMarker { room, marker, at };
+            *entry = ForwardedMarker { room, marker, seconds_left: TTL_SECONDS };
             return true;
         }
         let fits = self.count < MARKERS_MAX && markers.len() < MARKERS_PER_USER_MAX;
         if fits {
-            markers.push(ForwardedMarker { room, marker, at });
+            markers.push(ForwardedMarker { room, marker, seconds_left: TTL_SECONDS });
             self.count += 1;
         }
         fits
@@ -47,9 +46,14 @@ impl ForwardedMarkers {
     pub fn matching(&self, filter: impl Fn(UserId) -> bool) -> HashMap<UserId, Vec<ForwardedMarker>> {
         self.users.iter().filter(|(user, _)| filter(**user)).map(|(user, markers)| (*user, markers.clone())).collect()
     }
-    pub fn expire(&mut self, now: Instant) {
+    pub fn of(&self, user: UserId) -> Vec<ForwardedMarker> {
+        self.users.get(&user).cloned().unwrap_or_default()
+    }
+    /// Must be called once a second, but not while a fault may keep this node from learning that a session has moved.
+    pub fn expire(&mut self) {
         self.users.retain(|_, markers| {
-            markers.retain(|entry| now.duration_since(entry.at) < TTL);
+            markers.iter_mut().for_each(|entry| entry.seconds_left -= 1);
+            markers.retain(|entry| entry.seconds_left > 0);
             !markers.is_empty()
         });
         self.count = self.users.values().map(Vec::len).sum();
@@ -73,22 +77,23 @@ mod tests {
 
     #[test]
     fn marker_never_falls_and_is_retained_until_it_expires() {
-        let (mut markers, now) = (ForwardedMarkers::default(), Instant::now());
-        let later = now + Duration::from_secs(9);
-        assert!(markers.record(USER, room(2), read(7), now) && markers.record(USER, room(2), read(6), later));
-        markers.expire(now + Duration::from_secs(23));
-        let entry = ForwardedMarker { room: room(2), marker: read(7), at: later };
+        let mut markers = ForwardedMarkers::default();
+        assert!(markers.record(USER, room(2), read(7)));
+        (0..9).for_each(|_| markers.expire());
+        assert!(markers.record(USER, room(2), read(6)));
+        (1..TTL_SECONDS).for_each(|_| markers.expire());
+        let entry = ForwardedMarker { room: room(2), marker: read(7), seconds_left: 1 };
         assert_eq!(markers.matching(|user| user == USER), HashMap::from([(USER, vec![entry])]));
         assert!(markers.matching(|user| user != USER).is_empty());
-        markers.expire(later + TTL);
+        markers.expire();
         assert_eq!((markers.matching(|_| true).len(), markers.count), (0, 0));
     }
 
     #[test]
     fn one_user_cannot_take_all_the_space() {
-        let (mut markers, now) = (ForwardedMarkers::default(), Instant::now());
-        let accepted = (0..2_000).filter(|n| markers.record(USER, room(*n), read(1), now)).count();
+        let mut markers = ForwardedMarkers::default();
+        let accepted = (0..2_000).filter(|n| markers.record(USER, room(*n), read(1))).count();
         assert_eq!((accepted, markers.count), (MARKERS_PER_USER_MAX, MARKERS_PER_USER_MAX));
-        assert!(markers.record(UserId::from_bytes([3; 16]), room(1), read(1), now));
+        assert!(markers.record(UserId::from_bytes([3; 16]), room(1), read(1)));
     }
 }

@@ -25,6 +25,7 @@ mod transport;
 mod unconfirmed;
 
 pub(crate) use batches::MessageBatches;
+pub(crate) use forwarded_markers::ForwardedMarker;
 pub use handovers::HANDOVER_TTL;
 pub(crate) use links::send_batches;
 pub(crate) use outages::STALL_SECONDS;
@@ -34,4 +35,4 @@ pub use pending::{Due, Pending};
 pub use router::Router;
 pub use session_requests::PendingSessionRequests;
 pub use transport::PeerTransport;
-pub(crate) use unconfirmed::UnconfirmedChanges;
+pub(crate) use unconfirmed::{ChangeId, UnconfirmedChanges, marker_change, unannounced_change};

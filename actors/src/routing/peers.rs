@@ -24,7 +24,7 @@ use super::lookup_batches::LookupBatches;
 use super::notifications::NotificationTracker;
 use super::outages::UnreachableOwners;
 use super::owners::OwnerCache;
-use super::reconciler::{Jobs, Ledger};
+use super::reconciler::{Details, Job, Jobs, Ledger};
 use super::remote_connections::RemoteConnections;
 use super::session_requests::PendingSessionRequests;
 use super::tail_users::TailUsers;
@@ -151,9 +151,15 @@ impl Peers {
         from_msgpack(&response).inspect_err(|error| tracing::warn!(node = to.0, %error, "failed to decode peer RPC response")).ok()
     }
 
-    /// Retains a marker that was forwarded to a session owner, until the owner has had time to save it.
+    /// Has the user's local connections compared with the session, which is in `slot`.
+    pub(crate) fn schedule_repair(&self, user: UserId, slot: SlotId) {
+        self.jobs.lock().add(slot, Job::Reattach(user), Details::default());
+        self.jobs_changed.notify_one();
+    }
+
+    /// Retains a marker that was passed to a session, until the session has had time to save it.
     pub(crate) fn record_marker(&self, user: UserId, room: RoomId, marker: ReadMarker) {
-        if !self.forwarded_markers.lock().record(user, room, marker, Instant::now().into_std()) {
+        if !self.forwarded_markers.lock().record(user, room, marker) {
             metrics().markers_evicted.increment(1);
         }
     }

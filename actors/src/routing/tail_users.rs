@@ -45,6 +45,9 @@ impl TailUsers {
         peer.since_request = peer.since_request.take().and_then(|since| insert_limited(since, user));
         peer.listed = peer.listed.take().and_then(|(table, listed)| Some((table, insert_limited(listed, user)?)));
     }
+    pub fn newest_table(&self) -> u64 {
+        self.newest_table
+    }
     /// Called when notifications from `node` may have been lost.
     pub fn forget_node(&mut self, node: NodeId) {
         self.nodes.remove(&node);

@@ -1,4 +1,4 @@
-//! Pure. Both ends' records of the membership notifications that a session owner has yet to confirm. `history/confirm.rs` has the protocol.
+//! Pure. Both ends' records of the changes that a session owner has yet to confirm. `history/confirm.rs` has the protocol.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
@@ -8,6 +8,16 @@ use schema::{RoomId, SlotId, UserId};
 
 /// The user, the room and the seq of the event.
 pub type ChangeId = (UserId, RoomId, u64);
+
+/// Identifies a stored read marker. The flag keeps it apart from a membership change at the same seq.
+pub fn marker_change(user: UserId, room: RoomId, seq: u64) -> ChangeId {
+    (user, room, seq | 1 << 63)
+}
+
+/// Stands for a write that no message announced, so that the session owner always rereads the user's rows.
+pub fn unannounced_change(user: UserId) -> ChangeId {
+    (user, RoomId::default(), 0)
+}
 
 /// Maximum changes that either end records. Each further one causes a needless reread, but is never missed.
 const CHANGES_MAX: usize = 65_536;

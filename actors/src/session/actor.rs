@@ -7,6 +7,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use schema::peer::PeerMessage;
+use schema::server::Done;
 use schema::{ConnectionId, Role, RoomId, ServerEvent, UserId};
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
@@ -17,6 +18,7 @@ use super::load;
 use super::pending_response::PendingResponse;
 use super::unsaved::Unsaved;
 pub use crate::delivery::room_state;
+use crate::delivery::unavailable;
 use crate::session::Sessions;
 use crate::telemetry::metrics::metrics;
 
@@ -45,7 +47,7 @@ pub enum SessionMessage {
     Tick,
     /// Passivates the actor if it is still idle.
     Park,
-    /// Notifications may have been lost: reread the user's room list.
+    /// A change that was made elsewhere may have been missed: read the user's rows again.
     Reload,
     /// The session has moved: cache its snapshot for the new owner and stop. The sender is dropped once the snapshot is available.
     Leave(Arc<watch::Sender<()>>),
@@ -62,6 +64,10 @@ pub struct State {
     generation: Option<CacheGeneration>,
     /// The session moved before it finished loading, so the new owner may have fetched its snapshot already.
     moved_during_load: bool,
+    /// A snapshot may lack the markers of rooms that the user has left.
+    is_from_snapshot: bool,
+    /// A reload has failed, and is repeated with each tick.
+    needs_reload: bool,
     core: Option<Core>,
     unsaved: Unsaved,
     last_used: Instant,
@@ -70,7 +76,6 @@ pub struct State {
 
 /// The longest that a marker stays unsaved, and the retry interval after a failed save.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-const RELOAD_RETRY_DELAY: Duration = Duration::from_secs(5);
 /// How long a moving session waits for the store. A background task saves the rest.
 const LEAVE_SAVE_TIMEOUT: Duration = Duration::from_millis(100);
 const LOAD_RETRIES_MAX: usize = 5;
@@ -93,6 +98,8 @@ impl Actor for SessionActor {
             grant,
             generation,
             moved_during_load: false,
+            is_from_snapshot: false,
+            needs_reload: false,
             core: None,
             unsaved: Unsaved::default(),
             last_used: now,
@@ -107,12 +114,17 @@ impl Actor for SessionActor {
         ctx.homes.wait_for_handover(ctx.router.session_slot(user)).await;
         state.generation = ctx.asleep.generation_for(user);
         let snapshot = ctx.take_snapshot(user, state.grant);
+        state.is_from_snapshot = snapshot.as_ref().is_some_and(|snapshot| snapshot.told.is_some());
         let mut tries = 0;
         let loaded = loop {
             match load::load(ctx, user, snapshot.clone()).await {
                 Ok(loaded) => break loaded,
                 Err(error) if tries >= LOAD_RETRIES_MAX => {
-                    ctx.handle_load_failure(user, state.grant, snapshot, matches!(error, store::Error::Unknown(_)));
+                    // The session's messages are dropped with it.
+                    ctx.invalidate_cached_updates(user, true);
+                    if matches!(error, store::Error::Unknown(_)) {
+                        ctx.repair_connections([user]);
+                    }
                     return Err(format!("failed to load the session of user {user}: {error}").into());
                 }
                 Err(_) => tries += 1,
@@ -158,8 +170,11 @@ impl Actor for SessionActor {
                 let _ = answer.send(rooms);
             }
             SessionMessage::Rooms { answer } => drop(answer.send(state.core().rooms())),
-            SessionMessage::Event(Input::Joined { room, role, seq }) if state.ctx.reader.has_customers() => {
-                Box::pin(state.join_unless_hidden(&myself, room, role, seq)).await;
+            SessionMessage::Event(Input::Joined { room, role, seq }) => {
+                if let Err(error) = Box::pin(state.join(room, role, seq)).await {
+                    tracing::warn!(%error, "failed to add a room to a session; reloading it later");
+                    state.needs_reload = true;
+                }
             }
             SessionMessage::Event(input) => state.step(input).await,
             // The new owner would never learn of this change. Dropping the message responds `unavailable`, and the client retries there.
@@ -176,7 +191,7 @@ impl Actor for SessionActor {
                 state.save().await;
                 let _ = answer.send(state.unsaved.is_empty());
             }
-            SessionMessage::Reload => Box::pin(state.reload(&myself)).await,
+            SessionMessage::Reload => Box::pin(state.reload()).await,
             SessionMessage::Leave(done) => {
                 let _ = tokio::time::timeout(LEAVE_SAVE_TIMEOUT, state.save()).await;
                 state.cache_snapshot();
@@ -210,8 +225,14 @@ impl State {
         self.core.as_ref().expect("a session handles no message before it has loaded")
     }
 
+    fn core_mut(&mut self) -> &mut Core {
+        self.core.as_mut().expect("a session handles no message before it has loaded")
+    }
+
     fn cache_snapshot(&self) {
-        self.ctx.cache_snapshot(self.user, self.grant, self.generation, &self.core().snapshot());
+        // A successor would take an unsaved draft or status for stored, and acknowledge its repetition.
+        let generation = self.generation.filter(|_| !self.needs_reload && !self.unsaved.has_changes());
+        self.ctx.cache_snapshot(self.user, self.grant, generation, &self.core().snapshot());
     }
 
     async fn tick(&mut self) {
@@ -221,39 +242,58 @@ impl State {
             self.last_saved = Instant::now();
             self.save().await;
         }
+        if self.needs_reload {
+            Box::pin(self.reload()).await;
+        }
         if is_unused && self.is_idle() {
             self.ctx.directory.start_passivation(self.user, SessionMessage::Park);
         }
     }
 
-    async fn reload(&mut self, myself: &ActorRef<SessionMessage>) {
-        match self.ctx.reader.rooms_from_all_owners(self.user).await {
-            Ok(rooms) => {
-                self.confirm_departures(self.core().departed(&rooms));
-                for (room, (role, seq)) in rooms {
-                    self.step(Input::Joined { room, role, seq }).await;
-                }
-            }
+    async fn reload(&mut self) {
+        let generation = self.ctx.asleep.generation_for(self.user);
+        // Set first, so that a snapshot which is taken after a failure is not trusted.
+        self.generation = None;
+        // What is unsaved would otherwise be replaced by older rows.
+        self.write().await;
+        self.needs_reload = self.unsaved.has_changes();
+        if self.needs_reload {
+            return;
+        }
+        let loaded = match load::load_stored(&self.ctx, self.user, false).await {
+            Ok(loaded) => loaded,
             Err(error) => {
-                tracing::warn!(%error, "failed to reload a session's room list");
-                if matches!(error, store::Error::Unknown(_)) {
-                    drop(myself.send_after(RELOAD_RETRY_DELAY, || SessionMessage::Reload));
-                }
+                self.needs_reload = matches!(error, store::Error::Unknown(_));
+                return tracing::warn!(%error, "failed to reload a session");
+            }
+        };
+        self.core_mut().load_own_state(loaded.personal);
+        (self.generation, self.is_from_snapshot) = (generation, false);
+        self.confirm_departures(self.core().departed(&loaded.rooms));
+        for (room, (role, seq)) in loaded.rooms {
+            if !self.core().has_membership(room, role, seq) {
+                self.step(Input::Joined { room, role, seq }).await;
             }
         }
+        // Publishes the status.
+        self.step(Input::Tick).await;
+        self.ctx.repair_connections([self.user]);
     }
 
-    async fn join_unless_hidden(&mut self, myself: &ActorRef<SessionMessage>, room: RoomId, role: Role, seq: u64) {
-        match self.ctx.reader.is_hidden(self.user, room, role).await {
-            Ok(false) => self.step(Input::Joined { room, role, seq }).await,
+    async fn join(&mut self, room: RoomId, role: Role, seq: u64) -> Result<(), store::Error> {
+        if self.ctx.reader.has_customers() && self.ctx.reader.is_hidden(self.user, room, role).await? {
             // A moderator was demoted.
-            Ok(true) if self.core().is_subscribed(room) => self.step(Input::Left { room, seq }).await,
-            Ok(true) => {}
-            Err(error) => {
-                tracing::warn!(%error, "failed to check a session's new room; reloading its room list later");
-                drop(myself.send_after(RELOAD_RETRY_DELAY, || SessionMessage::Reload));
+            if self.core().is_subscribed(room) {
+                self.step(Input::Left { room, seq }).await;
             }
+            return Ok(());
         }
+        let may_be_return = seq > 1 && self.is_from_snapshot && self.core().room(room).is_none() && !self.core().has_marker(room);
+        if may_be_return && let Some(marker) = load::load_marker(&self.ctx, self.user, room).await? {
+            self.core_mut().load_marker(room, marker);
+        }
+        self.step(Input::Joined { room, role, seq }).await;
+        Ok(())
     }
 
     /// Leaves each missing room at the given seq once its owner confirms the departure. Spawned, because a room may be between owners.
@@ -274,7 +314,7 @@ impl State {
         self.ctx.router.session_owner(self.user).is_some_and(|owner| !self.ctx.peers.reachable_nodes().contains(&owner))
     }
     fn is_idle(&self) -> bool {
-        self.unsaved.is_empty() && self.core().is_idle(self.ctx.router.elapsed_ms())
+        self.unsaved.is_empty() && !self.needs_reload && self.core().is_idle(self.ctx.router.elapsed_ms())
     }
 
     async fn save(&mut self) {
@@ -285,11 +325,19 @@ impl State {
         let write = Box::pin(async {
             let records = &*self.ctx.reader.records;
             match self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await {
-                Ok(()) => self.unsaved.write(records, self.user).await,
-                Err(error) => self.unsaved.write_markers(records, self.user).await.and(Err(error)),
+                Ok(()) => self.unsaved.write(records, self.user).await?,
+                Err(error) => return self.unsaved.write_markers(records, self.user).await.and(Err(error)),
             }
+            // After a move, the background task reports the write.
+            if self.unsaved.is_unconfirmed && self.ctx.router.owns_session(self.user, self.grant) {
+                self.ctx.confirm_grant(self.user, self.grant).await?;
+                self.unsaved.is_unconfirmed = false;
+            }
+            Ok(())
         });
         if let Err(error) = write.await {
+            // Entry nodes resend only recent markers to the next owner, so these now need a confirmation like any other write.
+            self.unsaved.is_unconfirmed = true;
             tracing::warn!(%error, "failed to save read markers and drafts; retrying");
         }
     }
@@ -302,15 +350,30 @@ impl State {
     async fn step(&mut self, input: Input) {
         let mut effects = Vec::new();
         let elapsed_ms = self.ctx.router.elapsed_ms();
-        self.core.as_mut().expect("a session handles no message before it has loaded").handle(input, elapsed_ms, &mut effects);
-        for effect in effects {
-            if let Err(error) = self.perform(effect).await {
-                tracing::warn!(%error, "failed to delete read mentions; leaving them for a later cleanup");
+        let is_request = input.requester().is_some();
+        // The repetition of a status changes nothing in the core, but the first attempt may still be unsaved.
+        let mut must_be_stored = matches!(input, Input::Presence { .. });
+        self.core_mut().handle(input, elapsed_ms, &mut effects);
+        for mut effect in effects {
+            must_be_stored |= matches!(effect, Effect::SaveLeft { .. });
+            if let Effect::Send { event, .. } = &mut effect
+                && let ServerEvent::Ok(Done { id, .. }) = *event
+                && must_be_stored
+            {
+                self.write().await;
+                if self.unsaved.has_changes() {
+                    *event = unavailable(id);
+                }
             }
+            self.perform(effect).await;
+        }
+        // A marker from REST clears an unread flag without an acknowledgement.
+        if must_be_stored && !is_request {
+            self.write().await;
         }
     }
 
-    async fn perform(&mut self, effect: Effect) -> Result<(), store::Error> {
+    async fn perform(&mut self, effect: Effect) {
         let ctx = &self.ctx;
         let user = self.user;
         match effect {
@@ -326,24 +389,16 @@ impl State {
                 }
                 ctx.reader.commits().notify(|listener| listener.marker_moved(user, room, mark.seq));
             }
-            Effect::SaveChosen(status) => {
-                self.unsaved.set_status(status, ctx.reader.clock.wall_ms());
-                self.write().await;
-            }
+            Effect::SaveChosen(status) => self.unsaved.set_status(status, ctx.reader.clock.wall_ms()),
             // Markers are written with the next periodic save.
             Effect::SaveMarks(markers) => self.unsaved.add_markers(markers),
-            Effect::SaveLeft { room, left } => {
-                self.unsaved.set_draft_state(room, left, ctx.reader.clock.wall_ms());
-                self.write().await;
-            }
+            Effect::SaveLeft { room, left } => self.unsaved.set_draft_state(room, left, ctx.reader.clock.wall_ms()),
             // Legacy rows are no longer written. `load` deletes those that remain.
             Effect::ForgetMentions { .. } => {}
             Effect::Enter { room, connections } => Box::pin(self.enter_room(room, connections)).await,
             Effect::Exit { room, connections } => {
-                ctx.delivery.update_online_counts(ctx.presence.remove_room(&ctx.subscribers, user, room));
-                // The removal event ends the subscriptions. It takes another path, and unsubscribing here could overtake it.
                 let (local, remote) = self.split_by_node(connections);
-                ctx.delivery.close_if_hidden(user, room, local);
+                ctx.delivery.exit_room(user, room, local);
                 for (node, connections) in remote {
                     ctx.subscribers.send_to_node(node, &PeerMessage::Exit { user, room, connections });
                 }
@@ -355,7 +410,6 @@ impl State {
                 ctx.delivery.update_online_counts(ctx.presence.set_status(&ctx.subscribers, user, status, last_seen, owns_session));
             }
         }
-        Ok(())
     }
 
     /// Returns the local connections, and the remote ones by node with their IDs on that node.
@@ -372,12 +426,11 @@ impl State {
     }
 
     async fn enter_room(&self, room: RoomId, connections: Vec<ConnectionId>) {
-        self.ctx.delivery.update_online_counts(self.ctx.presence.add_room(&self.ctx.subscribers, self.user, room));
         let Some(session_room) = self.core().room(room) else { return };
         let (local, remote) = self.split_by_node(connections);
         for (node, connections) in remote {
             self.ctx.subscribers.send_to_node(node, &PeerMessage::Enter { user: self.user, room: session_room.clone(), connections });
         }
-        self.ctx.delivery.add_room_to_connections(self.user, &session_room, local).await;
+        self.ctx.delivery.enter_room(self.user, session_room, local).await;
     }
 }

@@ -1,7 +1,7 @@
 //! Caches the snapshots of sessions that recently passivated or moved, so that activating or connecting to them needs no store read.
 //!
-//! Only the session changes the user's own state, so that part stays valid. Memberships and mentions are valid only while this node has
-//! received every notification. One that arrives while the session is passive, or may have been lost, invalidates them.
+//! A snapshot is valid only while this node has learnt of every change that was made elsewhere. One that the session did not handle, or
+//! that may have been lost, invalidates it. An invalid snapshot is returned without its room list, and `load` ignores it.
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;

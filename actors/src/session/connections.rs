@@ -8,24 +8,20 @@ pub use crate::delivery::presence::Attachment;
 #[derive(Debug)]
 pub struct Connections {
     all: Vec<ConnectionId>,
-    /// The connections that predate the activation. They may not have seen the change that caused it, even if the loaded state includes it.
-    preexisting: Vec<ConnectionId>,
 }
 
 impl Connections {
-    pub fn at_activation(attachments: Vec<Attachment>) -> Self {
-        let all: Vec<_> = attachments.iter().map(|attachment| attachment.connection).collect();
-        Self { preexisting: all.clone(), all }
+    pub fn new(attachments: Vec<Attachment>) -> Self {
+        Self { all: attachments.iter().map(|attachment| attachment.connection).collect() }
     }
 
     pub fn attach(&mut self, attachment: Attachment) {
-        // A newly activated session may have the connection already. It is no longer preexisting, because it gets its rooms with `ready`.
+        // A newly activated session may have the connection already.
         self.detach(attachment.connection);
         self.all.push(attachment.connection);
     }
     pub fn detach(&mut self, connection: ConnectionId) {
         self.all.retain(|other| *other != connection);
-        self.preexisting.retain(|other| *other != connection);
     }
 
     pub fn count(&self) -> usize {
@@ -33,12 +29,6 @@ impl Connections {
     }
     pub fn all(&self) -> Vec<ConnectionId> {
         self.all.clone()
-    }
-    pub fn preexisting(&self) -> Vec<ConnectionId> {
-        self.preexisting.clone()
-    }
-    pub fn attached_since_activation(&self) -> impl Iterator<Item = ConnectionId> {
-        self.all.iter().copied().filter(|connection| !self.preexisting.contains(connection))
     }
 
     pub fn broadcast(&self, except: Option<ConnectionId>, event: ServerEvent, effects: &mut Vec<Effect>) {
@@ -60,16 +50,15 @@ mod tests {
     }
 
     #[test]
-    fn reattached_connection_is_listed_once_and_is_not_preexisting() {
-        let mut connections = Connections::at_activation(vec![attachment(1), attachment(2)]);
+    fn reattached_connection_is_listed_once() {
+        let mut connections = Connections::new(vec![attachment(1), attachment(2)]);
         connections.attach(attachment(2));
         assert_eq!(connections.all(), [attachment(1).connection, attachment(2).connection]);
-        assert_eq!(connections.preexisting(), [attachment(1).connection]);
     }
 
     #[test]
     fn broadcast_skips_the_originating_connection() {
-        let connections = Connections::at_activation(vec![attachment(1), attachment(2)]);
+        let connections = Connections::new(vec![attachment(1), attachment(2)]);
         let mut effects = Vec::new();
         connections.broadcast(Some(attachment(1).connection), ServerEvent::Draining {}, &mut effects);
         assert_eq!(effects, [Effect::Send { connection: attachment(2).connection, event: ServerEvent::Draining {} }]);

@@ -12,9 +12,9 @@ pub use super::connections::Attachment;
 use super::connections::Connections;
 use super::markers::ReadMarker;
 use super::presence::PresenceState;
-use super::replay::ReplayBuffer;
+use super::replay::RecentMentions;
 pub use super::rooms::{DraftState, SessionRoom, UserState};
-use super::rooms::{JoinOutcome, LeaveOutcome, ReadChange, Rooms};
+use super::rooms::{ReadChange, Rooms};
 use crate::error::Refused;
 
 pub use crate::compat::aliases::session_core::*;
@@ -27,7 +27,7 @@ const DRAFT_CHANGED: Refused = Refused { code: ErrorCode::IdConflict, why: "fiel
 #[derive(Debug, Default)]
 pub struct Loaded {
     pub attachments: Vec<Attachment>,
-    /// The rooms that those connections are already subscribed to.
+    /// The rooms that the presence table lists for the user.
     pub told: HashSet<RoomId>,
     /// When the last connection closed, if the user is still shown as online, in milliseconds since the node started.
     pub gone_at: Option<u64>,
@@ -40,7 +40,7 @@ pub struct Loaded {
 #[derive(Debug)]
 pub enum Input {
     Attached(Attachment),
-    /// A connection reattached. It has its rooms, but may have missed recent events.
+    /// A connection reattached. It has its rooms, but may have missed recent mentions.
     AttachedAgain(Attachment),
     Detached(ConnectionId),
     Joined {
@@ -139,7 +139,7 @@ pub enum Effect {
         room: RoomId,
         seqs: Vec<u64>,
     },
-    /// Subscribe these connections to a room that the user joined, and send them its state.
+    /// Subscribe those of these connections that lack a room of the user's, and send them its state.
     Enter {
         room: RoomId,
         connections: Vec<ConnectionId>,
@@ -158,11 +158,11 @@ pub struct Core {
     user: UserId,
     offline_after_ms: u64,
     rooms: Rooms,
-    /// The rooms that the preexisting connections are subscribed to.
-    subscribed_rooms: HashSet<RoomId>,
+    /// The rooms that the user's connections may have, each with the seq of its last `Enter`, or 0 if that predates the activation.
+    entered: HashMap<RoomId, u64>,
     connections: Connections,
     presence: PresenceState,
-    replay: ReplayBuffer,
+    recent_mentions: RecentMentions,
 }
 
 impl Core {
@@ -174,10 +174,10 @@ impl Core {
             user,
             offline_after_ms,
             rooms,
-            subscribed_rooms: told,
-            connections: Connections::at_activation(attachments),
+            entered: told.into_iter().map(|room| (room, 0)).collect(),
+            connections: Connections::new(attachments),
             presence,
-            replay: ReplayBuffer::default(),
+            recent_mentions: RecentMentions::default(),
         }
     }
 
@@ -189,7 +189,7 @@ impl Core {
     }
     /// Whether a connection may be subscribed to the room.
     pub(crate) fn is_subscribed(&self, room: RoomId) -> bool {
-        self.rooms.has(room) || self.subscribed_rooms.contains(&room)
+        self.rooms.has(room) || self.entered.contains_key(&room)
     }
     pub fn snapshot(&self) -> SessionSnapshot {
         self.rooms.snapshot(self.presence.chosen)
@@ -197,12 +197,28 @@ impl Core {
     /// The joins that connections missed while the session was passive, as inputs for it to handle.
     pub fn missed_joins(&self) -> Vec<Input> {
         let joined = |(room, role, seq)| Input::Joined { room, role, seq };
-        let is_missed = |room| !self.connections.preexisting().is_empty() && !self.subscribed_rooms.contains(&room);
+        let is_missed = |room| self.connections.count() > 0 && !self.entered.contains_key(&room);
         self.rooms.roles().filter(|(room, ..)| is_missed(*room)).map(joined).collect()
     }
     /// The session's rooms that are missing from `current`, each with a seq at which to leave it.
     pub fn departed(&self, current: &BTreeMap<RoomId, (Role, u64)>) -> BTreeMap<RoomId, u64> {
         self.rooms.roles().filter(|(room, ..)| !current.contains_key(room)).map(|(room, _, seq)| (room, seq + 1)).collect()
+    }
+    /// Whether the session has the room, with this role since this seq.
+    pub(super) fn has_membership(&self, room: RoomId, role: Role, seq: u64) -> bool {
+        self.rooms.membership(room) == Some((role, seq))
+    }
+    pub(super) fn has_marker(&self, room: RoomId) -> bool {
+        self.rooms.marker(room).seq > 0
+    }
+    pub(super) fn load_marker(&mut self, room: RoomId, marker: ReadMarker) {
+        self.rooms.load_marker(room, marker);
+    }
+    /// Takes the user's own state from the store, which must hold every draft and status of this session. It notifies no connection.
+    pub(super) fn load_own_state(&mut self, UserState { chosen, marks, left }: UserState) {
+        self.presence.chosen = chosen;
+        marks.into_iter().for_each(|(room, marker)| self.rooms.load_marker(room, marker));
+        self.rooms.load_drafts(left);
     }
     /// Whether the session may passivate: nothing is unsaved and no offline timer is running.
     pub fn is_idle(&self, elapsed_ms: u64) -> bool {
@@ -223,7 +239,7 @@ impl Core {
     }
 
     pub fn handle(&mut self, input: Input, elapsed_ms: u64, effects: &mut Vec<Effect>) {
-        self.replay.advance(elapsed_ms);
+        self.recent_mentions.expire(elapsed_ms);
         match input {
             Input::Attached(attachment) => {
                 self.connections.attach(attachment);
@@ -232,7 +248,8 @@ impl Core {
             Input::AttachedAgain(attachment) => {
                 self.handle(Input::Attached(attachment), elapsed_ms, effects);
                 let connection = attachment.connection;
-                effects.extend(self.replay.events_for(connection).map(|event| Effect::Send { connection, event }));
+                let mentions = self.recent_mentions.all().map(|mention| ServerEvent::Notify(mention.clone()));
+                effects.extend(mentions.map(|event| Effect::Send { connection, event }));
             }
             Input::Detached(connection) => {
                 self.connections.detach(connection);
@@ -243,9 +260,11 @@ impl Core {
             Input::Joined { room, role, seq } => self.handle_joined(room, role, seq, effects),
             Input::Left { room, seq } => self.handle_left(room, seq, effects),
             Input::Mentioned { room, seq, by }
-                if by != self.user && self.rooms.mention(room, seq) && !self.replay.has_mention(room, seq) =>
+                if by != self.user && self.rooms.mention(room, seq) && !self.recent_mentions.contains(room, seq) =>
             {
-                self.broadcast(None, ServerEvent::Notify(Notify { room, seq, user: by }), effects);
+                let mention = Notify { room, seq, user: by };
+                self.recent_mentions.record(mention.clone(), elapsed_ms);
+                self.connections.broadcast(None, ServerEvent::Notify(mention), effects);
             }
             // A self-mention, or one that is already read or notified.
             Input::Mentioned { .. } => {}
@@ -253,7 +272,7 @@ impl Core {
             Input::HadRead { room, mark: ReadMarker { seq, ordinal, delivered } } => {
                 match self.rooms.raise(room, seq, ordinal) {
                     Some(change) if change.rose => self.publish_read(None, room, change, effects),
-                    // The session loaded this marker, but preexisting connections may have synced without it.
+                    // The session loaded this marker, but its connections may have synced without it.
                     Some(_) if seq > 0 && self.rooms.marker(room).seq == seq => self.broadcast_marker(None, room, effects),
                     _ => {}
                 }
@@ -290,30 +309,19 @@ impl Core {
         effects.push(Effect::Seen(self.presence.status(elapsed_ms, self.offline_after_ms)));
     }
 
+    /// Any change may be a return whose removal the session never heard of, even one that it has loaded already.
     fn handle_joined(&mut self, room: RoomId, role: Role, seq: u64, effects: &mut Vec<Effect>) {
-        let unsubscribed = if self.subscribed_rooms.insert(room) { self.connections.preexisting() } else { Vec::new() };
-        match self.rooms.join(room, role, seq) {
-            JoinOutcome::Added => {
-                let connections = unsubscribed.into_iter().chain(self.connections.attached_since_activation()).collect();
-                effects.push(Effect::Enter { room, connections });
-            }
-            JoinOutcome::Duplicate | JoinOutcome::RoleChanged if !unsubscribed.is_empty() => {
-                effects.push(Effect::Enter { room, connections: unsubscribed })
-            }
-            // An existing member already receives the room's events, including the role change.
-            JoinOutcome::Duplicate | JoinOutcome::RoleChanged | JoinOutcome::Stale => {}
+        if self.rooms.join(room, role, seq) && self.entered.insert(room, seq) != Some(seq) {
+            effects.push(Effect::Enter { room, connections: self.connections.all() });
         }
     }
 
     fn handle_left(&mut self, room: RoomId, seq: u64, effects: &mut Vec<Effect>) {
-        let connections = match self.rooms.leave(room, seq) {
-            LeaveOutcome::Removed => self.connections.all(),
-            LeaveOutcome::NotMember if !self.connections.preexisting().is_empty() => self.connections.preexisting(),
-            LeaveOutcome::NotMember | LeaveOutcome::Stale => return,
-        };
-        self.subscribed_rooms.remove(&room);
-        self.replay.forget_room(room);
-        effects.push(Effect::Exit { room, connections });
+        if self.rooms.leave(room, seq) {
+            self.entered.remove(&room);
+            self.recent_mentions.forget_through(room, u64::MAX);
+            effects.push(Effect::Exit { room, connections: self.connections.all() });
+        }
     }
 
     fn handle_read(&mut self, from: Option<ConnectionId>, id: u32, room: RoomId, seq: u64, ordinal: u64, effects: &mut Vec<Effect>) {
@@ -365,7 +373,6 @@ impl Core {
         let left = self.rooms.update_draft_state(room, |left| left.text.clone_from(&text));
         effects.extend(left.map(|left| Effect::SaveLeft { room, left }));
         acknowledge(connection, id, effects);
-        // Drafts are not replayed, because that would overwrite newer text.
         self.connections.broadcast(Some(connection), ServerEvent::Draft(Draft { room, text }), effects);
     }
 
@@ -373,12 +380,8 @@ impl Core {
         let mark = self.rooms.marker(room);
         let unread_from = self.rooms.unread_from(room);
         let mark = ReadMark { user: self.user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
-        self.broadcast(except, ServerEvent::Read(Read { room, marks: vec![mark] }), effects);
-    }
-
-    fn broadcast(&mut self, except: Option<ConnectionId>, event: ServerEvent, effects: &mut Vec<Effect>) {
-        self.replay.record(except, &event);
-        self.connections.broadcast(except, event, effects);
+        self.recent_mentions.forget_through(room, mark.seq);
+        self.connections.broadcast(except, ServerEvent::Read(Read { room, marks: vec![mark] }), effects);
     }
 }
 

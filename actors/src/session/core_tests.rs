@@ -37,7 +37,7 @@ fn preexisting_connections_are_subscribed_only_to_missing_rooms() {
     assert!(matches!(missed[..], [Input::Joined { room, seq: 7, .. }] if room == other), "{missed:?}");
     let joined = |room, seq| Input::Joined { room, role: Role::Member, seq };
     assert_eq!(handle(&mut core, joined(other, 7)), vec![Effect::Enter { room: other, connections: vec![CONNECTION] }]);
-    assert_eq!([handle(&mut core, joined(other, 7)), handle(&mut core, joined(ROOM, 5))], [vec![], vec![]]);
+    assert_eq!(handle(&mut core, joined(other, 7)), vec![]);
 }
 
 #[test]
@@ -72,32 +72,32 @@ fn activation_after_a_disconnect_keeps_the_offline_delay() {
 }
 
 #[test]
-fn connection_attached_after_activation_is_not_subscribed_twice() {
-    let mut core = activated(&[(ROOM, (Role::Member, 5))]);
-    let attachment = Attachment { connection: CONNECTION, login: LoginId::default() };
-    handle(&mut core, Input::Attached(attachment));
-    assert_eq!(handle(&mut core, Input::Joined { room: ROOM, role: Role::Member, seq: 5 }), vec![]);
+fn return_that_the_session_has_loaded_subscribes_its_connections() {
+    let attachments = vec![Attachment { connection: CONNECTION, login: LoginId::default() }];
+    let loaded = Loaded { attachments, rooms: [(ROOM, (Role::Member, 7))].into(), told: [ROOM].into(), ..Loaded::default() };
+    let mut core = Core::new(UserId::default(), 0, loaded);
+    assert_eq!(handle(&mut core, Input::Left { room: ROOM, seq: 6 }), vec![]);
+    let effects = handle(&mut core, Input::Joined { room: ROOM, role: Role::Member, seq: 7 });
+    assert_eq!(effects, vec![Effect::Enter { room: ROOM, connections: vec![CONNECTION] }]);
 }
 
 #[test]
-fn reattached_connection_gets_recent_events_except_its_own() {
-    let other_device = Attachment { connection: ConnectionId { index: 9, ..CONNECTION }, login: LoginId::default() };
+fn reattached_connection_gets_the_recent_mentions_that_are_unread() {
     let mut core = activated(&[(ROOM, (Role::Member, 5))]);
     for seq in [6, 7] {
-        handle(&mut core, Input::Read { connection: Some(CONNECTION), id: 1, room: ROOM, seq, ordinal: seq });
+        handle(&mut core, Input::Mentioned { room: ROOM, seq, by: UserId::from_bytes([2; 16]) });
     }
-    let replayed_markers = |core: &mut Core, attachment, elapsed_ms| {
+    handle(&mut core, Input::Read { connection: Some(CONNECTION), id: 1, room: ROOM, seq: 6, ordinal: 6 });
+    let mut replayed = |elapsed_ms| {
         let mut effects = Vec::new();
-        core.handle(Input::AttachedAgain(attachment), elapsed_ms, &mut effects);
-        let replayed = effects.into_iter().filter_map(|effect| match effect {
-            Effect::Send { connection, event: ServerEvent::Read(read) } => Some((connection, read.marks[0].seq)),
+        core.handle(Input::AttachedAgain(Attachment { connection: CONNECTION, login: LoginId::default() }), elapsed_ms, &mut effects);
+        let mentions = effects.into_iter().filter_map(|effect| match effect {
+            Effect::Send { event: ServerEvent::Notify(notify), .. } => Some(notify.seq),
             _ => None,
         });
-        replayed.collect::<Vec<_>>()
+        mentions.collect::<Vec<_>>()
     };
-    assert_eq!(replayed_markers(&mut core, other_device, 14_999), [(other_device.connection, 7)]);
-    assert_eq!(replayed_markers(&mut core, Attachment { connection: CONNECTION, ..other_device }, 14_999), []);
-    assert_eq!(replayed_markers(&mut core, other_device, 15_000), []);
+    assert_eq!([replayed(14_999), replayed(15_000)], [vec![7], vec![]]);
 }
 
 #[test]

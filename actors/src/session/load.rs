@@ -1,5 +1,5 @@
-//! Loads a session from its cached snapshot, and from the store for whatever may have changed since. Connects to a passive session wait for
-//! this too, so reads are combined into one store call where possible.
+//! Loads a session from its cached snapshot, or else from the store. Connects to a passive session wait for this too, so all rows are read
+//! in one store call.
 
 use std::sync::Arc;
 
@@ -17,43 +17,54 @@ use crate::telemetry::metrics::metrics;
 
 const MENTIONS_MAX: usize = 10_000;
 
-/// Reads only what `snapshot` lacks.
+/// A snapshot without its room list has been invalidated, and is ignored.
 pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
-    metrics().session_cache_hits.increment(u64::from(snapshot.is_some()));
-    let cached = match snapshot {
-        Some(SessionSnapshot { personal, told: Some(told) }) => return from_snapshot(ctx, user, personal, told).await,
-        snapshot => snapshot.map(|snapshot| snapshot.personal),
-    };
+    if let Some(SessionSnapshot { personal, told: Some(told) }) = snapshot {
+        metrics().session_cache_hits.increment(1);
+        return from_snapshot(ctx, user, personal, told).await;
+    }
+    load_stored(ctx, user, true).await
+}
+
+/// `is_notified` is false for a session that may have missed a notification, which then asks every room owner.
+pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool) -> Result<Loaded, Error> {
+    let records = &*ctx.reader.records;
+    let mut loaded = connection_state(ctx, user);
+    // The tails are read first, so that a change projected in between appears in the room list.
+    let recent = ctx.reader.recent_memberships(user, is_notified).await;
     let any_room = RoomId::default();
-    let mentions = Range::all(MentionRow::key_of(user, any_room, 0), MENTIONS_MAX);
-    let personal = [
+    let ranges = vec![
+        room_list(user),
+        Range::all(MentionRow::key_of(user, any_room, 0), MENTIONS_MAX),
         Range::one(ChosenStatus::key_of(user)),
         Range::all(Marker::key_of(user, any_room), ROOMS_PAGE),
         Range::all(DraftRow::key_of(user, any_room), ROOMS_PAGE),
     ];
-    let ranges = [mentions].into_iter().chain(personal.into_iter().filter(|_| cached.is_none())).collect();
-    let (mut loaded, mut found) = load_with(ctx, user, ranges).await?;
-    // Markers and drafts have a row per room.
-    for rows in found.iter_mut().skip(2) {
-        *rows = with_remaining_rows(&*ctx.reader.records, std::mem::take(rows)).await?;
-    }
-    for row in found.first().into_iter().flatten() {
+    let Ok([rooms, mentions, chosen, markers, drafts]) = <[Vec<Row>; 5]>::try_from(records.scan_all(ranges).await?) else {
+        return Err(Error::Unknown("store returned an unexpected number of results".into()));
+    };
+    loaded.rooms = rooms_in(&with_remaining_rows(records, rooms).await?, recent)?;
+    ctx.reader.remove_hidden(user, &mut loaded.rooms).await?;
+    for row in &mentions {
         let row: MentionRow = decode(row)?;
         loaded.mentions.entry(row.room).or_default().insert(row.seq);
     }
-    loaded.personal = match (cached, &found[..]) {
-        (Some(cached), _) => cached,
-        (None, [_, chosen, markers, drafts]) => {
-            UserState { chosen: decode_status(chosen)?, marks: decode_markers(markers)?, left: decode_drafts(drafts)? }
-        }
-        _ => return Err(Error::Unknown("store returned an unexpected number of results".into())),
+    loaded.personal = UserState {
+        chosen: decode_status(&chosen)?,
+        marks: decode_markers(&with_remaining_rows(records, markers).await?)?,
+        left: decode_drafts(&with_remaining_rows(records, drafts).await?)?,
     };
     let read = take_read_mentions(user, &mut loaded);
     if !read.is_empty() {
         // After a failure, the next load tries again.
-        let _ = ctx.reader.records.put_many(read).await;
+        let _ = records.put_many(read).await;
     }
     Ok(loaded)
+}
+
+pub(super) async fn load_marker(ctx: &Sessions, user: UserId, room: RoomId) -> Result<Option<ReadMarker>, Error> {
+    let row = ctx.reader.records.get(Marker::key_of(user, room)).await?;
+    Ok(decode_markers(row.as_slice())?.pop().map(|(_, marker)| marker))
 }
 
 /// Removes the legacy mention rows at or below the read markers, and returns their deletions.
@@ -66,19 +77,9 @@ fn take_read_mentions(user: UserId, loaded: &mut Loaded) -> Vec<Write> {
     deletions
 }
 
-/// Loads the user's rooms and chosen status. Read markers and drafts are included only if `snapshot` has them.
+/// The released name of [`load`] for callers that need only the rooms.
 pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
-    let cached = match snapshot {
-        Some(SessionSnapshot { personal, told: Some(told) }) => return from_snapshot(ctx, user, personal, told).await,
-        snapshot => snapshot.map(|snapshot| snapshot.personal),
-    };
-    let chosen = cached.is_none().then(|| Range::one(ChosenStatus::key_of(user)));
-    let (mut loaded, found) = load_with(ctx, user, chosen.into_iter().collect()).await?;
-    loaded.personal = match cached {
-        Some(cached) => cached,
-        None => UserState { chosen: decode_status(found.first().map_or(&[], |rows| rows))?, ..UserState::default() },
-    };
-    Ok(loaded)
+    load(ctx, user, snapshot).await
 }
 
 async fn from_snapshot(ctx: &Sessions, user: UserId, personal: UserState, updates: RoomUpdates) -> Result<Loaded, Error> {
@@ -98,19 +99,6 @@ fn connection_state(ctx: &Sessions, user: UserId) -> Loaded {
     let attachments = ctx.presence.attachments(user);
     let gone_at = ctx.presence.disconnected_since(user);
     Loaded { attachments, gone_at, told: ctx.presence.rooms_of(user).into_iter().collect(), ..Loaded::default() }
-}
-
-/// Loads the user's rooms, and scans `ranges` in the same store call.
-async fn load_with(ctx: &Arc<Sessions>, user: UserId, ranges: Vec<Range>) -> Result<(Loaded, Vec<Vec<Row>>), Error> {
-    let local = connection_state(ctx, user);
-    // The tails are read first, so that a change projected in between appears in the room list.
-    let recent = ctx.reader.recent_memberships(user, true).await;
-    let ranges = [room_list(user)].into_iter().chain(ranges).collect();
-    let mut found = ctx.reader.records.scan_all(ranges).await?.into_iter();
-    let rows = with_remaining_rows(&*ctx.reader.records, found.next().unwrap_or_default()).await?;
-    let mut rooms = rooms_in(&rows, recent)?;
-    ctx.reader.remove_hidden(user, &mut rooms).await?;
-    Ok((Loaded { rooms, ..local }, found.collect()))
 }
 
 fn decode_status(chosen: &[Row]) -> Result<schema::client::Status, Error> {

@@ -41,10 +41,6 @@ impl Markers {
         self.dirty.insert(room);
         true
     }
-    pub fn forget(&mut self, room: RoomId) {
-        self.markers.remove(&room);
-        self.dirty.remove(&room);
-    }
     pub fn take_dirty(&mut self) -> Vec<(RoomId, ReadMarker)> {
         std::mem::take(&mut self.dirty).into_iter().map(|room| (room, self.get(room))).collect()
     }

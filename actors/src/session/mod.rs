@@ -9,6 +9,7 @@ mod connections;
 pub mod core;
 mod load;
 mod markers;
+mod outside_writes;
 pub(crate) mod ownership;
 mod passivation;
 pub mod pending_response;

@@ -2,19 +2,13 @@
 //! holds that of a connected user without drafts or unread flags, for as long as the user is connected.
 
 use std::collections::HashSet;
-use std::sync::Arc;
-use std::time::Duration;
 
 use schema::peer::SessionSnapshot;
 use schema::{SlotId, UserId};
 use tokio::time::Instant;
 
-use super::{CacheGeneration, SessionMessage};
+use super::CacheGeneration;
 use crate::session::Sessions;
-
-/// The delay after a failed activation. Retries are spread out because the store has only just recovered.
-const ACTIVATION_RETRY_DELAY: Duration = Duration::from_secs(5);
-const ACTIVATION_RETRY_JITTER_STEP: Duration = Duration::from_millis(20);
 
 impl Sessions {
     /// Must be called before the session passivates, so that any later message activates it from this snapshot.
@@ -30,26 +24,6 @@ impl Sessions {
             self.presence.take_snapshot(user);
         }
     }
-    /// Restores the snapshot after a failed load. With `should_retry`, a connected user's session reloads later to recover notifications.
-    pub(crate) fn handle_load_failure(self: &Arc<Self>, user: UserId, grant: u64, snapshot: Option<SessionSnapshot>, should_retry: bool) {
-        if let Some(snapshot) = snapshot {
-            self.asleep.put(user, grant, None, &snapshot, Instant::now());
-        }
-        self.invalidate_cached_updates(user, true);
-        if !should_retry || !self.presence.is_attached(user) || !self.asleep.start_retry(user) {
-            return;
-        }
-        let ctx = Arc::downgrade(self);
-        tokio::spawn(async move {
-            tokio::time::sleep(ACTIVATION_RETRY_DELAY + ACTIVATION_RETRY_JITTER_STEP * u32::from(user.as_bytes()[15])).await;
-            let Some(ctx) = ctx.upgrade() else { return };
-            ctx.asleep.finish_retry(user);
-            if ctx.presence.is_attached(user) {
-                ctx.send_to_session(user, SessionMessage::Reload);
-            }
-        });
-    }
-
     /// Records a notification that the user's session may not handle.
     pub(crate) fn invalidate_cached_updates(&self, user: UserId, is_mention: bool) {
         self.asleep.record_notification(user, is_mention, Instant::now());

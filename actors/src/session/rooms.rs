@@ -11,21 +11,6 @@ use super::markers::{Markers, ReadMarker};
 
 pub use schema::peer::{DraftState, SessionRoom, UserState};
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum JoinOutcome {
-    Added,
-    Duplicate,
-    RoleChanged,
-    Stale,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum LeaveOutcome {
-    Removed,
-    NotMember,
-    Stale,
-}
-
 #[derive(Debug, PartialEq, Eq)]
 pub struct ReadChange {
     pub rose: bool,
@@ -44,6 +29,9 @@ const MENTIONS_MAX: usize = 1_000;
 pub struct Rooms {
     /// The user's role in each room, and the seq that set it.
     roles: BTreeMap<RoomId, (Role, u64)>,
+    /// The seq of the removal from each room that the user has left since the activation.
+    removals: HashMap<RoomId, u64>,
+    /// A marker outlasts the membership, as its row does.
     markers: Markers,
     drafts: HashMap<RoomId, DraftState>,
     mentions: HashMap<RoomId, BTreeSet<u64>>,
@@ -58,7 +46,7 @@ impl Rooms {
     ) -> Self {
         let mut markers = Markers::default();
         read_markers.into_iter().for_each(|(room, marker)| markers.load(room, marker));
-        Self { roles, markers, drafts, mentions }
+        Self { roles, removals: HashMap::new(), markers, drafts, mentions }
     }
 
     pub fn snapshot(&self, chosen: Status) -> SessionSnapshot {
@@ -68,6 +56,9 @@ impl Rooms {
     }
     pub fn has(&self, room: RoomId) -> bool {
         self.roles.contains_key(&room)
+    }
+    pub fn membership(&self, room: RoomId) -> Option<(Role, u64)> {
+        self.roles.get(&room).copied()
     }
     /// Each room with the role and the seq that set it.
     pub fn roles(&self) -> impl Iterator<Item = (RoomId, Role, u64)> {
@@ -90,29 +81,38 @@ impl Rooms {
         self.drafts.get(&room).and_then(|draft_state| draft_state.unread_from)
     }
 
-    pub fn join(&mut self, room: RoomId, role: Role, seq: u64) -> JoinOutcome {
-        let before = self.roles.get(&room).map(|(_, current_seq)| *current_seq);
-        if before.is_some_and(|current_seq| current_seq > seq) {
-            return JoinOutcome::Stale;
+    /// Returns false if a later change came first.
+    pub fn join(&mut self, room: RoomId, role: Role, seq: u64) -> bool {
+        let current_seq = self.roles.get(&room).map(|(_, seq)| seq).or(self.removals.get(&room));
+        if current_seq.is_some_and(|current_seq| *current_seq > seq) {
+            return false;
         }
         self.roles.insert(room, (role, seq));
-        match before {
-            None => JoinOutcome::Added,
-            Some(current_seq) if current_seq == seq => JoinOutcome::Duplicate,
-            Some(_) => JoinOutcome::RoleChanged,
+        self.removals.remove(&room);
+        true
+    }
+
+    /// Returns false if this or a later change came first.
+    pub fn leave(&mut self, room: RoomId, seq: u64) -> bool {
+        let current_seq = self.roles.get(&room).map(|(_, seq)| seq).or(self.removals.get(&room));
+        if current_seq.is_some_and(|current_seq| *current_seq >= seq) {
+            return false;
+        }
+        self.roles.remove(&room);
+        self.removals.insert(room, seq);
+        self.mentions.remove(&room);
+        true
+    }
+
+    /// Takes a stored marker unless the one in memory is higher.
+    pub fn load_marker(&mut self, room: RoomId, marker: ReadMarker) {
+        if marker.seq > self.markers.get(room).seq {
+            self.markers.load(room, marker);
         }
     }
 
-    pub fn leave(&mut self, room: RoomId, seq: u64) -> LeaveOutcome {
-        let outcome = match self.roles.get(&room) {
-            Some((_, current_seq)) if *current_seq >= seq => return LeaveOutcome::Stale,
-            Some(_) => LeaveOutcome::Removed,
-            None => LeaveOutcome::NotMember,
-        };
-        self.roles.remove(&room);
-        self.markers.forget(room);
-        self.mentions.remove(&room);
-        outcome
+    pub fn load_drafts(&mut self, drafts: Vec<(RoomId, DraftState)>) {
+        self.drafts = drafts.into_iter().collect();
     }
 
     /// Returns whether to notify the user: they are a member and have not read the message. This holds even if the mention is already
@@ -185,14 +185,20 @@ mod tests {
     #[test]
     fn membership_change_applies_unless_a_later_one_came_first() {
         let mut rooms = rooms();
-        assert_eq!(rooms.leave(ROOM, 5), LeaveOutcome::Stale);
-        assert_eq!(rooms.join(ROOM, Role::Owner, 4), JoinOutcome::Stale);
-        assert_eq!(rooms.join(ROOM, Role::Member, 5), JoinOutcome::Duplicate);
-        assert_eq!(rooms.join(ROOM, Role::Owner, 6), JoinOutcome::RoleChanged);
+        assert!(!rooms.leave(ROOM, 5) && !rooms.join(ROOM, Role::Owner, 4));
+        assert!(rooms.join(ROOM, Role::Member, 5) && rooms.join(ROOM, Role::Owner, 6));
         assert_eq!(rooms.session_room(ROOM).unwrap().role, Role::Owner);
-        assert_eq!(rooms.leave(ROOM, 7), LeaveOutcome::Removed);
-        assert_eq!(rooms.leave(ROOM, 7), LeaveOutcome::NotMember);
-        assert_eq!(rooms.join(ROOM, Role::Member, 8), JoinOutcome::Added);
+        assert!(rooms.leave(ROOM, 7) && !rooms.leave(ROOM, 7));
+        assert!(!rooms.join(ROOM, Role::Owner, 6) && !rooms.has(ROOM), "a late join does not undo the removal");
+        assert!(rooms.join(ROOM, Role::Member, 8));
+    }
+
+    #[test]
+    fn member_who_returns_has_the_same_marker() {
+        let mut rooms = rooms();
+        rooms.read(ROOM, 9, 4);
+        assert!(rooms.leave(ROOM, 10) && rooms.join(ROOM, Role::Member, 11));
+        assert_eq!((rooms.marker(ROOM).seq, rooms.take_dirty().len()), (9, 1));
     }
 
     #[test]

@@ -21,7 +21,7 @@ use crate::telemetry::metrics::metrics;
 /// Maximum stopped sessions with a save in progress. The unsaved state of further ones is lost.
 const BACKGROUND_SAVES_MAX: usize = 10_000;
 const MARKERS_PER_CALL: usize = 64;
-const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(5));
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(2));
 
 /// One user's pending writes. Timestamps are the times of the changes, in milliseconds since the Unix epoch.
 #[derive(Debug, Default)]
@@ -29,6 +29,8 @@ pub struct Unsaved {
     markers: HashMap<RoomId, ReadMarker>,
     drafts: HashMap<RoomId, (DraftState, u64)>,
     chosen: Option<(Status, u64)>,
+    /// Rows were written that another owner of the session may not have read.
+    pub(super) is_unconfirmed: bool,
 }
 
 impl Unsaved {
@@ -42,7 +44,11 @@ impl Unsaved {
         self.chosen = Some((status, now_ms));
     }
     pub fn is_empty(&self) -> bool {
-        self.markers.is_empty() && self.drafts.is_empty() && self.chosen.is_none()
+        self.markers.is_empty() && !self.has_changes()
+    }
+    /// Whether a draft, an unread flag or a status must not be acknowledged yet.
+    pub(super) fn has_changes(&self) -> bool {
+        !self.drafts.is_empty() || self.chosen.is_some() || self.is_unconfirmed
     }
 
     /// Makes the pending drafts and status win over rows that a wrong clock stamped in the future. Only the running session may call this:
@@ -69,6 +75,7 @@ impl Unsaved {
         if !writes.is_empty() {
             records.put_many(writes).await?;
             (self.chosen, self.drafts) = (None, HashMap::new());
+            self.is_unconfirmed = true;
         }
         self.write_markers(records, user).await
     }
@@ -111,8 +118,7 @@ impl Default for BackgroundSaves {
 }
 
 impl Sessions {
-    /// Saves a stopping session's state in the background. Its successor usually has the snapshot. One that loaded from the store instead
-    /// is sent the markers once they are written, and reads the rest on its next activation.
+    /// Saves a stopping session's state in the background, and then has its successor read it.
     pub(crate) fn save_later(self: &Arc<Self>, user: UserId, mut unsaved: Unsaved) {
         if unsaved.is_empty() {
             return;
@@ -122,18 +128,18 @@ impl Sessions {
         };
         let ctx = Arc::downgrade(self);
         let records = self.reader.records.clone();
-        let markers = unsaved.markers.clone();
         tokio::spawn(async move {
             let _permit = permit;
             let mut backoff = BACKOFF;
             metrics().sessions_unsaved.increment(1.0);
-            while unsaved.write(&*records, user).await.is_err() {
+            let report = async || match ctx.upgrade() {
+                Some(ctx) => ctx.report_write(user).await,
+                None => Ok(()),
+            };
+            while unsaved.write(&*records, user).await.is_err() || report().await.is_err() {
                 tokio::time::sleep(backoff.next_delay()).await;
             }
             metrics().sessions_unsaved.decrement(1.0);
-            let Some(ctx) = ctx.upgrade() else { return };
-            // If the send fails, the session reads the row on its next activation.
-            markers.into_iter().for_each(|(room, marker)| _ = ctx.send_marker(user, room, marker, true));
         });
     }
 }

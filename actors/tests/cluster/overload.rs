@@ -6,6 +6,7 @@ use schema::client::{ClientEvent, RoomCommand, Typing};
 use schema::peer::PeerMessage;
 use schema::server::Refusal;
 use schema::{ErrorCode, RoomId, UserId};
+use store::sim::Fault;
 
 use crate::support::{TestCluster, connection_id, header, post};
 
@@ -89,4 +90,41 @@ async fn a_late_runtime_shows_in_health_but_refuses_no_single_post() {
     cluster.node(1).post(ada, room, 1, "accepted").await.unwrap();
     tokio::time::sleep(LATE).await; // poll: paused time
     assert!(node.check_delay().is_ok() && !node.is_overloaded());
+}
+
+/// Posts to one room after another for 60 turns of the runtime, each of which takes `turn`. A write takes `write_turns` of them. Returns
+/// the refusals.
+async fn post_at_pace(turn: Duration, write_turns: usize, posts_per_turn: usize) -> Vec<Refusal> {
+    let cluster = TestCluster::new(1).await;
+    let ada = cluster.user_owned_by(1);
+    let mut rooms = Vec::new();
+    for _ in 0..20 {
+        rooms.push(cluster.create_group(1, 1, ada, &[]).await);
+    }
+    cluster.store.set_faults(|_| Fault::Slow);
+    let mut rooms = rooms.iter().cycle();
+    let mut responses = Vec::new();
+    for number in 1..=60 {
+        for room in rooms.by_ref().take(posts_per_turn) {
+            responses.push(cluster.node(1).submit(ada, header(*room, 1), post("hello")));
+        }
+        if number % write_turns == 0 {
+            cluster.store.release_all();
+        }
+        tokio::time::advance(turn).await;
+    }
+    responses.into_iter().filter_map(|mut response| response.try_recv().ok()?.err()).collect()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_runtime_refuses_posts_that_would_wait_for_seconds() {
+    let refusals = post_at_pace(Duration::from_millis(400), 6, 8).await;
+    assert!(refusals.len() > 100, "{} posts were refused", refusals.len());
+    assert!(refusals.iter().all(|refusal| refusal.code == ErrorCode::Busy && refusal.retry_after_ms.is_some()), "{refusals:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_runtime_refuses_no_light_traffic() {
+    let refusals = post_at_pace(Duration::from_millis(400), 2, 1).await;
+    assert!(refusals.is_empty(), "{refusals:?}");
 }

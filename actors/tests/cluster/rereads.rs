@@ -133,8 +133,7 @@ async fn lost_notification_of_a_projected_join_rereads_only_that_user() {
     reset_link(&cluster, 3, 2);
     settle().await;
     assert!(has_received(&cluster, n, room));
-    // The comparison, the session's activation and its reload.
-    assert!(reads(&cluster) - before <= 3, "{} reads", reads(&cluster) - before);
+    assert!(reads(&cluster) - before <= 1, "{} reads", reads(&cluster) - before);
 }
 
 #[tokio::test(start_paused = true)]

@@ -227,9 +227,12 @@ fn joins_and_leaves_are_ordered_by_seq() {
          -> enter r6: c1 c2
          join r6 2
          join r6 4
+         -> enter r6: c1 c2
+         join r6 4
          leave r6 4
          leave r6 5
          -> exit r6: c1 c2
+         join r6 4
          read c1 r6 1 1
          -> c1: not_found",
     );

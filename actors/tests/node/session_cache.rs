@@ -3,10 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::{Command, Config, Node, Reply};
+use actors::{Config, Node};
 use schema::client::RoomCommand;
 use schema::record::Table;
-use schema::{RoomId, RoomKind, RoomSettings};
 use store::SimStore;
 
 use crate::node::counting_store::CountingStore;
@@ -37,22 +36,19 @@ async fn reactivated_session_is_read_from_the_store_once() {
     assert_eq!(tables.map(|table| store.reads(table)), [1; 5]);
 }
 
-#[tokio::test]
-async fn markers_and_drafts_are_read_once_despite_membership_changes() {
-    let (node, store, _) = restarted().await;
-    for n in 1.. {
-        // A passive session that missed a notification reloads only its room list.
-        if store.reads(Table::RoomList) >= 5 {
-            break;
-        }
-        let (reply, response) = tokio::sync::oneshot::channel();
-        let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: vec![user(2)] };
-        let room = RoomId(uuid::Uuid::now_v7());
-        node.command(Command { user: user(1), order: header(room, 0), act, reply: Reply::Once(reply) });
-        response.await.unwrap().unwrap();
-        assert_eq!(node.rooms(user(2)).await.unwrap().len(), 1 + n);
+#[tokio::test(start_paused = true)]
+async fn member_who_returns_has_the_stored_marker() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let head = fixture.post(user(1), room, 1, "read").await.unwrap().seq;
+    fixture.node.read(user(2), room, head, 1).await.unwrap();
+    fixture.connect(user(2), 1, Vec::new()).await.unwrap();
+    for pause in [Duration::ZERO, Duration::from_secs(600)] {
+        fixture.execute(user(1), header(room, head), RoomCommand::Kick { user: user(2) }).await.unwrap();
+        tokio::time::sleep(pause).await; // poll: paused time, until only the packed snapshot is left
+        fixture.execute(user(1), header(room, head), RoomCommand::Invite { user: user(2) }).await.unwrap();
+        assert_eq!(fixture.node.room(user(2), room).await.unwrap().read_seq, head, "after {pause:?}");
     }
-    assert_eq!([Table::Markers, Table::Drafts, Table::Statuses].map(|table| store.reads(table)), [1, 1, 1]);
 }
 
 #[tokio::test]

@@ -1,5 +1,5 @@
-//! Read markers, drafts and statuses that are set while the store rejects writes are saved once it recovers, and win over
-//! those that a wrong clock stamped.
+//! Read markers, drafts and statuses that are set while the store rejects writes are saved once it recovers, and win over those that a
+//! wrong clock stamped. Only the markers are acknowledged meanwhile.
 
 use std::time::Duration;
 
@@ -7,7 +7,7 @@ use actors::Config;
 use actors::worker_queue::WorkerCommand;
 use schema::client::{Draft, Presence, Read, Status};
 use schema::record::Table;
-use schema::{ClientEvent, RoomId, ServerEvent};
+use schema::{ClientEvent, ErrorCode, RoomId, ServerEvent};
 use store::op::Op;
 use store::sim::{Fault, SimStore};
 
@@ -48,8 +48,16 @@ async fn session_state_is_saved_after_the_store_recovers() {
     fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Read(Read { id: 4, room, seq: head, ordinal: 1 }));
     fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Draft(Draft { id: 5, room, text: "half a".into() }));
     fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Presence(Presence { id: 6, status: Status::Invisible }));
-    wait_for_ok(&fixture, 5).await;
-    wait_for_ok(&fixture, 6).await;
+    // The repetition changes nothing in the session, but must not be acknowledged either.
+    fixture.node.handle_client_event(user(2), connection_id(1), ClientEvent::Presence(Presence { id: 7, status: Status::Invisible }));
+    wait_for_ok(&fixture, 4).await;
+    for id in [5, 6, 7] {
+        let refusal = |event: &ServerEvent| match event {
+            ServerEvent::Error(refusal) if refusal.id == id => Some(refusal.code),
+            _ => None,
+        };
+        assert_eq!(fixture.wait_for_event(1, refusal).await, ErrorCode::Unavailable);
+    }
     // The write fails more than once.
     fixture.node.flush().await.unwrap();
     fixture.store.set_faults(|_| Fault::None);

@@ -133,13 +133,14 @@ impl TestCluster {
             self.net.break_between(node.id, NodeId(n));
         }
     }
+    /// Node `n`, if it still runs, keeps its old table.
     pub fn reassign_slots(&self, successor: u64, n: u64) {
         let mut table = self.table.lock();
         table.version += 1;
         let grant = table.version;
         // A failover has no handover, so `from` stays unset.
         table.slots.iter_mut().filter(|slot| slot.owner == NodeId(n)).for_each(|slot| *slot = Placement::new(NodeId(successor), grant));
-        self.nodes.iter().for_each(|node| node.apply_table(&table));
+        self.nodes.iter().filter(|node| node.id != NodeId(n)).for_each(|node| node.apply_table(&table));
     }
 
     /// Creates a group room on node `owned_by` through `entry_node`.

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 use std::ops::Deref;
 use std::pin::Pin;
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use actors::peer::{PeerTransport, Peers};
@@ -13,7 +13,7 @@ use bytes::Bytes;
 use cluster::link::{Lane, Limits, Listener, Mesh, SimNet};
 use cluster::{NodeId, Ring, Table};
 use parking_lot::Mutex;
-use schema::peer::{ExtraMessage, ExtraRequest, PeerMessage, PeerRequest};
+use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, PeerMessage, PeerRequest};
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{RoomId, UserId};
 use store::sim::SimStore;
@@ -57,10 +57,14 @@ struct Traffic {
     acknowledgements: AtomicUsize,
     do_rpcs_time_out: AtomicBool,
     join_response_delay: Mutex<Option<Duration>>,
+    swallowed: OnceLock<fn(&PeerMessage) -> bool>,
 }
 
 impl PeerTransport for RecordingTransport {
     fn say(&self, to: NodeId, message: Bytes) -> bool {
+        if self.traffic.swallowed.get().is_some_and(|is_swallowed| from_msgpack(&message).is_ok_and(|message| is_swallowed(&message))) {
+            return true;
+        }
         let is_acknowledgement = matches!(from_msgpack(&message), Ok(ExtraMessage::Received { .. }));
         let counter = if is_acknowledgement { &self.traffic.acknowledgements } else { &self.traffic.message_frames };
         counter.fetch_add(1, Ordering::Relaxed);
@@ -86,6 +90,9 @@ impl PeerTransport for RecordingTransport {
                 tokio::time::sleep(timeout).await; // poll: paused time
                 None
             });
+        }
+        if self.traffic.swallowed.get().is_some() && matches!(from_msgpack(&request), Ok(ExtraRequest::ConfirmChanges { .. })) {
+            return Box::pin(async { Some(to_msgpack(&ExtraResponse::ConfirmChanges {})) });
         }
         let is_join = matches!(from_msgpack(&request), Ok(ExtraRequest::Join { .. }));
         let response = PeerTransport::ask(&*self.mesh, to, request, timeout);
@@ -182,6 +189,11 @@ impl ClusterNode {
     /// Makes the other nodes look too busy to answer this node's RPCs. The links stay up.
     pub fn time_out_rpcs(&self) {
         self.traffic.do_rpcs_time_out.store(true, Ordering::Relaxed);
+    }
+
+    /// Plants a bug: the matching messages vanish, and every change counts as confirmed.
+    pub fn swallow(&self, filter: fn(&PeerMessage) -> bool) {
+        self.traffic.swallowed.get_or_init(|| filter);
     }
 
     /// Lets the owners' peer messages overtake their responses to this node's `Join` requests.

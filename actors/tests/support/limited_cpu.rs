@@ -21,14 +21,20 @@ impl LimitedCpu {
         Self { peers, limit: Mutex::default() }
     }
 
-    /// Must be called at most once.
     pub fn limit(&self, per_byte: Duration) {
+        // The queue stays, so that no frame overtakes those in it.
+        if let Some((cost, _)) = &mut *self.limit.lock() {
+            *cost = per_byte;
+            return;
+        }
         let (sender, mut queue) = mpsc::unbounded_channel::<Work>();
         *self.limit.lock() = Some((per_byte, sender));
         let peers = self.peers.clone();
         tokio::spawn(async move {
             while let Some((cost, work)) = queue.recv().await {
-                tokio::time::sleep(cost).await; // poll: paused time
+                if !cost.is_zero() {
+                    tokio::time::sleep(cost).await; // poll: paused time
+                }
                 work(&peers);
             }
         });

@@ -1,6 +1,6 @@
 //! The node under test, with a fake I/O worker and helpers that send requests.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
@@ -35,19 +35,38 @@ struct FakeWorker {
     batches: Mutex<VecDeque<Vec<WorkerCommand>>>,
     arrived: Notify,
     ignores_counts: AtomicBool,
+    /// By connection index and room.
+    subscriptions: Mutex<BTreeMap<(u32, RoomId), UserId>>,
+    overlooks_removals: AtomicBool,
 }
 
 impl FakeWorker {
     fn drain(&self) {
         // Locked first, so that concurrent wake-ups record their batches in order.
         let (mut batches, mut batch) = (self.batches.lock(), Vec::new());
-        self.queue.get().expect("the queue is set before the first command").take(&mut batch);
+        let queue = self.queue.get().expect("the queue is set before the first command");
+        let inquiries = queue.take_inquiries();
+        queue.take(&mut batch);
+        let mut subscriptions = self.subscriptions.lock();
         for command in &batch {
+            match command {
+                WorkerCommand::Join { connection, user, room } => _ = subscriptions.insert((connection.index, *room), *user),
+                WorkerCommand::Part { connection, room } => _ = subscriptions.remove(&(connection.index, *room)),
+                WorkerCommand::Batch { room, removed: Some(removed), .. } if !self.overlooks_removals.load(Ordering::Relaxed) => {
+                    subscriptions.retain(|(_, other), user| (other, user as &UserId) != (room, removed))
+                }
+                _ => {}
+            }
             if let WorkerCommand::Ephemeral { event, .. } = command
                 && self.ignores_counts.load(Ordering::Relaxed)
             {
                 event.mark_ignored();
             }
+        }
+        for inquiry in inquiries {
+            let index = inquiry.connection.index;
+            let rooms = subscriptions.range((index, RoomId::default())..(index + 1, RoomId::default())).map(|((_, room), _)| *room);
+            drop(inquiry.answer.send(rooms.collect()));
         }
         batches.push_back(batch);
         self.arrived.notify_waiters();
@@ -78,7 +97,7 @@ impl TestNode {
         let worker = Arc::new(FakeWorker::default());
         let woken = worker.clone();
         let queue = WorkerQueue::new(0, 64 << 20, move || woken.drain());
-        worker.queue.get_or_init(|| queue.clone());
+        worker.queue.get_or_init(|| queue.clone()).take_inquiries();
         for n in 0..=u8::MAX {
             let name = n.to_string();
             let account = User { id: user(n), display: name.clone(), name, admin: false, created_at: 0, last_seen: None };
@@ -92,6 +111,11 @@ impl TestNode {
     /// Makes the I/O worker behave as if every connection had sent `show` without rooms.
     pub fn set_ignores_counts(&self, ignores: bool) {
         self.worker.ignores_counts.store(ignores, Ordering::Relaxed);
+    }
+
+    /// Plants a bug: the I/O worker reports subscriptions that a removal has ended.
+    pub fn overlook_removals(&self) {
+        self.worker.overlooks_removals.store(true, Ordering::Relaxed);
     }
 
     pub fn worker_queue(&self) -> &WorkerQueue {

@@ -62,6 +62,8 @@ struct UserEntry {
     status: Option<Status>,
     /// Whether the user is included in the online counts of their rooms. Only the session owner counts a user.
     is_counted: bool,
+    /// Whether the session has decided that the user appears offline although connected. Only the session owner knows that.
+    is_invisible: bool,
     /// Whether `rooms` were set for the current attachments. They then tell what the connections have been sent, so the rooms in a
     /// status from the session owner must not replace them.
     has_synced_rooms: bool,
@@ -272,7 +274,7 @@ impl Presence {
         if is_session_owner() { shard.set_owned_status(subscribers, user, status, last_seen) } else { Vec::new() }
     }
 
-    /// Like `set_status`, for a newly connected user whose session is passive. Does nothing if the connection has closed again.
+    /// Like `set_status`, for a user whose session is passive, with the chosen status. Does nothing if the connection has closed.
     pub fn set_initial_status(
         &self,
         subscribers: &Subscribers,
@@ -282,9 +284,8 @@ impl Presence {
         is_session_owner: impl FnOnce() -> bool,
     ) -> OnlineDeltas {
         let mut shard = self.shard(user);
-        let is_new = |entry: &UserEntry| entry.status.is_none() && entry.attachments.has(connection);
         let status = if status == Status::Invisible { Status::Offline } else { status };
-        if shard.users.get(&user).is_some_and(is_new) && is_session_owner() {
+        if shard.users.get(&user).is_some_and(|entry| entry.attachments.has(connection)) && is_session_owner() {
             return shard.set_owned_status(subscribers, user, status, None);
         }
         Vec::new()
@@ -309,12 +310,18 @@ impl Shard {
         let is_online = status != Status::Offline;
         let entry = self.users.entry(user).or_default();
         let was_counted = std::mem::replace(&mut entry.is_counted, is_online);
+        let is_invisible = !is_online && !entry.attachments.is_empty();
+        let has_become_invisible = !std::mem::replace(&mut entry.is_invisible, is_invisible) && is_invisible;
         // The user's connections may not have reattached to this owner yet, so watchers are notified only later, by `report_offline`.
         let may_connect = !is_online && entry.attachments.is_empty() && self.unreported.remove(&user);
         let rooms = if was_counted == is_online { Vec::new() } else { self.rooms_of(user) };
         self.store_status(subscribers, user, status, last_seen);
         if may_connect {
             self.unreported.insert(user);
+        }
+        // Other nodes may have missed the previous owner's last status.
+        if has_become_invisible && !was_counted {
+            self.notify_nodes(user, None);
         }
         rooms.into_iter().map(|room| (room, is_online)).collect()
     }

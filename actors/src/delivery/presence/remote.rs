@@ -31,7 +31,8 @@ impl Presence {
             if !nodes.contains(&node) {
                 nodes.push(node);
             }
-            if shard.status(user) != Status::Offline || !may_connect(user) {
+            let is_decided = shard.users.get(&user).is_some_and(|entry| entry.status.is_some() || entry.is_invisible);
+            if is_decided || !may_connect(user) {
                 shard.outbox.add(node, user, None);
             }
         }
@@ -187,6 +188,7 @@ impl Shard {
             attachments.retain(|attachment| is_local(attachment.connection));
             entry.attachments = Attachments::from_vec(attachments);
             entry.status = entry.status.filter(|_| keeps_status);
+            entry.is_invisible = false;
             if std::mem::take(&mut entry.is_counted) {
                 deltas.extend(self.rooms_of(user).into_iter().map(|room| (room, false)));
             }

@@ -15,6 +15,14 @@ use crate::history::{Reader, View};
 /// How long a join waits for the local broadcast head to catch up.
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// What a connection receives before the room's events.
+enum Greeting<'a> {
+    /// The initial sync describes the room.
+    None,
+    State(&'a SessionRoom),
+    Replay(Replay<'a>),
+}
+
 impl Subscribers {
     /// Subscribes the connection to the events after the returned view. Returns `None` if the room does not exist or the user is no longer
     /// a member. Fails with `Unknown` if this node does not catch up in time or the owner is unreachable.
@@ -31,7 +39,23 @@ impl Subscribers {
         room: RoomId,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
-        self.join_with_replay(reader, (user, since), room, connection, None).await
+        self.join_with_greeting(reader, (user, since), room, connection, Greeting::None).await
+    }
+
+    /// Like `join`, but first sends the room's state.
+    pub(crate) async fn join_with_state(
+        &self,
+        reader: &Reader,
+        user: UserId,
+        entry: &SessionRoom,
+        connection: ConnectionId,
+    ) -> Result<Option<View>, store::Error> {
+        self.join_with_greeting(reader, (user, entry.since), entry.room, connection, Greeting::State(entry)).await
+    }
+
+    /// Waits until this node has broadcast the room up to `seq`. Fails with `Unknown` if that takes too long.
+    pub(crate) async fn catch_up(&self, reader: &Reader, room: RoomId, seq: u64) -> Result<(), store::Error> {
+        self.start_join(room).catch_up(reader, seq).await
     }
 
     /// Like `join`, but first sends the room's state and what the client has missed.
@@ -45,18 +69,19 @@ impl Subscribers {
     ) -> Result<Option<View>, store::Error> {
         let room = deferred.session_room.room;
         let since = deferred.session_room.since;
-        let view = self.join_with_replay(reader, (user, since), room, connection, Some(Replay::new(deferred, budget))).await?;
+        let greeting = Greeting::Replay(Replay::new(deferred, budget));
+        let view = self.join_with_greeting(reader, (user, since), room, connection, greeting).await?;
         self.deferred.lock().remove(connection, room);
         Ok(view)
     }
 
-    async fn join_with_replay(
+    async fn join_with_greeting(
         &self,
         reader: &Reader,
         (user, since): (UserId, u64),
         room: RoomId,
         connection: ConnectionId,
-        mut replay: Option<Replay<'_>>,
+        mut greeting: Greeting<'_>,
     ) -> Result<Option<View>, store::Error> {
         let pending = self.start_join(room);
         let deadline = Instant::now() + CATCH_UP_TIMEOUT;
@@ -75,12 +100,12 @@ impl Subscribers {
             let is_owner_unchanged = || join_point.is_local == reader.owner(room).is_none();
             let is_caught_up = || (!join_point.is_local || reader.is_room_caught_up(room)) && pending.has_reached(join_point.since);
             pending.wait_until(reader, deadline, || !is_owner_unchanged() || is_caught_up()).await?;
-            if let Some(replay) = &mut replay {
+            if let Greeting::Replay(replay) = &mut greeting {
                 // Boxed, so that the future of an ordinary join is small.
                 Box::pin(replay.read(reader, &pending)).await?;
             }
             if is_owner_unchanged()
-                && let Some(view) = pending.join(user, connection, state.removals, replay.as_ref())
+                && let Some(view) = pending.join(user, connection, state.removals, &greeting)
             {
                 return Ok(Some(view));
             }
@@ -201,15 +226,19 @@ impl PendingJoin<'_> {
     }
 
     /// Returns `None` if the room has no view or a member has been removed since `removals` was read.
-    fn join(&self, user: UserId, connection: ConnectionId, removals: u64, replay: Option<&Replay<'_>>) -> Option<View> {
+    fn join(&self, user: UserId, connection: ConnectionId, removals: u64, greeting: &Greeting<'_>) -> Option<View> {
         let room = self.room;
         self.with(|entry| {
             let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
             self.add(entry, connection, WorkerCommand::Join { connection, user, room });
             self.subscribers.unmute(room, entry);
             // Queued under the lock, so that they precede the next broadcast.
-            for frame in replay.map(|replay| replay.frames(user, &view)).unwrap_or_default() {
-                self.subscribers.send(connection, frame);
+            match greeting {
+                Greeting::None => {}
+                Greeting::State(state) => self.subscribers.send(connection, ServerEvent::Room(room_state(user, state, &view))),
+                Greeting::Replay(replay) => {
+                    replay.frames(user, &view).into_iter().for_each(|frame| self.subscribers.send(connection, frame))
+                }
             }
             Some(view)
         })

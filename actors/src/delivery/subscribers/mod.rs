@@ -13,6 +13,7 @@ pub mod idle;
 mod join;
 mod loads;
 mod muting;
+mod own_state;
 mod prefetch;
 mod pressure;
 mod reaction_buffer;
@@ -25,6 +26,7 @@ mod renewal;
 mod replay;
 mod resubscribe;
 mod revalidation;
+mod sent_state;
 mod snapshot;
 mod subscribe;
 mod summary;
@@ -41,7 +43,7 @@ use schema::peer::{Outcome, PeerMessage};
 use schema::refusal::RequestError;
 use schema::viewer::{ALL_VIEWERS, is_for_viewers};
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent};
-use store::locks::NodeMutex;
+use store::locks::{NodeMutex, Sharded};
 
 pub use crate::compat::aliases::subscribers::*;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
@@ -55,6 +57,7 @@ pub(super) use audience::NodeInfo;
 use broadcast::Outgoing;
 pub(crate) use deferred::{DeferredJoins, DeferredRoom, WaitingConnection};
 use idle::IdleRooms;
+pub(crate) use own_state::{Fetch, Scope};
 pub(crate) use prefetch::{Omission, PreparedJoins};
 pub(crate) use pressure::{PRESSURE_NOTICE, Pressure};
 use reactions::{BufferTotals, TrackedBuffer};
@@ -64,6 +67,7 @@ use remote::RemoteEntry;
 pub use remote::SubscribeRequest;
 pub(crate) use replay::ReplayBudget;
 pub(crate) use resubscribe::Resubscription;
+use sent_state::SentState;
 pub use subscribe::ViewerRequest;
 
 /// Until `with_slots` sets the ring's count.
@@ -87,6 +91,8 @@ pub struct Subscribers {
     counted_rooms: NodeMutex<Vec<RoomId>>,
     pub(crate) pressure: Pressure,
     pub(crate) deferred: NodeMutex<DeferredJoins>,
+    /// By connection.
+    sent_states: Sharded<SentState>,
 }
 
 /// A response, addressed to a local connection or to the node that forwarded the request.
@@ -156,6 +162,7 @@ impl Subscribers {
             counted_rooms: NodeMutex::default(),
             pressure: Pressure::default(),
             deferred: NodeMutex::default(),
+            sent_states: Sharded::default(),
         }
         .with_slots(DEFAULT_SLOTS)
     }
@@ -181,7 +188,7 @@ impl Subscribers {
     /// Sends an event to a local or remote connection.
     pub fn send(&self, connection: ConnectionId, event: ServerEvent) {
         match self.peers.remote_connection(connection) {
-            None => self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) }),
+            None => self.send_locally(connection, event),
             Some((node, connection)) => _ = self.peers.send(node, &PeerMessage::Send { connection, event }),
         }
     }

@@ -20,14 +20,14 @@ pub(super) const TRIALS_MAX: usize = 8;
 const BACKOFF_MS: Backoff<u64> = Backoff::new(100, 1_000);
 /// An owner refuses sooner than this, so one that takes longer may only be busy.
 const REFUSAL_MS: u64 = 5_000;
-/// After this long, a connection may have missed more than its session replays.
+/// After this long, a connection may have missed more mentions than its session replays.
 const STALE_MS: u64 = 4_000;
 /// The final deadline of a reattachment. Until then the connections stay open, because they receive their rooms' events without it.
 const ABANDON_MS: u64 = 60_000;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 pub enum Job {
-    /// Attach the user's local connections to their session again.
+    /// Attach the user's local connections to their session again, and repair their rooms, markers and drafts.
     Reattach(UserId),
     /// Subscribe the connection to its deferred rooms.
     Join(ConnectionId),

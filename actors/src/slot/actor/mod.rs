@@ -25,6 +25,7 @@ use crate::telemetry::hot::HotRooms;
 use direct::SharedState;
 
 const BACKOFF_MS: Backoff<u64> = Backoff::new(20, 1_000);
+const PLACEMENT_DELAY: Duration = Duration::from_millis(5);
 
 pub struct SlotActor;
 
@@ -124,6 +125,10 @@ impl Actor for SlotActor {
             SlotMessage::WakeRoom(room) => {
                 state.pending_rooms.insert(room);
                 state.activate_pending_rooms(&myself).await;
+            }
+            // The ring has the new table, and `Placed` is about to arrive.
+            SlotMessage::WakeSession(user) if state.grant.is_none() && state.granted().is_some() => {
+                drop(myself.send_after(PLACEMENT_DELAY, move || SlotMessage::WakeSession(user)));
             }
             SlotMessage::WakeSession(user) if state.grant.is_none() => drop(state.ctx.sessions.directory.remove(user)),
             SlotMessage::WakeSession(user) => Box::pin(state.activate_session(&myself, user)).await,

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use schema::client::Status;
 use schema::server::{ReadMark, RoomState};
-use schema::{Event, RoomId, ServerEvent, UserId};
+use schema::{Event, EventBody, RoomId, ServerEvent, UserId};
 
 pub struct ClientState {
     pub user: UserId,
@@ -16,9 +16,14 @@ pub struct ClientState {
 pub struct Room {
     /// The client has all events up to this seq.
     pub head: u64,
+    pub ordinal: u64,
     /// The user's read marker, from any device.
     pub read: u64,
+    pub unread_from: Option<u64>,
+    pub draft: String,
     pub online: u32,
+    /// The head in the room's last state. The user was a member then, so a replayed removal below it has been undone.
+    state_head: u64,
     /// Other users' receipts.
     pub receipts: BTreeMap<UserId, u64>,
 }
@@ -49,18 +54,21 @@ impl ClientState {
             ServerEvent::Behind(behind) => _ = self.room(behind.room)?,
             ServerEvent::Online(online) => self.room(online.room)?.online = online.count,
             ServerEvent::Presence(presence) => self.statuses.extend(presence.users.iter().map(|user| (user.user, user.status))),
+            // The session's frames may overtake the room's state, or follow a removal.
             ServerEvent::Read(read) => {
-                let own_user = self.user;
-                let room = self.room(read.room)?;
-                read.marks.iter().for_each(|mark| room.apply_marker(own_user, mark));
+                if let Some(room) = self.rooms.get_mut(&read.room) {
+                    read.marks.iter().for_each(|mark| room.apply_marker(self.user, mark));
+                }
             }
+            ServerEvent::Draft(draft) => _ = self.rooms.get_mut(&draft.room).map(|room| room.draft.clone_from(&draft.text)),
             _ => {}
         }
         Ok(())
     }
 
     fn apply_room_state(&mut self, state: &RoomState) {
-        let room = self.rooms.entry(state.room).or_insert_with(|| Room { head: state.head, ..Room::default() });
+        let room = self.rooms.entry(state.room).or_insert_with(|| Room { head: state.head, ordinal: state.ordinal, ..Room::default() });
+        (room.draft, room.unread_from, room.state_head) = (state.draft.clone(), state.unread_from, state.head);
         // The marker only rises, because this state may predate a later read.
         (room.read, room.online) = (state.read_seq.max(room.read), state.online);
     }
@@ -73,7 +81,11 @@ impl ClientState {
             if event.seq != room.head + 1 {
                 return Err(format!("{} of {} after {}", event.seq, event.room, room.head));
             }
-            room.head = event.seq;
+            (room.head, room.ordinal) = (event.seq, event.ordinal);
+            let is_current = event.seq > room.state_head;
+            if is_current && matches!(event.body, EventBody::Member { user, role: None, .. } if user == self.user) {
+                self.rooms.remove(&event.room);
+            }
         }
         Ok(())
     }
@@ -82,7 +94,7 @@ impl ClientState {
 impl Room {
     fn apply_marker(&mut self, own_user: UserId, mark: &ReadMark) {
         if mark.user == own_user && (mark.ordinal > 0 || mark.unread_from.is_some()) {
-            self.read = mark.seq;
+            (self.read, self.unread_from) = (mark.seq.max(self.read), mark.unread_from);
         } else if mark.user != own_user {
             let receipt = self.receipts.entry(mark.user).or_default();
             *receipt = mark.seq.max(*receipt);

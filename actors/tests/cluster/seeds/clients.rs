@@ -1,25 +1,36 @@
-//! Automatic client behaviour: retrying unacknowledged updates and catching up after a reconnect.
+//! Automatic client behaviour: retrying unacknowledged updates. A client never reconnects or fetches by itself, which would hide a fault.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::client::{Presence, Read, Watch};
-use schema::{ClientEvent, RoomId};
+use futures_util::FutureExt;
+use schema::client::Watch;
+use schema::server::Refusal;
+use schema::{ClientEvent, ErrorCode};
 use tokio::time::Instant;
 
 use super::client_state::ClientState;
 use super::edge::ClientSignal;
-use super::run::{Run, Update};
+use super::run::Run;
+use super::updates::Update;
 use crate::support::connection_id;
+
+/// For a room that the device lists although its session does not, because the removal is on its way.
+const NOT_FOUND_RETRY_MS: u32 = 500;
 
 impl Run {
     pub fn poll_clients(&mut self) -> Result<(), String> {
-        let (finished, connects) = std::mem::take(&mut self.connects).into_iter().partition(|(.., connect)| connect.is_finished());
-        self.connects = connects;
+        let finished: Vec<_> = self.connects.extract_if(.., |(.., connect)| connect.is_finished()).collect();
         for (node, index, connect) in finished {
-            if let Some(Err(_)) = futures_util::FutureExt::now_or_never(connect).and_then(Result::ok) {
+            if let Some(Ok(Err(_))) = connect.now_or_never() {
                 self.close(node, index);
+            }
+        }
+        let finished: Vec<_> = self.rest_calls.extract_if(.., |(.., call)| call.is_finished()).collect();
+        for (_, user_index, update, call) in finished {
+            if let Some(Ok(true)) = call.now_or_never() {
+                self.record(format!("{user_index} has stored {update:?} over REST"));
+                self.users[user_index].expected.on_acknowledged(update, None);
             }
         }
         let mut signals = Vec::new();
@@ -29,68 +40,69 @@ impl Run {
         for (node, signal) in signals {
             match signal {
                 ClientSignal::Synced(index) => self.on_synced(node, index),
-                ClientSignal::Response { id, refused } => {
-                    if let (Some((user_index, _, update)), Some(refusal)) = (self.pending.remove(&id), refused) {
-                        let Some(after_ms) = refusal.retry_after_ms.filter(|_| refusal.code.is_temporary()) else {
-                            return Err(format!("{user_index} got a permanent error for {update:?}: {refusal:?}"));
-                        };
-                        self.record(format!("{user_index} got a temporary error for {update:?}"));
-                        self.users[user_index].unsent.push((Instant::now() + Duration::from_millis(after_ms.into()), update));
-                    }
-                }
+                ClientSignal::Response { id, refused } => self.on_response(id, refused)?,
                 ClientSignal::Closed(index) => {
                     self.record(format!("{index} is closed"));
                     self.close(node, index);
                 }
             }
         }
-        for user_index in 0..self.users.len() {
-            if let Some((node, index, client)) = self.synced_client(user_index) {
-                // A device does not mark as read an event that it has not received.
-                let heads: BTreeMap<RoomId, u64> = client.rooms.iter().map(|(room, state)| (*room, state.head)).collect();
-                let is_seen = |update: &Update| !matches!(update, Update::Read(room, seq) if heads.get(room).is_none_or(|upto| upto < seq));
-                let is_due = |(due, update): &mut (Instant, Update)| *due <= Instant::now() && is_seen(update);
-                let due: Vec<_> = self.users[user_index].unsent.extract_if(.., is_due).collect();
-                due.into_iter().for_each(|(_, update)| self.send_update(user_index, (node, index), update));
-            }
-        }
+        (0..self.users.len()).for_each(|user_index| self.retry_updates(user_index));
         Ok(())
     }
 
+    fn on_response(&mut self, id: u32, refused: Option<Refusal>) -> Result<(), String> {
+        let Some((user_index, (node, _), update)) = self.pending.remove(&id) else { return Ok(()) };
+        let Some(refusal) = refused else {
+            self.record(format!("{user_index} got the acknowledgement of {update:?}"));
+            self.users[user_index].expected.on_acknowledged(update, Some(node));
+            return Ok(());
+        };
+        let after_ms = match refusal.retry_after_ms {
+            Some(after_ms) if refusal.code.is_temporary() => after_ms,
+            _ if refusal.code == ErrorCode::NotFound && update.room() != Some(self.rooms[0]) => NOT_FOUND_RETRY_MS,
+            _ => return Err(format!("{user_index} got a permanent error for {update:?}: {refusal:?}")),
+        };
+        if self.users[user_index].last_refusal.replace((update.clone(), refusal.code)) != Some((update.clone(), refusal.code)) {
+            self.record(format!("{user_index} got {:?} for {update:?}", refusal.code));
+        }
+        self.users[user_index].unsent.push((Instant::now() + Duration::from_millis(after_ms.into()), update));
+        Ok(())
+    }
+
+    fn retry_updates(&mut self, user_index: usize) {
+        let Some(&(node, index)) = self.users[user_index].devices.last() else { return };
+        let Some(connection) = self.edges[&node].connections.get(&index).filter(|connection| connection.is_synced) else { return };
+        let (client, sim_user) = (&connection.client, &mut self.users[user_index]);
+        let is_room_gone = |update: &Update| update.room().is_some_and(|room| !client.rooms.contains_key(&room));
+        for (_, update) in sim_user.unsent.extract_if(.., |(_, update)| is_room_gone(update)) {
+            sim_user.expected.on_given_up(&update);
+        }
+        let due: Vec<_> = sim_user.unsent.extract_if(.., |(due, update)| *due <= Instant::now() && update.can_be_sent_by(client)).collect();
+        due.into_iter().for_each(|(_, update)| self.send_update(user_index, (node, index), update));
+    }
+
     /// Sends what a client sends after `ready`.
-    pub fn on_synced(&mut self, node: NodeId, index: u32) {
+    fn on_synced(&mut self, node: NodeId, index: u32) {
         let Some(user_index) = self.users.iter().position(|sim_user| sim_user.devices.contains(&(node, index))) else { return };
         let users = self.users.iter().map(|sim_user| sim_user.user).collect();
         self.send_event(user_index, (node, index), |id| ClientEvent::Watch(Watch { id, users }));
-        let rooms = self.edges[&node].connections[&index].client.rooms.clone();
-        for (room, upto) in self.users[user_index].read.clone() {
-            if rooms.get(&room).is_some_and(|state| state.read < upto && state.head >= upto) {
-                self.record(format!("{user_index} resends the marker of {room} up to {upto}"));
-                self.send_update(user_index, (node, index), Update::Read(room, upto));
-            }
-        }
     }
 
-    /// Sends the update unless it is superseded. It is retried until it is acknowledged.
-    pub fn send_update(&mut self, user_index: usize, to: (NodeId, u32), update: Update) {
-        let is_current = match update {
-            Update::Read(room, seq) => self.users[user_index].read.get(&room) == Some(&seq),
-            Update::Status(status) => self.users[user_index].chosen == status,
-        };
-        if is_current {
-            if let Update::Read(room, seq) = update {
-                // The sending device shows the marker at once, and the server notifies the user's other devices.
-                let (node, index) = to;
-                let connection = self.edges.get_mut(&node).and_then(|edge| edge.connections.get_mut(&index));
-                connection.and_then(|connection| connection.client.rooms.get_mut(&room)).expect("the client has the room").read = seq;
-            }
-            // All but the first event are messages.
-            self.send_event(user_index, to, |id| match update {
-                Update::Read(room, seq) => ClientEvent::Read(Read { id, room, seq, ordinal: seq - 1 }),
-                Update::Status(status) => ClientEvent::Presence(Presence { id, status }),
-            });
-            self.pending.insert(self.last_id, (user_index, to, update));
+    /// The user's updates that are not acknowledged yet.
+    pub fn open_updates(&self, user_index: usize) -> impl Iterator<Item = &Update> {
+        let pending = self.pending.values().filter(move |(index, ..)| *index == user_index).map(|(.., update)| update);
+        let over_rest = self.rest_calls.iter().filter(move |(_, index, ..)| *index == user_index).map(|(_, _, update, _)| update);
+        pending.chain(over_rest).chain(self.users[user_index].unsent.iter().map(|(_, update)| update))
+    }
+
+    pub fn send_update(&mut self, user_index: usize, (node, index): (NodeId, u32), update: Update) {
+        if let Some(connection) = self.edges.get_mut(&node).and_then(|edge| edge.connections.get_mut(&index)) {
+            update.show_on(&mut connection.client);
+            connection.requests.insert(self.last_id + 1, update.clone());
         }
+        self.send_event(user_index, (node, index), |id| update.event(id));
+        self.pending.insert(self.last_id, (user_index, (node, index), update));
     }
 
     pub fn send_event(&mut self, user_index: usize, (node, index): (NodeId, u32), event: impl FnOnce(u32) -> ClientEvent) {
@@ -98,10 +110,8 @@ impl Run {
         self.cluster.node(node.0).node.handle_client_event(self.users[user_index].user, connection_id(index), event(self.last_id));
     }
 
-    pub fn synced_client(&self, user_index: usize) -> Option<(NodeId, u32, &ClientState)> {
-        let (node, index) = *self.users[user_index].devices.last()?;
-        let connection = self.edges[&node].connections.get(&index).filter(|connection| connection.is_synced)?;
-        Some((node, index, &connection.client))
+    pub fn synced_client(&self, (node, index): (NodeId, u32)) -> Option<&ClientState> {
+        self.edges[&node].connections.get(&index).filter(|connection| connection.is_synced).map(|connection| &connection.client)
     }
 
     pub fn close(&mut self, node: NodeId, index: u32) {

@@ -1,15 +1,29 @@
-//! Checks that every client and node has converged once the faults stop.
+//! Checks the promise of the protocol guide once the faults stop, and later everything that waits for a timeout.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use schema::client::Status;
+use schema::server::RoomState;
 use schema::{RoomId, UserId};
 
+use super::client_state::ClientState;
 use super::run::Run;
+use super::updates::Update;
+use crate::support::{header, post};
 
+const PROMISED_TIME: Duration = Duration::from_secs(10);
+const DELIVERY_TIME: Duration = Duration::from_millis(200);
 /// Longer than every timeout.
-const SETTLE_TIME: Duration = Duration::from_secs(90);
+const SETTLE_TIME: Duration = Duration::from_secs(65);
+
+/// A room according to its events.
+struct TrueRoom {
+    head: u64,
+    members: BTreeSet<UserId>,
+}
+
+type TrueRooms = BTreeMap<RoomId, TrueRoom>;
 
 impl Run {
     /// Errors: a description of the first mismatch.
@@ -17,95 +31,158 @@ impl Run {
         let successor = self.cluster.nodes[0].id.0;
         self.reassign_slots(successor);
         self.heal();
-        self.run_clients_for(SETTLE_TIME).await?;
-        for user_index in 0..self.users.len() {
-            if self.users[user_index].devices.len() == 1 {
-                let node = self.rng.clone().pick(&self.cluster.nodes.iter().map(|node| node.id.0).collect::<Vec<_>>());
-                self.connect(user_index, node.expect("a node is left"));
-            }
+        self.cluster.nodes.iter().for_each(|node| node.limit_cpu(Duration::ZERO));
+        self.run_clients_for(PROMISED_TIME).await?;
+        for room in self.rooms.clone() {
+            let posted = self.cluster.node(successor).execute(self.users[0].user, header(room, 1), post("hello")).await;
+            posted.map_err(|code| format!("the post in {room}: {code:?}"))?;
+        }
+        self.run_clients_for(DELIVERY_TIME).await?;
+        self.record("the promise is due".into());
+        self.check_users(&self.true_rooms().await?).await?;
+
+        // New connections must agree too, and they send the updates that had no device left.
+        for user_index in 1..self.users.len() {
+            let node = self.rng.pick(&self.cluster.nodes.iter().map(|node| node.id.0).collect::<Vec<_>>());
+            self.connect(user_index, node.expect("a node is left"));
         }
         self.run_clients_for(SETTLE_TIME).await?;
-        let heads = self.heads().await?;
-        for user_index in 0..self.users.len() {
-            for (node, index) in self.users[user_index].devices.clone() {
-                self.check_client(user_index, (node.0, index), &heads)
-                    .map_err(|error| format!("{user_index} at {} as {index}: {error}", node.0))?;
-            }
-        }
-        self.check_receipts().await
+        self.record("every timeout has passed".into());
+        let rooms = self.true_rooms().await?;
+        self.check_users(&rooms).await?;
+        self.check_online(&rooms)?;
+        self.check_receipts(&rooms).await
     }
 
-    async fn heads(&self) -> Result<BTreeMap<RoomId, u64>, String> {
-        let mut heads = BTreeMap::new();
-        for (room, members) in &self.rooms {
-            for node in &self.cluster.nodes {
-                let head = node.node.head(*room).await.map_err(|code| format!("the head of {room} at {}: {code:?}", node.id.0))?;
-                if *heads.entry(*room).or_insert(head) != head {
-                    return Err(format!("the head of {room} is {head} at {} and {} elsewhere", node.id.0, heads[room]));
-                }
-            }
-            let events = self.cluster.nodes[0].try_events(members[0], *room).await.map_err(|code| format!("{room}: {code:?}"))?;
-            if !events.iter().map(|event| event.seq).eq(1..=heads[room]) {
+    async fn true_rooms(&self) -> Result<TrueRooms, String> {
+        let mut rooms = TrueRooms::new();
+        for room in self.rooms.iter().copied() {
+            let events = self.cluster.nodes[0].try_events(self.users[0].user, room).await.map_err(|code| format!("{room}: {code:?}"))?;
+            let head = events.len() as u64;
+            if !events.iter().map(|event| event.seq).eq(1..=head) {
                 return Err(format!("{room} has gaps"));
             }
+            for node in &self.cluster.nodes {
+                let found = node.node.head(room).await;
+                if found != Ok(head) {
+                    return Err(format!("the head of {room} is {found:?} at {} and {head} elsewhere", node.id.0));
+                }
+            }
+            let mut members = BTreeSet::new();
+            for event in &events {
+                actors::slot::for_each_change(event, |user, (_, role, _)| {
+                    _ = if role.is_some() { members.insert(user) } else { members.remove(&user) }
+                });
+            }
+            rooms.insert(room, TrueRoom { head, members });
         }
-        Ok(heads)
+        Ok(rooms)
     }
 
-    fn status(&self, user: UserId) -> Status {
-        let sim_user = self.users.iter().find(|sim_user| sim_user.user == user).expect("a simulated user");
-        if sim_user.devices.is_empty() { Status::Offline } else { sim_user.chosen }
-    }
-
-    fn check_client(&self, user_index: usize, (node, index): (u64, u32), heads: &BTreeMap<RoomId, u64>) -> Result<(), String> {
-        let sim_user = &self.users[user_index];
-        let connection = &self.edges[&cluster::NodeId(node)].connections[&index];
-        if !connection.is_synced {
-            return Err("never got its initial sync".into());
-        }
-        for (room, members) in self.rooms.iter().filter(|(_, members)| members.contains(&sim_user.user)) {
-            let actual = connection.client.rooms.get(room).ok_or_else(|| format!("does not have {room}"))?;
-            let online = members.iter().filter(|user| self.status(**user) != Status::Offline).count() as u32;
-            let expected = (heads[room], sim_user.read.get(room).copied().unwrap_or(0), online);
-            if (actual.head, actual.read, actual.online) != (expected.0, expected.1, expected.2) {
-                return Err(format!(
-                    "has (head, read, online) {:?} for {room}, expected {expected:?}",
-                    (actual.head, actual.read, actual.online)
-                ));
+    /// The devices go first, because a REST call activates the session, which might repair them.
+    async fn check_users(&self, rooms: &TrueRooms) -> Result<(), String> {
+        for (user_index, sim_user) in self.users.iter().enumerate() {
+            let mut clients = Vec::new();
+            for device in &sim_user.devices {
+                let name = format!("{user_index} at {} as {}", device.0.0, device.1);
+                let client = self.synced_client(*device).ok_or_else(|| format!("{name} never got its initial sync"))?;
+                self.check_client(client, rooms).map_err(|error| format!("{name} {error}"))?;
+                clients.push((name, client));
             }
-            let beyond = actual.receipts.iter().find(|(user, seq)| **seq > self.marker_of(**user, *room));
-            if let Some(beyond) = beyond {
-                return Err(format!("sees a receipt in {room} that was never sent: {beyond:?}"));
-            }
-        }
-        for other in &self.users {
-            let (actual, expected) = (connection.client.statuses.get(&other.user).copied(), self.status(other.user));
-            if actual != Some(expected) {
-                return Err(format!("sees {} as {actual:?}, expected {expected:?}", other.user));
+            for node in &self.cluster.nodes {
+                let name = format!("REST for {user_index} at {}", node.id.0);
+                let listed = node.node.rooms(sim_user.user).await.map_err(|code| format!("{name}: {code:?}"))?;
+                check_room_list(sim_user.user, listed.iter().map(|state| state.room), rooms).map_err(|error| format!("{name} {error}"))?;
+                for state in &listed {
+                    self.check_acknowledged(user_index, state).map_err(|error| format!("{name} {error}"))?;
+                    clients
+                        .iter()
+                        .try_for_each(|(name, client)| check_agreement(client, state).map_err(|error| format!("{name} {error}")))?;
+                }
             }
         }
         Ok(())
     }
 
-    fn marker_of(&self, user: UserId, room: RoomId) -> u64 {
-        let sim_user = self.users.iter().find(|sim_user| sim_user.user == user);
-        sim_user.and_then(|sim_user| sim_user.read.get(&room)).copied().unwrap_or(0)
+    fn check_client(&self, client: &ClientState, rooms: &TrueRooms) -> Result<(), String> {
+        check_room_list(client.user, client.rooms.keys().copied(), rooms)?;
+        if let Some((room, state)) = client.rooms.iter().find(|(room, state)| state.head != rooms[room].head) {
+            return Err(format!("has stopped hearing {room} at {} of {}", state.head, rooms[room].head));
+        }
+        // Going offline takes longer than the promise allows.
+        let connected = self.users.iter().enumerate().filter(|(_, other)| !other.devices.is_empty());
+        for (user_index, other) in connected {
+            let (actual, expected) = (client.statuses.get(&other.user).copied(), self.status(other.user));
+            if actual.unwrap_or(Status::Offline) != expected {
+                return Err(format!("sees the status of {user_index} as {actual:?}, expected {expected:?}"));
+            }
+        }
+        Ok(())
     }
 
-    /// Receipts must be equal on all nodes, and exact for online users.
-    async fn check_receipts(&self) -> Result<(), String> {
-        for (room, members) in &self.rooms {
+    fn check_acknowledged(&self, user_index: usize, state: &RoomState) -> Result<(), String> {
+        let (expected, room) = (&self.users[user_index].expected, state.room);
+        let markers = expected.lowest_marker(room)..=expected.sent_markers.get(&room).copied().unwrap_or(0);
+        if !markers.contains(&state.read_seq) {
+            return Err(format!("has the marker {} in {room}, expected {markers:?}", state.read_seq));
+        }
+        let is_open = self.open_updates(user_index).any(|update| matches!(update, Update::Draft { .. }) && update.room() == Some(room));
+        match expected.drafts.get(&room).cloned().unwrap_or(Some(String::new())) {
+            Some(draft) if draft != state.draft && !is_open => {
+                Err(format!("has the draft {:?} in {room}, expected {draft:?}", state.draft))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn status(&self, user: UserId) -> Status {
+        let sim_user = self.users.iter().find(|sim_user| sim_user.user == user).expect("a simulated user");
+        match sim_user.expected.chosen {
+            chosen if chosen != Status::Invisible && !sim_user.devices.is_empty() => chosen,
+            _ => Status::Offline,
+        }
+    }
+
+    fn check_online(&self, rooms: &TrueRooms) -> Result<(), String> {
+        for device in self.users.iter().flat_map(|sim_user| &sim_user.devices) {
+            let client = self.synced_client(*device).expect("every device is synced");
+            for (room, state) in &client.rooms {
+                let online = rooms[room].members.iter().filter(|user| self.status(**user) != Status::Offline).count() as u32;
+                if state.online != online {
+                    return Err(format!("{} counts {} online members in {room}, expected {online}", device.1, state.online));
+                }
+                if let Some(beyond) = state.receipts.iter().find(|(user, seq)| **seq > *self.markers_of(**user, *room).end()) {
+                    return Err(format!("{} sees a receipt in {room} that was never sent: {beyond:?}", device.1));
+                }
+            }
+            for (user_index, other) in self.users.iter().enumerate() {
+                let (actual, expected) = (client.statuses.get(&other.user).copied(), self.status(other.user));
+                if actual != Some(expected) {
+                    return Err(format!("{} sees the status of {user_index} as {actual:?}, expected {expected:?}", device.1));
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn markers_of(&self, user: UserId, room: RoomId) -> std::ops::RangeInclusive<u64> {
+        let expected = &self.users.iter().find(|sim_user| sim_user.user == user).expect("a simulated user").expected;
+        expected.lowest_marker(room)..=expected.sent_markers.get(&room).copied().unwrap_or(0)
+    }
+
+    /// Receipts must be equal on all nodes, and include every acknowledged marker.
+    async fn check_receipts(&self, rooms: &TrueRooms) -> Result<(), String> {
+        for (room, TrueRoom { members, .. }) in rooms {
             let mut first = None;
             for node in &self.cluster.nodes {
                 let at = node.id.0;
-                let receipts =
-                    node.node.receipts(members[0], *room, None, 100).await.map_err(|code| format!("receipts at {at}: {code:?}"))?;
-                let mut receipts: Vec<_> = receipts.iter().map(|receipt| (receipt.user, receipt.seq)).filter(|(_, seq)| *seq > 0).collect();
-                receipts.sort_unstable();
-                for (user, seq) in &receipts {
-                    let (expected, is_online) = (self.marker_of(*user, *room), self.status(*user) != Status::Offline);
-                    if *seq > expected || (is_online && *seq != expected) {
-                        return Err(format!("node {at} reports that {user} has read {room} up to {seq}, expected {expected}"));
+                let receipts = node.node.receipts(self.users[0].user, *room, None, 100).await;
+                let receipts = receipts.map_err(|code| format!("receipts at {at}: {code:?}"))?;
+                let receipts: BTreeMap<_, _> = receipts.iter().map(|receipt| (receipt.user, receipt.seq)).collect();
+                for user in members {
+                    let (seq, expected) = (receipts.get(user).copied().unwrap_or(0), self.markers_of(*user, *room));
+                    if !expected.contains(&seq) {
+                        return Err(format!("node {at} reports that {user} has read {room} up to {seq}, expected {expected:?}"));
                     }
                 }
                 if *first.get_or_insert_with(|| receipts.clone()) != receipts {
@@ -115,4 +192,28 @@ impl Run {
         }
         Ok(())
     }
+}
+
+fn check_room_list(user: UserId, listed: impl Iterator<Item = RoomId>, rooms: &TrueRooms) -> Result<(), String> {
+    let listed: BTreeSet<RoomId> = listed.collect();
+    match rooms.iter().find(|(room, TrueRoom { members, .. })| members.contains(&user) != listed.contains(room)) {
+        Some((room, _)) if listed.contains(room) => Err(format!("still lists {room}")),
+        Some((room, _)) => Err(format!("does not list {room}")),
+        None => Ok(()),
+    }
+}
+
+/// A device may be ahead of the server by a marker that a crash has lost.
+fn check_agreement(client: &ClientState, state: &RoomState) -> Result<(), String> {
+    let (room, shown) = (state.room, &client.rooms[&state.room]);
+    if shown.read < state.read_seq {
+        return Err(format!("has the marker {} in {room}, and the server {}", shown.read, state.read_seq));
+    }
+    if shown.draft != state.draft {
+        return Err(format!("has the draft {:?} in {room}, and the server {:?}", shown.draft, state.draft));
+    }
+    if shown.unread_from != state.unread_from {
+        return Err(format!("has the unread flag {:?} in {room}, and the server {:?}", shown.unread_from, state.unread_from));
+    }
+    Ok(())
 }

@@ -7,6 +7,7 @@ use schema::server::Refusal;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, UserId};
 
 use super::client_state::ClientState;
+use super::updates::Update;
 use crate::support::ClusterNode;
 use crate::support::connection_id;
 
@@ -21,13 +22,15 @@ pub struct Connection {
     pub client: ClientState,
     rooms: BTreeSet<RoomId>,
     pub is_synced: bool,
+    /// The updates that await a response, by request ID.
+    pub requests: BTreeMap<u32, Update>,
     /// The events held back between the first join and the initial sync.
     held: Vec<Vec<ServerEvent>>,
 }
 
 impl Connection {
     pub fn new(client: ClientState) -> Self {
-        Self { client, rooms: BTreeSet::new(), is_synced: false, held: Vec::new() }
+        Self { client, rooms: BTreeSet::new(), is_synced: false, requests: BTreeMap::new(), held: Vec::new() }
     }
     /// Delivers one batch.
     fn deliver<'a>(&mut self, events: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
@@ -95,7 +98,11 @@ impl Edge {
             WorkerCommand::Send { connection, event } => {
                 if let Some(socket) = self.connections.get_mut(&connection.index) {
                     match event.event() {
-                        ServerEvent::Ok(done) => signals.push(ClientSignal::Response { id: done.id, refused: None }),
+                        ServerEvent::Ok(done) => {
+                            // The frames that arrived while the update was in flight are older than it.
+                            socket.requests.remove(&done.id).inspect(|update| update.show_on(&mut socket.client));
+                            signals.push(ClientSignal::Response { id: done.id, refused: None })
+                        }
                         ServerEvent::Error(refusal) => {
                             signals.push(ClientSignal::Response { id: refusal.id, refused: Some(refusal.clone()) })
                         }

@@ -1,6 +1,7 @@
-//! Faults of nodes, links and the slot table.
+//! Faults of nodes, links, the store and the slot table.
 
 use cluster::NodeId;
+use store::sim::Fault;
 use tokio::time::Instant;
 
 use super::run::Run;
@@ -30,8 +31,44 @@ impl Run {
         }
     }
 
+    /// The other nodes see what they would see of a pause. The node itself carries on, which is the harder case.
+    pub fn isolate(&mut self, node: u64, successor: u64) {
+        if node == successor {
+            return;
+        }
+        self.record(format!("{node} is isolated"));
+        for other in self.cluster.nodes.iter().map(|other| other.id).filter(|other| other.0 != node) {
+            self.cluster.net.cut(NodeId(node), other);
+            self.cluster.net.cut(other, NodeId(node));
+        }
+        if self.rng.chance(500) {
+            self.record(format!("{successor} takes over the slots of {node}, which is not told"));
+            self.stale_table_since.get_or_insert_with(Instant::now);
+            self.cluster.reassign_slots(successor, node);
+        }
+    }
+
+    pub fn drain(&mut self, node: u64, successor: u64) {
+        if node == successor {
+            return;
+        }
+        self.record(format!("{node} is drained to {successor}"));
+        self.stale_table_since = None;
+        self.cluster.move_slots(successor, |_, owner| owner == NodeId(node));
+        let connections: Vec<u32> = self.edges[&NodeId(node)].connections.keys().copied().collect();
+        connections.into_iter().for_each(|index| self.close(NodeId(node), index));
+    }
+
+    pub fn fail_store(&mut self) {
+        self.record("the store fails".into());
+        self.cluster.store.set_faults(|_| Fault::Never);
+        self.cluster.store.fail_reads(usize::MAX);
+    }
+
     pub fn heal(&mut self) {
-        self.record("all links heal and all nodes get the table".into());
+        self.record("the store and all links heal, and all nodes get the table".into());
+        self.cluster.store.set_faults(|_| Fault::None);
+        self.cluster.store.fail_reads(0);
         let ids: Vec<NodeId> = self.cluster.nodes.iter().map(|node| node.id).collect();
         ids.iter().for_each(|from| ids.iter().for_each(|to| self.cluster.net.heal(*from, *to)));
         self.distribute_table();
@@ -48,7 +85,12 @@ impl Run {
             self.cluster.crash(node);
             self.edges.remove(&NodeId(node));
             self.connects.retain(|(at, ..)| at.0 != node);
-            self.users.iter_mut().for_each(|sim_user| sim_user.devices.retain(|(at, _)| at.0 != node));
+            self.rest_calls.extract_if(.., |(at, ..)| at.0 == node).for_each(|(.., call)| call.abort());
+            self.membership_changes.extract_if(.., |(at, _)| at.0 == node).for_each(|(_, task)| task.abort());
+            for sim_user in &mut self.users {
+                sim_user.devices.retain(|(at, _)| at.0 != node);
+                sim_user.expected.on_crash(NodeId(node));
+            }
             self.requeue_pending(|(at, _)| at.0 == node);
             self.orphaned = Some(node);
         }

@@ -4,20 +4,21 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::client::{RoomCommand, Status, Typing};
+use schema::client::RoomCommand;
 use schema::server::Refusal;
-use schema::{ClientEvent, RoomId, RoomKind, RoomSettings, UserId};
+use schema::{ErrorCode, RoomId, RoomKind, RoomSettings, UserId};
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
 use uuid::Builder;
 
 use super::edge::Edge;
+use super::updates::{Expected, Update};
 use crate::sim::rng::Rng;
 use crate::support::{TestCluster, header, user};
 
 const NODES: u64 = 4;
 const USERS: usize = 6;
-const ROOMS: usize = 3;
+const ROOMS: usize = 4;
 /// How long a node may lack the newest table.
 const STALE_TABLE_MAX: Duration = Duration::from_secs(4);
 /// With odd seeds, a node handles about 50 frames a second.
@@ -30,8 +31,12 @@ pub struct Run {
     pub rng: Rng,
     pub edges: BTreeMap<NodeId, Edge>,
     pub users: Vec<SimUser>,
-    pub rooms: Vec<(RoomId, Vec<UserId>)>,
+    /// User 0 has created them all. The first always has all users, so that they see each other's presence.
+    pub rooms: Vec<RoomId>,
     pub connects: Vec<(NodeId, u32, JoinHandle<Result<(), Refusal>>)>,
+    /// Each with its node and user. The result is whether it succeeded.
+    pub rest_calls: Vec<(NodeId, usize, Update, JoinHandle<bool>)>,
+    pub membership_changes: Vec<(NodeId, JoinHandle<()>)>,
     pub last_id: u32,
     /// Unacknowledged updates by request ID, each with its user and device.
     pub pending: BTreeMap<u32, (usize, (NodeId, u32), Update)>,
@@ -43,22 +48,15 @@ pub struct Run {
     pub log: Vec<String>,
 }
 
-/// A change of a user's own state, which is retried until it is acknowledged.
-#[derive(Clone, Copy, Debug, PartialEq)]
-pub enum Update {
-    Read(RoomId, u64),
-    Status(Status),
-}
-
 pub struct SimUser {
     pub user: UserId,
     /// The node and index of each connection.
     pub devices: Vec<(NodeId, u32)>,
     /// The heads that the last disconnected device had.
     pub resume_heads: BTreeMap<RoomId, u64>,
-    /// The user's true read markers.
-    pub read: BTreeMap<RoomId, u64>,
-    pub chosen: Status,
+    pub expected: Expected,
+    /// Keeps repetitions out of the log.
+    pub last_refusal: Option<(Update, ErrorCode)>,
     /// Updates to resend, each with its due time.
     pub unsent: Vec<(Instant, Update)>,
 }
@@ -80,8 +78,8 @@ impl Run {
             user: *user,
             devices: Vec::new(),
             resume_heads: BTreeMap::new(),
-            read: BTreeMap::new(),
-            chosen: Status::Online,
+            expected: Expected::default(),
+            last_refusal: None,
             unsent: Vec::new(),
         };
         let users = ids.iter().map(new_user).collect();
@@ -93,6 +91,8 @@ impl Run {
             users,
             rooms: Vec::new(),
             connects: Vec::new(),
+            rest_calls: Vec::new(),
+            membership_changes: Vec::new(),
             last_id: 0,
             pending: BTreeMap::new(),
             stale_table_since: None,
@@ -101,13 +101,12 @@ impl Run {
             log: Vec::new(),
         };
         for count in 0..ROOMS {
-            // The first room has all users.
             let members = ids[..USERS - count].to_vec();
             let bytes: [u8; 10] = std::array::from_fn(|_| run.rng.next() as u8);
             let room = RoomId(Builder::from_unix_timestamp_millis(1_700_000_000_000, &bytes).into_uuid());
-            let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: members.clone() };
+            let act = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members };
             run.cluster.node(1).execute(ids[0], header(room, 0), act).await.expect("the room is created");
-            run.rooms.push((room, members));
+            run.rooms.push(room);
         }
         run
     }
@@ -123,11 +122,12 @@ impl Run {
     }
 
     pub async fn run_clients_for(&mut self, time: Duration) -> Result<(), String> {
-        let until = Instant::now() + time;
+        let started = Instant::now();
+        let until = started + time;
+        for _ in 0..20 {
+            tokio::task::yield_now().await;
+        }
         loop {
-            for _ in 0..20 {
-                tokio::task::yield_now().await;
-            }
             self.poll_clients()?;
             if self.stale_table_since.is_some_and(|since| since.elapsed() >= STALE_TABLE_MAX) {
                 self.distribute_table();
@@ -136,26 +136,38 @@ impl Run {
             if now >= until {
                 return Ok(());
             }
-            tokio::time::sleep((until - now).min(Duration::from_millis(50))).await; // poll: paused time
+            // Most frames follow a step closely.
+            let interval = ((now - started) / 4).clamp(Duration::from_millis(50), Duration::from_millis(500));
+            tokio::time::sleep((until - now).min(interval)).await; // poll: paused time
         }
     }
 
     fn step(&mut self) {
-        let (user_index, room) = (self.rng.below(USERS), self.rng.below(ROOMS));
+        let (user_index, room) = (self.rng.below(USERS), self.rooms[self.rng.below(ROOMS)]);
         let nodes: Vec<u64> = self.cluster.nodes.iter().map(|node| node.id.0).collect();
         let [to, other] = [(); 2].map(|()| self.rng.pick(&nodes).expect("a node is left"));
-        match self.rng.below(100) {
-            0..20 => self.post(user_index, room),
-            20..40 => self.read(user_index, room),
-            40..47 => self.send_room_event(user_index, |room| ClientEvent::Typing(Typing { room, on: true }), room),
-            47..52 => self.toggle_status(user_index),
-            52..67 => self.connect(user_index, to),
-            67..77 => self.disconnect(user_index),
-            77..85 => self.move_slots(to, 0),
-            85..88 => self.move_slots(to, other),
-            88..92 => self.break_link(&nodes),
-            92..96 => self.heal(),
-            96..98 => self.crash(to),
+        match self.rng.below(200) {
+            0..22 => self.post(room, to),
+            22..42 => self.read(user_index, room, None),
+            42..54 => self.read(user_index, room, Some(to)),
+            54..58 => self.mark_unread(user_index, room),
+            58..74 => self.write_draft(user_index, room),
+            74..78 => self.type_in(user_index, room),
+            78..88 => self.choose_status(user_index),
+            88..96 => self.change_membership(user_index, room, to, &[true]),
+            96..101 => self.change_membership(user_index, room, to, &[false]),
+            101..111 => self.change_membership(user_index, room, to, &[false, true]),
+            111..116 => self.change_membership(user_index, room, to, &[true, false]),
+            116..142 => self.connect(user_index, to),
+            142..149 => self.disconnect(user_index),
+            149..159 => self.move_slots(to, 0),
+            159..163 => self.move_slots(to, other),
+            163..173 => self.break_link(&nodes),
+            173..176 => self.isolate(to, other),
+            176..178 => self.drain(to, other),
+            178..180 => self.fail_store(),
+            180..194 => self.heal(),
+            194..196 => self.crash(to),
             _ => self.reassign_slots(to),
         }
     }

@@ -3,56 +3,95 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use actors::ConnectRequest;
+use actors::{Command, ConnectRequest, Reply};
 use cluster::NodeId;
-use schema::client::{Resume, Status};
+use schema::client::{Resume, RoomCommand, Status, Typing};
 use schema::{ClientEvent, DeviceId, LoginId, RoomId};
+use tokio::sync::oneshot;
 
-use super::client_state::ClientState;
+use super::client_state::{ClientState, Room};
 use super::edge::Connection;
-use super::run::{Run, Update};
+use super::run::Run;
+use super::updates::Update;
 use crate::support::{connection_id, header, post};
 
-const DEVICES_MAX: usize = 2;
+const DEVICES_MAX: usize = 3;
 
 impl Run {
-    pub fn post(&mut self, user_index: usize, room: usize) {
-        let Some((node, _)) = self.users[user_index].devices.first().copied() else { return };
-        let (user, (room, members)) = (self.users[user_index].user, self.rooms[room].clone());
-        if members.contains(&user) {
-            self.record(format!("{user_index} posts in {room} at {}", node.0));
-            let after = self.users[user_index].resume_heads.get(&room).copied().unwrap_or(1);
-            drop(self.cluster.node(node.0).submit(user, header(room, after), post("hello")));
-        }
+    pub fn post(&mut self, room: RoomId, node: u64) {
+        self.record(format!("0 posts in {room} at {node}"));
+        drop(self.cluster.node(node).submit(self.users[0].user, header(room, 1), post("hello")));
     }
 
-    pub fn read(&mut self, user_index: usize, room: usize) {
-        let room = self.rooms[room].0;
-        let Some((node, index, client)) = self.synced_client(user_index) else { return };
-        let Some(upto) = client.rooms.get(&room).map(|room| room.head) else { return };
-        // There is nothing to read before the first message.
-        if upto > self.users[user_index].read.get(&room).copied().unwrap_or(1) {
-            self.record(format!("{user_index} has read {room} up to {upto} at {}", node.0));
-            self.users[user_index].read.insert(room, upto);
-            self.send_update(user_index, (node, index), Update::Read(room, upto));
+    /// Has the room's creator remove the user (`false`) or add them (`true`), each as soon as the previous change has a response.
+    pub fn change_membership(&mut self, user_index: usize, room: RoomId, node: u64, changes: &'static [bool]) {
+        if user_index == 0 || room == self.rooms[0] {
+            return;
         }
+        self.record(format!("the membership of {user_index} in {room} becomes {changes:?} at {node}"));
+        let (creator, user, entry_node) = (self.users[0].user, self.users[user_index].user, self.cluster.node(node).node.clone());
+        let task = tokio::spawn(async move {
+            for is_member in changes {
+                let act = if *is_member { RoomCommand::Invite { user } } else { RoomCommand::Kick { user } };
+                let (reply, response) = oneshot::channel();
+                entry_node.command(Command { user: creator, order: header(room, 1), act, reply: Reply::Once(reply) });
+                drop(response.await);
+            }
+        });
+        self.membership_changes.push((NodeId(node), task));
     }
 
-    pub fn send_room_event(&mut self, user_index: usize, event: impl FnOnce(RoomId) -> ClientEvent, room: usize) {
-        let room = self.rooms[room].0;
-        if let Some((node, index, _)) = self.synced_client(user_index) {
-            self.send_event(user_index, (node, index), |_| event(room));
-        }
+    /// One of the user's devices that lists the room, unless an earlier update of that room is open.
+    fn free_device(&mut self, user_index: usize, room: RoomId) -> Option<((NodeId, u32), Room)> {
+        let device = self.rng.pick_from(&self.users[user_index].devices)?;
+        let state = self.synced_client(device)?.rooms.get(&room)?.clone();
+        self.open_updates(user_index).all(|update| update.room() != Some(room)).then_some((device, state))
     }
 
-    pub fn toggle_status(&mut self, user_index: usize) {
-        let Some((node, index, _)) = self.synced_client(user_index) else { return };
-        let status = if self.users[user_index].chosen == Status::Online { Status::Busy } else { Status::Online };
-        self.record(format!("{user_index} is {status:?} at {}", node.0));
-        self.users[user_index].chosen = status;
-        // The later of two status changes wins, by the wall clock.
+    fn start_update(&mut self, user_index: usize, device: (NodeId, u32), update: Update) {
+        self.record(format!("{user_index} sends {update:?} at {} as {}", device.0.0, device.1));
+        // The later of two drafts or statuses wins, by the wall clock.
         std::thread::sleep(Duration::from_millis(2)); // poll: that clock is not simulated
-        self.send_update(user_index, (node, index), Update::Status(status));
+        self.send_update(user_index, device, update);
+    }
+
+    /// Over the device's socket, or over REST at `rest_node`.
+    pub fn read(&mut self, user_index: usize, room: RoomId, rest_node: Option<u64>) {
+        let Some((device, Room { head: seq, ordinal: ordinal @ 1.., .. })) = self.free_device(user_index, room) else { return };
+        let highest = self.users[user_index].expected.sent_markers.entry(room).or_default();
+        *highest = seq.max(*highest);
+        let update = Update::Read { room, seq, ordinal };
+        let Some(node) = rest_node else { return self.start_update(user_index, device, update) };
+        self.record(format!("{user_index} sends {update:?} over REST at {node}"));
+        let (user, entry_node) = (self.users[user_index].user, self.cluster.node(node).node.clone());
+        let call = tokio::spawn(async move { entry_node.read(user, room, seq, ordinal).await.is_ok() });
+        self.rest_calls.push((NodeId(node), user_index, update, call));
+    }
+
+    pub fn mark_unread(&mut self, user_index: usize, room: RoomId) {
+        if let Some((device, Room { head: from @ 1.., .. })) = self.free_device(user_index, room) {
+            self.start_update(user_index, device, Update::Unread { room, from });
+        }
+    }
+
+    pub fn write_draft(&mut self, user_index: usize, room: RoomId) {
+        let Some((device, state)) = self.free_device(user_index, room) else { return };
+        let text = if !state.draft.is_empty() && self.rng.chance(500) { String::new() } else { format!("draft {}", self.last_id) };
+        self.start_update(user_index, device, Update::Draft { room, text });
+    }
+
+    pub fn choose_status(&mut self, user_index: usize) {
+        let Some(device) = self.rng.pick_from(&self.users[user_index].devices) else { return };
+        if self.synced_client(device).is_some() && self.open_updates(user_index).all(|update| update.room().is_some()) {
+            let status = self.rng.pick_from(&[Status::Online, Status::Busy, Status::Invisible]).expect("there is a choice");
+            self.start_update(user_index, device, Update::Status(status));
+        }
+    }
+
+    pub fn type_in(&mut self, user_index: usize, room: RoomId) {
+        if let Some((device, _)) = self.free_device(user_index, room) {
+            self.send_event(user_index, device, |_| ClientEvent::Typing(Typing { room, on: true }));
+        }
     }
 
     pub fn connect(&mut self, user_index: usize, to: u64) {

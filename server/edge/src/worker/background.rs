@@ -111,6 +111,7 @@ impl IoWorker {
             Work::Tick(room) | Work::Trace(room, _) => *room == busy,
             Work::FanOut(fan_out) => fan_out.room == busy,
             Work::Overflowed { .. } | Work::Drain { .. } => true,
+            Work::Inquiry(_) => false,
             Work::Command(command) => match command {
                 WorkerCommand::Join { connection, room, .. }
                 | WorkerCommand::Part { connection, room }

@@ -1,5 +1,6 @@
 //! Starts and ends a connection's subscriptions. A connection is in a room's list once, as a member, a viewer or both.
 
+use actors::worker_queue::Inquiry;
 use schema::{ConnectionId, RoomId, UserId};
 
 use super::IoWorker;
@@ -51,6 +52,18 @@ impl IoWorker {
     pub(super) fn subscriber_in(&mut self, index: u32, room: RoomId) -> Option<(u32, Subscriber)> {
         let number = self.rooms.number(room)?;
         Some((number, *self.rooms.find(&mut self.slab, index, number)?))
+    }
+
+    pub(super) fn answer_inquiry(&mut self, Inquiry { connection, answer }: Inquiry) {
+        let Some(index) = self.slab.find(connection).filter(|index| self.slab.at(*index).accepts_events()) else { return };
+        let mut rooms = Vec::new();
+        for subscription in self.slab.at(index).subscriptions.as_slice() {
+            if self.rooms.subscriber(*subscription).has(Subscriber::MEMBER) {
+                rooms.push(self.rooms.id(subscription.room));
+            }
+        }
+        // The caller may have given up.
+        let _ = answer.send(rooms);
     }
 
     pub(super) fn remove_member(&mut self, room: RoomId, user: UserId) {

@@ -3,7 +3,7 @@
 //! A room's batches are merged as long as no subscription changes between them.
 
 use actors::trace::WriteTrace;
-use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, ViewerCommand, WorkerCommand};
+use actors::worker_queue::{Drain, EncodedEvent, EncodedPage, Inquiry, ViewerCommand, WorkerCommand};
 use schema::hash::FastMap;
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, UserId};
 
@@ -23,6 +23,7 @@ const WORK_PER_MESSAGE: usize = 4;
 
 pub(super) enum Work {
     Command(WorkerCommand),
+    Inquiry(Inquiry),
     /// The room's tick has ended.
     Tick(RoomId),
     /// A traced event's output precedes this, so the trace waits for no tick.
@@ -51,6 +52,7 @@ impl IoWorker {
     pub(super) fn take_inbox(&mut self) {
         self.work_queue.shrink_to(RETAINED_CAPACITY);
         let mut inbox = std::mem::take(&mut self.inbox);
+        let inquiries = self.commands.take_inquiries();
         let (overflowed, since) = self.commands.take_with_time(&mut inbox);
         self.backlog.since = since;
         let mut open: FastMap<RoomId, usize> = FastMap::default();
@@ -89,6 +91,7 @@ impl IoWorker {
                 }
             }
         }
+        self.work_queue.extend(inquiries.into_iter().map(Work::Inquiry));
         // Neither buffer keeps its capacity after a spike.
         inbox.shrink_to(RETAINED_CAPACITY);
         self.inbox = inbox;
@@ -128,6 +131,11 @@ impl IoWorker {
                 Work::Command(command) => {
                     budget -= 1;
                     self.handle_command(command);
+                    None
+                }
+                Work::Inquiry(inquiry) => {
+                    budget -= 1;
+                    self.answer_inquiry(inquiry);
                     None
                 }
                 Work::Overflowed { mut next } => {

@@ -1,0 +1,108 @@
+//! Sends local connections their user's own state, and keeps `SentState` in step with what they have been sent.
+
+use std::sync::Arc;
+
+use parking_lot::MutexGuard;
+use schema::peer::SessionRoom;
+use schema::{ClientEvent, ConnectionId, ServerEvent, SlotId, UserId};
+
+use super::Subscribers;
+use super::sent_state::{Changes, SentState};
+use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
+
+/// What is fetched from a session.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Scope {
+    /// The state of some rooms, which other membership changes do not affect.
+    Rooms,
+    RoomList,
+}
+
+/// Lasts from before a connection's state is fetched from its session until that state has been sent. If a change passed meanwhile, the
+/// end of the fetch schedules a repair.
+pub(crate) struct Fetch {
+    subscribers: Arc<Subscribers>,
+    user: UserId,
+    session_slot: SlotId,
+    pub connection: ConnectionId,
+    scope: Scope,
+    /// `None`: the fetched state is known to be outdated.
+    start: Option<Changes>,
+}
+
+impl Subscribers {
+    /// Locked after a room's shard, and held while a frame is queued, so that both happen in the same order.
+    fn sent_state(&self, connection: ConnectionId) -> MutexGuard<'_, SentState> {
+        self.sent_states.lock_at(connection.index as usize + usize::from(connection.lot))
+    }
+
+    pub(crate) fn track_connection(&self, connection: ConnectionId) {
+        self.sent_state(connection).open(connection);
+    }
+
+    pub(crate) fn forget_connection(&self, connection: ConnectionId) {
+        self.sent_state(connection).close(connection);
+    }
+
+    pub(super) fn send_locally(&self, connection: ConnectionId, event: ServerEvent) {
+        let is_own_state = matches!(event, ServerEvent::Read(_) | ServerEvent::Draft(_) | ServerEvent::Room(_));
+        let mut state = is_own_state.then(|| self.sent_state(connection));
+        match (&mut state, &event) {
+            (Some(state), ServerEvent::Draft(draft)) => state.on_draft(connection, draft.room, &draft.text),
+            (Some(state), ServerEvent::Room(room)) => state.on_room_state(connection, room.room, &room.draft),
+            (Some(state), _) => state.on_marker(connection),
+            (None, _) => {}
+        }
+        self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });
+    }
+
+    /// A client shows its own change at once, and the session does not repeat it to that client.
+    pub(crate) fn record_request(&self, connection: ConnectionId, event: &ClientEvent) {
+        match event {
+            ClientEvent::Read(_) | ClientEvent::Unread(_) => self.sent_state(connection).on_marker(connection),
+            ClientEvent::Draft(draft) => self.sent_state(connection).on_draft(connection, draft.room, &draft.text),
+            _ => {}
+        }
+    }
+
+    pub(crate) fn start_fetch(self: &Arc<Self>, (user, session_slot): (UserId, SlotId), connection: ConnectionId, scope: Scope) -> Fetch {
+        let start = Some(self.sent_state(connection).start_fetch(connection, scope == Scope::RoomList));
+        Fetch { subscribers: self.clone(), user, session_slot, connection, scope, start }
+    }
+
+    /// Has a repair follow the fetch of the connection's room list. Returns false if there is no such fetch.
+    pub(crate) fn outdate_room_list(&self, connection: ConnectionId) -> bool {
+        self.sent_state(connection).outdate_room_list(connection)
+    }
+}
+
+impl Fetch {
+    pub fn mark_outdated(&mut self) {
+        self.start = None;
+    }
+
+    pub fn record_initial_sync(&self, rooms: &[SessionRoom]) {
+        self.subscribers.sent_state(self.connection).on_initial_sync(self.connection, rooms);
+    }
+
+    /// Sends the markers and drafts that the connection may have missed, unless they are outdated already.
+    pub fn send_differences(&mut self, rooms: &[SessionRoom]) {
+        let connection = self.connection;
+        let mut state = self.subscribers.sent_state(connection);
+        let Some(start) = self.start.as_mut().filter(|start| start.own_state == state.changes(connection).own_state) else { return };
+        let frames = state.repair(connection, self.user, rooms);
+        start.own_state = state.changes(connection).own_state;
+        let commands = frames.into_iter().map(|frame| WorkerCommand::Send { connection, event: EncodedEvent::new(frame) });
+        self.subscribers.worker_queue(connection).push_all(commands);
+    }
+}
+
+impl Drop for Fetch {
+    fn drop(&mut self) {
+        let end = self.subscribers.sent_state(self.connection).end_fetch(self.connection, self.scope == Scope::RoomList);
+        let is_current = |start: Changes| start == end || (self.scope == Scope::Rooms && start.own_state == end.own_state);
+        if !self.start.is_some_and(is_current) {
+            self.subscribers.peers.schedule_repair(self.user, self.session_slot);
+        }
+    }
+}

@@ -1,0 +1,253 @@
+//! Pure. What local connections were told of their user's own state, so that a repair sends only what differs from the session's.
+//!
+//! A session sends changes in order, but a whole state is fetched by another path, and a change can overtake it. Each fetch therefore
+//! notes whether a change passed meanwhile, and is then followed by another repair.
+
+use std::hash::{DefaultHasher, Hash, Hasher};
+
+use schema::hash::FastMap;
+use schema::peer::SessionRoom;
+use schema::server::{Draft, Read, ReadMark};
+use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+
+use crate::routing::directory::shrink_if_sparse;
+
+/// No digest has this value.
+const UNKNOWN: u32 = 0;
+
+#[derive(Debug, Default)]
+pub(super) struct SentState {
+    /// For every open connection, a digest of its markers and unread flags. It is `UNKNOWN` from their next change until the next repair.
+    markers: FastMap<ConnectionId, u32>,
+    /// The hashes of the drafts that are not empty.
+    drafts: FastMap<ConnectionId, Vec<(RoomId, u64)>>,
+    fetches: FastMap<ConnectionId, Fetches>,
+}
+
+/// A connection's fetches that are in progress.
+#[derive(Debug, Default)]
+struct Fetches {
+    count: u32,
+    /// How many of them are for the whole room list.
+    room_lists: u32,
+    changes: Changes,
+}
+
+/// Counts the changes that have passed.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Changes {
+    pub own_state: u32,
+    pub memberships: u32,
+}
+
+impl SentState {
+    pub fn open(&mut self, connection: ConnectionId) {
+        self.markers.insert(connection, UNKNOWN);
+    }
+
+    pub fn close(&mut self, connection: ConnectionId) {
+        self.markers.remove(&connection);
+        self.drafts.remove(&connection);
+        shrink_if_sparse(&mut self.markers);
+        shrink_if_sparse(&mut self.drafts);
+    }
+
+    /// Must be followed by `end_fetch`.
+    pub fn start_fetch(&mut self, connection: ConnectionId, is_room_list: bool) -> Changes {
+        let fetches = self.fetches.entry(connection).or_default();
+        fetches.count += 1;
+        fetches.room_lists += u32::from(is_room_list);
+        fetches.changes
+    }
+
+    pub fn changes(&self, connection: ConnectionId) -> Changes {
+        self.fetches.get(&connection).map(|fetches| fetches.changes).unwrap_or_default()
+    }
+
+    pub fn end_fetch(&mut self, connection: ConnectionId, is_room_list: bool) -> Changes {
+        let fetches = self.fetches.get_mut(&connection).expect("the fetch was started");
+        fetches.count -= 1;
+        fetches.room_lists -= u32::from(is_room_list);
+        let changes = fetches.changes;
+        if fetches.count == 0 {
+            self.fetches.remove(&connection);
+            shrink_if_sparse(&mut self.fetches);
+        }
+        changes
+    }
+
+    /// Returns false if the connection's room list is not being fetched.
+    pub fn outdate_room_list(&mut self, connection: ConnectionId) -> bool {
+        let fetches = self.fetches.get_mut(&connection).filter(|fetches| fetches.room_lists > 0);
+        fetches.map(|fetches| fetches.changes.memberships += 1).is_some()
+    }
+
+    /// The connection has sent a marker or an unread flag, or has been sent one.
+    pub fn on_marker(&mut self, connection: ConnectionId) {
+        self.forget_markers(connection);
+        self.on_own_state_change(connection);
+    }
+
+    /// The connection has sent a draft, or has been sent one.
+    pub fn on_draft(&mut self, connection: ConnectionId, room: RoomId, text: &str) {
+        self.set_draft(connection, room, text);
+        self.on_own_state_change(connection);
+    }
+
+    pub fn on_room_state(&mut self, connection: ConnectionId, room: RoomId, draft: &str) {
+        self.forget_markers(connection);
+        self.set_draft(connection, room, draft);
+    }
+
+    /// Records the rooms of `ready`. It precedes the changes that have passed since the connection opened, so those stay in force.
+    pub fn on_initial_sync(&mut self, connection: ConnectionId, rooms: &[SessionRoom]) {
+        if self.changes(connection).own_state == 0 {
+            self.markers.entry(connection).and_modify(|digest| *digest = digest_of(rooms));
+        }
+        for entry in rooms.iter().filter(|entry| !entry.draft.is_empty()) {
+            if self.draft(connection, entry.room).is_none() {
+                self.set_draft(connection, entry.room, &entry.draft);
+            }
+        }
+    }
+
+    /// Returns the frames that bring the connection up to `rooms`, and records them as sent.
+    pub fn repair(&mut self, connection: ConnectionId, user: UserId, rooms: &[SessionRoom]) -> Vec<ServerEvent> {
+        let digest = digest_of(rooms);
+        let Some(sent_digest) = self.markers.get_mut(&connection).map(|sent| std::mem::replace(sent, digest)) else { return Vec::new() };
+        let mut frames = Vec::new();
+        for entry in rooms {
+            let SessionRoom { room, mark, unread_from, .. } = *entry;
+            if sent_digest != digest && has_marker(entry) {
+                let mark = ReadMark { user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
+                frames.push(ServerEvent::Read(Read { room, marks: vec![mark] }));
+            }
+            // An unchanged draft is not sent, because it would overwrite what the user has typed since.
+            if self.draft(connection, room) != hash_of_draft(&entry.draft) {
+                self.set_draft(connection, room, &entry.draft);
+                frames.push(ServerEvent::Draft(Draft { room, text: entry.draft.clone() }));
+            }
+        }
+        // The connection's other fetches may be older than this one.
+        self.on_own_state_change(connection);
+        frames
+    }
+
+    fn on_own_state_change(&mut self, connection: ConnectionId) {
+        self.fetches.entry(connection).and_modify(|fetches| fetches.changes.own_state += 1);
+    }
+
+    fn forget_markers(&mut self, connection: ConnectionId) {
+        self.markers.entry(connection).and_modify(|digest| *digest = UNKNOWN);
+    }
+
+    fn draft(&self, connection: ConnectionId, room: RoomId) -> Option<u64> {
+        self.drafts.get(&connection)?.iter().find(|(other, _)| *other == room).map(|(_, hash)| *hash)
+    }
+
+    fn set_draft(&mut self, connection: ConnectionId, room: RoomId, text: &str) {
+        let mut drafts = self.drafts.remove(&connection).unwrap_or_default();
+        drafts.retain(|(other, _)| *other != room);
+        drafts.extend(hash_of_draft(text).map(|hash| (room, hash)));
+        if !drafts.is_empty() && self.markers.contains_key(&connection) {
+            drafts.shrink_to_fit();
+            self.drafts.insert(connection, drafts);
+        }
+    }
+}
+
+fn has_marker(entry: &SessionRoom) -> bool {
+    entry.mark.seq > 0 || entry.unread_from.is_some()
+}
+
+/// It does not depend on the order of the rooms.
+fn digest_of(rooms: &[SessionRoom]) -> u32 {
+    let hashes = rooms.iter().filter(|entry| has_marker(entry)).map(|entry| hash_of((entry.room, entry.mark.seq, entry.unread_from)));
+    (hashes.fold(0, u64::wrapping_add) as u32).max(UNKNOWN + 1)
+}
+
+fn hash_of_draft(text: &str) -> Option<u64> {
+    (!text.is_empty()).then(|| hash_of(text))
+}
+
+fn hash_of(value: impl Hash) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    value.hash(&mut hasher);
+    hasher.finish()
+}
+
+#[cfg(test)]
+mod tests {
+    use schema::Role;
+    use schema::peer::ReadMarker;
+
+    use super::*;
+
+    const CONNECTION: ConnectionId = ConnectionId { lot: 0, generation: 0, index: 1 };
+
+    fn room(n: u8, seq: u64, draft: &str) -> SessionRoom {
+        let (room, mark) = (RoomId::from_bytes([n; 16]), ReadMarker { seq, ordinal: seq, delivered: seq });
+        SessionRoom { room, role: Role::Member, since: 1, mark, unread_from: None, mentions: Vec::new(), draft: draft.into() }
+    }
+
+    fn synced(rooms: &[SessionRoom]) -> SentState {
+        let mut state = SentState::default();
+        state.open(CONNECTION);
+        state.on_initial_sync(CONNECTION, rooms);
+        state
+    }
+
+    fn repair(state: &mut SentState, rooms: &[SessionRoom]) -> Vec<String> {
+        let describe = |frame| match frame {
+            ServerEvent::Read(read) => format!("read {} {}", read.room.as_bytes()[0], read.marks[0].seq),
+            ServerEvent::Draft(draft) => format!("draft {} {:?}", draft.room.as_bytes()[0], draft.text),
+            other => panic!("unexpected {other:?}"),
+        };
+        state.repair(CONNECTION, UserId::default(), rooms).into_iter().map(describe).collect()
+    }
+
+    #[test]
+    fn unchanged_state_costs_no_frame() {
+        let mut state = synced(&[room(1, 5, "a"), room(2, 7, "")]);
+        assert!(repair(&mut state, &[room(2, 7, ""), room(1, 5, "a")]).is_empty());
+    }
+
+    #[test]
+    fn missed_changes_are_sent_once() {
+        let mut state = synced(&[room(1, 5, "a"), room(2, 0, "b"), room(3, 0, "")]);
+        let current = [room(1, 6, ""), room(2, 0, "b"), room(3, 0, "c")];
+        assert_eq!(repair(&mut state, &current), ["read 1 6", "draft 1 \"\"", "draft 3 \"c\""]);
+        assert!(repair(&mut state, &current).is_empty());
+    }
+
+    #[test]
+    fn change_whose_reversal_was_lost_is_reversed() {
+        let rooms = [room(1, 5, "")];
+        let mut state = synced(&rooms);
+        state.on_marker(CONNECTION);
+        state.on_draft(CONNECTION, rooms[0].room, "a");
+        assert_eq!(repair(&mut state, &rooms), ["read 1 5", "draft 1 \"\""]);
+    }
+
+    #[test]
+    fn overlapping_fetches_see_the_changes_since_their_start() {
+        let mut state = synced(&[]);
+        let first = state.start_fetch(CONNECTION, true);
+        assert!(state.outdate_room_list(CONNECTION));
+        let second = state.start_fetch(CONNECTION, false);
+        assert_ne!(state.end_fetch(CONNECTION, true), first);
+        assert!(!state.outdate_room_list(CONNECTION));
+        assert_eq!(state.end_fetch(CONNECTION, false), second);
+    }
+
+    #[test]
+    fn closed_connection_leaves_nothing_behind() {
+        let mut state = synced(&[room(1, 5, "a")]);
+        state.start_fetch(CONNECTION, true);
+        state.close(CONNECTION);
+        state.on_draft(CONNECTION, RoomId::default(), "late");
+        assert!(repair(&mut state, &[room(1, 6, "b")]).is_empty());
+        state.end_fetch(CONNECTION, true);
+        assert!(state.markers.is_empty() && state.drafts.is_empty() && state.fetches.is_empty());
+    }
+}

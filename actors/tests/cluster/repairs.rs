@@ -1,0 +1,169 @@
+//! Connections and sessions end up correct after particular lost or late messages, and a repair sends only what is missing.
+
+use std::time::Duration;
+
+use actors::worker_queue::WorkerCommand;
+use cluster::NodeId;
+use schema::client::{Draft, Presence, RoomCommand, Status, Watch};
+use schema::level::Capability;
+use schema::peer::{PeerMessage, UserChange};
+use schema::{ClientEvent, ErrorCode, Role, RoomId, ServerEvent, UserId};
+
+use crate::support::{TestCluster, connection_id, header};
+
+/// The room and its creator are on node 1, the member's session is on node 2, and the member's connection 1 is on node 3.
+struct Fixture {
+    cluster: TestCluster,
+    room: RoomId,
+    creator: UserId,
+    member: UserId,
+}
+
+impl Fixture {
+    async fn new() -> Self {
+        let cluster = TestCluster::new(3).await;
+        let (creator, member) = (cluster.user_owned_by(1), cluster.user_owned_by(2));
+        let room = cluster.create_group(1, 1, creator, &[member]).await;
+        cluster.node(1).post(creator, room, 1, "one").await.unwrap();
+        cluster.node(1).node.read(member, room, 2, 1).await.unwrap();
+        cluster.node(1).post(creator, room, 2, "two").await.unwrap();
+        settle().await;
+        cluster.node(3).attach(member, 1, Vec::new()).await;
+        settle().await;
+        Self { cluster, room, creator, member }
+    }
+
+    async fn execute(&self, act: RoomCommand) -> u64 {
+        self.cluster.node(1).execute(self.creator, header(self.room, 1), act).await.unwrap().seq
+    }
+
+    /// Loses what has been held since the link was cut.
+    async fn reset_link(&self, from: u64, to: u64) {
+        tokio::time::sleep(Duration::from_millis(500)).await; // poll: paused time, until the messages are in flight
+        self.cluster.net.break_between(NodeId(from), NodeId(to));
+        self.cluster.net.heal(NodeId(from), NodeId(to));
+        settle().await;
+    }
+
+    /// The frames about the member's own state that connection 1 has received since `ready`.
+    fn frames(&self) -> Vec<String> {
+        self.cluster.node(3).find_all(|command| match command {
+            WorkerCommand::Send { connection, event } if *connection == connection_id(1) => match event.event() {
+                ServerEvent::Room(state) => Some(format!("room at {}", state.head)),
+                ServerEvent::Read(read) => Some(format!("read {}", read.marks[0].seq)),
+                ServerEvent::Draft(draft) => Some(format!("draft {}", draft.text)),
+                _ => None,
+            },
+            _ => None,
+        })
+    }
+}
+
+async fn settle() {
+    tokio::time::sleep(Duration::from_secs(10)).await; // poll: paused time, as long as the promise allows
+}
+
+#[tokio::test(start_paused = true)]
+async fn member_whose_removal_and_return_were_lost_is_subscribed_again() {
+    let fixture = Fixture::new().await;
+    fixture.cluster.net.cut(NodeId(2), NodeId(3));
+    fixture.execute(RoomCommand::Kick { user: fixture.member }).await;
+    let head = fixture.execute(RoomCommand::Invite { user: fixture.member }).await;
+    fixture.reset_link(2, 3).await;
+    assert_eq!(fixture.frames().first(), Some(&format!("room at {head}")));
+}
+
+#[tokio::test(start_paused = true)]
+async fn return_that_overtakes_the_removal_is_not_undone_by_it() {
+    let fixture = Fixture::new().await;
+    fixture.cluster.net.cut(NodeId(1), NodeId(3));
+    fixture.execute(RoomCommand::Kick { user: fixture.member }).await;
+    let head = fixture.execute(RoomCommand::Invite { user: fixture.member }).await;
+    fixture.reset_link(1, 3).await;
+    assert_eq!(fixture.frames(), [format!("room at {head}")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn role_change_and_failover_send_an_idle_connection_nothing() {
+    for level in [Capability::PREVIOUS.level(), Capability::CURRENT.level()] {
+        let mut fixture = Fixture::new().await;
+        fixture.cluster.nodes.iter().for_each(|node| node.ring.set_feature_level(level));
+        fixture.execute(RoomCommand::Role { user: fixture.member, role: Role::Moderator }).await;
+        settle().await;
+        fixture.cluster.fail_over(2, 1);
+        settle().await;
+        assert_eq!(fixture.frames(), [""; 0], "at level {level}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn marker_and_draft_that_died_with_the_session_owner_reach_the_other_device() {
+    let mut fixture = Fixture::new().await;
+    let (room, member) = (fixture.room, fixture.member);
+    fixture.cluster.net.cut(NodeId(2), NodeId(3));
+    let home = fixture.cluster.node(2);
+    home.node.read(member, room, 3, 2).await.unwrap();
+    home.node.handle_client_event(member, connection_id(2), ClientEvent::Draft(Draft { id: 1, room, text: "hello".into() }));
+    home.wait_for_event(2, |event| matches!(event, ServerEvent::Ok(_)).then_some(())).await;
+    fixture.cluster.fail_over(2, 1);
+    settle().await;
+    assert_eq!(fixture.frames(), ["read 3", "draft hello"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn stored_marker_reaches_the_session_although_its_writer_crashes() {
+    let mut fixture = Fixture::new().await;
+    fixture.cluster.net.cut(NodeId(1), NodeId(2));
+    fixture.cluster.node(1).node.read(fixture.member, fixture.room, 3, 2).await.unwrap();
+    fixture.cluster.fail_over(1, 3);
+    settle().await;
+    assert_eq!(fixture.frames(), ["read 3"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn watcher_learns_of_invisibility_that_died_with_the_session_owner() {
+    let mut fixture = Fixture::new().await;
+    let (creator, member) = (fixture.creator, fixture.member);
+    let watching_node = fixture.cluster.node(1);
+    watching_node.attach(creator, 2, Vec::new()).await;
+    watching_node.node.handle_client_event(creator, connection_id(2), ClientEvent::Watch(Watch { id: 1, users: vec![member] }));
+    settle().await;
+    fixture.cluster.net.cut(NodeId(2), NodeId(1));
+    let entry_node = fixture.cluster.node(3);
+    entry_node.node.handle_client_event(member, connection_id(1), ClientEvent::Presence(Presence { id: 1, status: Status::Invisible }));
+    entry_node.wait_for_event(1, |event| matches!(event, ServerEvent::Ok(_)).then_some(())).await;
+    fixture.cluster.fail_over(2, 3);
+    settle().await;
+    let statuses = fixture.cluster.node(1).find_all(|command| match command {
+        WorkerCommand::Send { event, .. } => match event.event() {
+            ServerEvent::Presence(presence) => presence.users.first().map(|user| user.status),
+            _ => None,
+        },
+        _ => None,
+    });
+    assert_eq!(statuses, [Status::Online, Status::Offline]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn replaced_session_acknowledges_no_status() {
+    let fixture = Fixture::new().await;
+    let former_owner = fixture.cluster.node(2);
+    fixture.cluster.reassign_slots(1, 2);
+    tokio::time::sleep(Duration::from_millis(500)).await; // poll: paused time, until the takeover has ended
+    let event = ClientEvent::Presence(Presence { id: 1, status: Status::Invisible });
+    former_owner.node.handle_client_event(fixture.member, connection_id(2), event);
+    let response = former_owner.wait_for_event(2, |event| Some(event.clone())).await;
+    assert!(matches!(&response, ServerEvent::Error(refusal) if refusal.code == ErrorCode::Unavailable), "{response:?}");
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_join_from_a_former_owner_does_not_undo_a_forgotten_removal() {
+    let fixture = Fixture::new().await;
+    let (cluster, room, member) = (&fixture.cluster, fixture.room, fixture.member);
+    cluster.move_slots(3, |_, owner| owner == NodeId(1));
+    fixture.execute(RoomCommand::Kick { user: member }).await;
+    tokio::time::sleep(Duration::from_secs(60)).await; // poll: paused time, until the session is passive
+    cluster.node(1).send(2, &PeerMessage::Changed { user: member, room, seq: 1, change: UserChange::Joined { role: Role::Member } });
+    settle().await;
+    assert_eq!(cluster.node(2).node.rooms(member).await.unwrap(), []);
+}
