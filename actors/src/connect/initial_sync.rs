@@ -58,7 +58,7 @@ struct InitialSync {
 pub async fn sync_connection(ctx: &Arc<Connector>, request: ConnectRequest) -> Result<(), Refusal> {
     let started = Instant::now();
     let ConnectRequest { user, login, connection, .. } = request;
-    ctx.subscribers.track_connection(connection);
+    ctx.subscribers.track_connection(connection, ctx.router.session_slot(user));
     let fetch = ctx.delivery.start_fetch(user, connection, Scope::RoomList);
     ctx.presence.attach(user, Attachment { connection, login });
     let sync = build_initial_sync(ctx, request, &fetch).await.map_err(|refusal| {
@@ -266,8 +266,8 @@ async fn attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment) -> R
     }
 }
 
-/// Registers a local connection with the user's session owner and returns the user's rooms. `again` means that the connection is being
-/// repaired. An owner of release 0.5.0 may then omit read markers and drafts.
+/// Registers a local connection with the user's session owner and returns the user's rooms. `again` has the session repeat its recent
+/// mentions to the connection.
 ///
 /// Fails with `unavailable` if the session owner does not respond or cannot serve the session.
 pub async fn try_attach(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, again: bool) -> Result<Vec<SessionRoom>, ErrorCode> {

@@ -6,7 +6,7 @@
 //!
 //! Invariant: a watermark passes a change for a remote session only once the change is confirmed, or is in the outbox under a stored mark.
 
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use cluster::NodeId;
@@ -33,7 +33,9 @@ pub(super) struct Outbox {
     changes: NodeMutex<UnconfirmedChanges>,
     /// The store may hold a mark of this process. Changed only under `last_mark`.
     is_marked: AtomicBool,
-    /// Held while the marks are written.
+    /// Counts the additions to `changes`.
+    revision: AtomicU64,
+    /// Has the last revision that was stored. It is held while the marks are written.
     last_mark: tokio::sync::Mutex<Option<Mark>>,
     /// Held by the retry that has taken `changes`.
     retry: tokio::sync::Mutex<()>,
@@ -79,32 +81,40 @@ impl Reader {
                 }
             });
         }
-        self.confirm(unconfirmed).await
-    }
-
-    /// Makes sure that a remote session owner, or its successor, learns of a stored change. Errors: the mark could not be stored.
-    pub(crate) async fn confirm_change(&self, change: ChangeId) -> Result<(), Error> {
-        self.confirm(UnconfirmedChanges { changes: vec![change], ..UnconfirmedChanges::default() }).await
-    }
-
-    async fn confirm(&self, mut unconfirmed: UnconfirmedChanges) -> Result<(), Error> {
         // After a failure the outbox takes all changes, so that an unresponsive peer delays only one round.
         if !self.has_unconfirmed_changes() {
             unconfirmed = self.send_confirmations(unconfirmed, |_| false).await;
         }
+        self.add_to_outbox(unconfirmed).await
+    }
+
+    /// Makes sure that a remote session owner, or its successor, learns of a stored change. Errors: the mark could not be stored.
+    pub(crate) async fn confirm_change(&self, change: ChangeId) -> Result<(), Error> {
+        let unconfirmed = UnconfirmedChanges { changes: vec![change], ..UnconfirmedChanges::default() };
+        self.add_to_outbox(self.send_confirmations(unconfirmed, |_| false).await).await
+    }
+
+    /// Concurrent callers share one write of the mark.
+    async fn add_to_outbox(&self, unconfirmed: UnconfirmedChanges) -> Result<(), Error> {
         if unconfirmed.is_empty() {
             return Ok(());
         }
-        let mut last_mark = self.outbox.last_mark.lock().await;
-        let mark = last_mark.get_or_insert_with(|| Mark { process: Uuid::now_v7().as_u64_pair().1, revision: 0 });
-        mark.revision += 1;
-        self.outbox.is_marked.store(true, Ordering::Relaxed);
         self.outbox.changes.lock().merge(unconfirmed, |user| self.session_slot(user));
-        self.replace_mark(mark.process, Some(*mark)).await
+        let revision = self.outbox.revision.fetch_add(1, Ordering::SeqCst) + 1;
+        let mut last_mark = self.outbox.last_mark.lock().await;
+        let stored = last_mark.get_or_insert_with(|| Mark { process: Uuid::now_v7().as_u64_pair().1, revision: 0 });
+        if stored.revision < revision {
+            let mark = Mark { revision: self.outbox.revision.load(Ordering::SeqCst), ..*stored };
+            self.outbox.is_marked.store(true, Ordering::Relaxed);
+            self.replace_mark(mark.process, Some(mark)).await?;
+            *stored = mark;
+        }
+        Ok(())
     }
 
     pub(crate) fn has_unconfirmed_changes(&self) -> bool {
-        self.outbox.is_marked.load(Ordering::Relaxed)
+        // A caller that was cancelled may have left changes without a mark.
+        self.outbox.is_marked.load(Ordering::Relaxed) || !self.outbox.changes.lock().is_empty()
     }
 
     pub(crate) fn is_retrying_confirmations(&self) -> bool {
@@ -119,7 +129,7 @@ impl Reader {
         let failed = self.send_confirmations(taken, confirm_locally).await;
         let last_mark = self.outbox.last_mark.lock().await;
         self.outbox.changes.lock().merge(failed, |user| self.session_slot(user));
-        let is_done = self.has_unconfirmed_changes() && self.outbox.changes.lock().is_empty();
+        let is_done = self.outbox.is_marked.load(Ordering::Relaxed) && self.outbox.changes.lock().is_empty();
         let Some(mark) = last_mark.filter(|_| is_done) else { return };
         if self.replace_mark(mark.process, None).await.is_ok() {
             self.outbox.is_marked.store(false, Ordering::Relaxed);

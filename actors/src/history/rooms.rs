@@ -138,11 +138,12 @@ impl Reader {
     }
 
     /// Returns those `rooms` whose owner confirms that the user is not a member. Absence from the room list is no proof, because it omits
-    /// the tail of a slot that is between owners. A room whose owner is unavailable is not returned.
-    pub(crate) async fn departed_rooms(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> Vec<RoomId> {
+    /// the tail of a slot that is between owners. Also returns whether every owner was available.
+    pub(crate) async fn departed_rooms(&self, user: UserId, rooms: impl IntoIterator<Item = RoomId>) -> (Vec<RoomId>, bool) {
         let checks = stream::iter(rooms).map(async |room| (room, self.visible_role(room, user).await));
-        let roles = checks.buffer_unordered(CONCURRENT_ROLE_CHECKS);
-        roles.filter_map(|(room, role)| std::future::ready(matches!(role, Ok(None)).then_some(room))).collect().await
+        let roles: Vec<_> = checks.buffer_unordered(CONCURRENT_ROLE_CHECKS).collect().await;
+        let is_complete = !roles.iter().any(|(_, role)| matches!(role, Err(store::Error::Unknown(_))));
+        (roles.into_iter().filter(|(_, role)| matches!(role, Ok(None))).map(|(room, _)| room).collect(), is_complete)
     }
 
     /// Returns each room's role and the seq that set it. In a stable cluster, its peer messages do not grow with the number of nodes.

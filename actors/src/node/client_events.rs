@@ -86,7 +86,10 @@ impl Node {
             event => event,
         };
         let peers = &self.services.peers;
-        self.services.subscribers.record_request(connection, &event);
+        // The session refuses a draft for any other room, and recording it would only take memory.
+        if !matches!(&event, ClientEvent::Draft(draft) if !self.services.presence.lists_room(user, draft.room)) {
+            self.services.subscribers.record_request(connection, &event);
+        }
         // Without local subscribers the marker could not be validated, so it is not retained for resending.
         if let ClientEvent::Read(e) = &event
             && peers.is_clustered()

@@ -89,6 +89,10 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
                 ctx.presence.apply_remote_status(subscribers, presence, rooms, || ctx.router.session_owner(user) == Some(from)),
             );
         }
+        // A former session owner's state may be older than what the reattachment to its successor has sent, or will send.
+        PeerMessage::Send { connection, event: ServerEvent::Read(_) | ServerEvent::Draft(_) }
+            if subscribers.session_slot(connection).is_some_and(|slot| ctx.ring.placement(slot).owner != from) => {}
+        PeerMessage::Enter { user, .. } | PeerMessage::Exit { user, .. } if ctx.router.session_owner(user) != Some(from) => {}
         PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
         PeerMessage::Send { .. } => {}
         PeerMessage::Enter { user, room, connections } => drop(tokio::spawn(ctx.delivery.enter_room(user, room, connections))),

@@ -20,7 +20,7 @@ pub(super) async fn repair_user(ctx: &Arc<Inbound>, user: UserId, details: &Deta
     let result = async {
         // The user may have disconnected meanwhile.
         resend_markers(ctx, user, &details.markers).await?;
-        repair_connections(ctx, user, details.needs_refresh).await
+        repair_connections(ctx, user, details).await
     };
     match result.await {
         Ok(verdict) => verdict,
@@ -50,13 +50,13 @@ async fn resend_markers(ctx: &Inbound, user: UserId, markers: &[ForwardedMarker]
     Ok(())
 }
 
-async fn repair_connections(ctx: &Arc<Inbound>, user: UserId, needs_refresh: bool) -> Result<Verdict, ErrorCode> {
+async fn repair_connections(ctx: &Arc<Inbound>, user: UserId, details: &Details) -> Result<Verdict, ErrorCode> {
     let mut attachments = local_attachments(ctx, user);
     // A connection in its initial sync is repaired afterwards.
     attachments.retain(|attachment| !ctx.subscribers.outdate_room_list(attachment.connection));
     let mut fetches: Vec<Fetch> =
         attachments.iter().map(|attachment| ctx.delivery.start_fetch(user, attachment.connection, Scope::RoomList)).collect();
-    let Some(mut rooms) = attach_all(ctx, user, &attachments).await? else { return Ok(Verdict::Skipped) };
+    let Some(mut rooms) = attach_all(ctx, user, &attachments, details.needs_replay).await? else { return Ok(Verdict::Skipped) };
     // For a local session, the attachment has updated the presence rooms.
     if ctx.router.session_owner(user).is_some() {
         ctx.delivery.update_online_counts(ctx.presence.set_rooms(&ctx.subscribers, user, rooms.iter().map(|entry| entry.room)));
@@ -72,26 +72,32 @@ async fn repair_connections(ctx: &Arc<Inbound>, user: UserId, needs_refresh: boo
         let connection = fetch.connection;
         // Read before the subscriptions, so that a later removal withholds the room's state.
         let removals: Vec<_> =
-            rooms.iter().filter(|_| needs_refresh).map(|entry| Some(ctx.subscribers.view(entry.room)?.removed)).collect();
+            rooms.iter().filter(|_| details.needs_refresh).map(|entry| Some(ctx.subscribers.view(entry.room)?.removed)).collect();
         let Some(subscribed) = ctx.delivery.add_missing_rooms(user, &rooms, connection).await else { continue };
         subscribed.difference(&listed).for_each(|room| ctx.delivery.close_if_hidden(user, *room, vec![connection]));
+        fetch.send_differences(&rooms);
         // Only a room's whole state restores the mentions that the session no longer replays.
         for (entry, removed) in rooms.iter().zip(removals) {
             if let Some(removed) = removed.filter(|_| subscribed.contains(&entry.room)) {
                 ctx.subscribers.send_room_state(user, &ctx.delivery.with_mentions(user, entry.clone()).await, connection, removed);
             }
         }
-        fetch.send_differences(&rooms);
     }
     Ok(Verdict::Done)
 }
 
 /// Returns the user's rooms, or `None` if all the connections have closed.
-async fn attach_all(ctx: &Inbound, user: UserId, attachments: &[Attachment]) -> Result<Option<Vec<SessionRoom>>, ErrorCode> {
+async fn attach_all(
+    ctx: &Inbound,
+    user: UserId,
+    attachments: &[Attachment],
+    needs_replay: bool,
+) -> Result<Option<Vec<SessionRoom>>, ErrorCode> {
     let mut rooms = None;
     for attachment in attachments {
-        let mut result = try_attach(&ctx.connector, user, *attachment, true).await;
-        if result.is_ok() && !ctx.ring.supports(Capability::Unreleased) {
+        let mut result = try_attach(&ctx.connector, user, *attachment, needs_replay).await;
+        // With the replay, an owner of release 0.5.0 may omit the markers and drafts.
+        if needs_replay && result.is_ok() && !ctx.ring.supports(Capability::Unreleased) {
             result = try_attach(&ctx.connector, user, *attachment, false).await;
         }
         match result {

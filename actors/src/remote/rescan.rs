@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use schema::UserId;
+use schema::peer::ReadMarker;
 use schema::timing::Backoff;
 use store::locks::NodeMutex;
 use tokio::task::JoinHandle;
@@ -13,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::history::Mark;
 use crate::remote::Inbound;
-use crate::routing::UnconfirmedChanges;
+use crate::routing::{UnconfirmedChanges, is_marker_change};
 
 /// Requests that arrive within one delay share one pass. The delay grows while the store is unavailable.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
@@ -65,7 +66,11 @@ pub(super) fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> b
         return false;
     }
     let missed = ctx.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
-    schedule_users(ctx, missed);
+    for (user, room, _) in missed.iter().copied().filter(is_marker_change) {
+        // The marker itself is read from the store, but only its message clears the room's unread flag.
+        ctx.sessions.send_marker(user, room, ReadMarker::default(), false);
+    }
+    schedule_users(ctx, missed.into_iter().map(|(user, ..)| user));
     if !slots.is_empty() {
         schedule_all(ctx);
     }

@@ -215,7 +215,7 @@ fn reattach(ctx: &Inbound, users: HashMap<UserId, Vec<ForwardedMarker>>, needs_r
     let mut jobs = ctx.peers.jobs.lock();
     for (user, markers) in users {
         let slot = ctx.router.session_slot(user);
-        jobs.add(slot, Job::Reattach(user), Details { needs_refresh: needs_refresh(slot), markers });
+        jobs.add(slot, Job::Reattach(user), Details { needs_refresh: needs_refresh(slot), needs_replay: true, markers });
     }
     ctx.peers.jobs_changed.notify_one();
 }

@@ -9,9 +9,16 @@ use schema::{RoomId, SlotId, UserId};
 /// The user, the room and the seq of the event.
 pub type ChangeId = (UserId, RoomId, u64);
 
-/// Identifies a stored read marker. The flag keeps it apart from a membership change at the same seq.
+/// Keeps a marker apart from a membership change at the same seq.
+const MARKER_FLAG: u64 = 1 << 63;
+
+/// Identifies a stored read marker.
 pub fn marker_change(user: UserId, room: RoomId, seq: u64) -> ChangeId {
-    (user, room, seq | 1 << 63)
+    (user, room, seq | MARKER_FLAG)
+}
+
+pub fn is_marker_change((.., seq): &ChangeId) -> bool {
+    seq & MARKER_FLAG != 0
 }
 
 /// Stands for a write that no message announced, so that the session owner always rereads the user's rows.
@@ -76,13 +83,13 @@ impl ReceivedChanges {
         }
     }
 
-    /// Returns the users of the changes that were not received.
-    pub fn confirm(&mut self, changes: &[ChangeId], now: Instant) -> Vec<UserId> {
+    /// Returns the changes that were not received.
+    pub fn confirm(&mut self, changes: &[ChangeId], now: Instant) -> Vec<ChangeId> {
         let mut missed = Vec::new();
         for change in changes {
             match self.0.get_mut(change) {
                 Some(expiry) => *expiry = now + CONFIRMED_TTL,
-                None => missed.push(change.0),
+                None => missed.push(*change),
             }
         }
         missed
@@ -133,14 +140,14 @@ mod tests {
         let (mut received, now) = (ReceivedChanges::default(), Instant::now());
         let (first, second) = (change(1, 5), change(2, 5));
         received.record(first, now);
-        assert_eq!(received.confirm(&[first, second], now), [second.0]);
+        assert_eq!(received.confirm(&[first, second], now), [second]);
         received.expire(now + CONFIRMED_TTL / 2);
         assert!(received.confirm(&[first], now).is_empty(), "a repeated request has the same result");
         received.expire(now + CONFIRMED_TTL);
-        assert_eq!(received.confirm(&[first], now), [first.0]);
+        assert_eq!(received.confirm(&[first], now), [first]);
 
         changes(1, CHANGES_MAX).changes.into_iter().for_each(|change| received.record(change, now));
         received.record(second, now);
-        assert_eq!(received.confirm(&[first, second], now), [second.0], "the record is full");
+        assert_eq!(received.confirm(&[first, second], now), [second], "the record is full");
     }
 }

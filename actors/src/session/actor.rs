@@ -78,6 +78,7 @@ pub struct State {
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a moving session waits for the store. A background task saves the rest.
 const LEAVE_SAVE_TIMEOUT: Duration = Duration::from_millis(100);
+const DEPARTURE_RETRY_DELAY: Duration = Duration::from_secs(2);
 const LOAD_RETRIES_MAX: usize = 5;
 const LOAD_RETRY_DELAY: Duration = Duration::from_millis(100);
 
@@ -304,8 +305,12 @@ impl State {
         let ctx = self.ctx.clone();
         let user = self.user;
         tokio::spawn(async move {
-            for room in ctx.reader.departed_rooms(user, missing.keys().copied()).await {
-                ctx.send_if_attached(user, Input::Left { room, seq: missing[&room] });
+            let (departed, is_complete) = ctx.reader.departed_rooms(user, missing.keys().copied()).await;
+            departed.into_iter().for_each(|room| ctx.send_if_attached(user, Input::Left { room, seq: missing[&room] }));
+            if !is_complete {
+                tokio::time::sleep(DEPARTURE_RETRY_DELAY).await;
+                ctx.invalidate_cached_updates(user, true);
+                ctx.reread([user]);
             }
         });
     }
@@ -324,7 +329,12 @@ impl State {
     async fn write(&mut self) {
         let write = Box::pin(async {
             let records = &*self.ctx.reader.records;
-            match self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await {
+            let stamped = async {
+                self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await?;
+                // A replaced session would stamp a late request after the changes that its successor has acknowledged.
+                if self.unsaved.has_stamped_rows() { self.ctx.confirm_grant(self.user, self.grant).await } else { Ok(()) }
+            };
+            match stamped.await {
                 Ok(()) => self.unsaved.write(records, self.user).await?,
                 Err(error) => return self.unsaved.write_markers(records, self.user).await.and(Err(error)),
             }

@@ -1,4 +1,4 @@
-//! Session state that the store has not accepted yet. Writes are retried until they succeed, by the session or by a background task once it
+//! Session state that the store has not accepted yet. The session retries its writes, and a background task those of its markers once it
 //! has stopped. Rows are stamped, so a late write cannot overwrite a newer one.
 
 use std::collections::HashMap;
@@ -48,11 +48,14 @@ impl Unsaved {
     }
     /// Whether a draft, an unread flag or a status must not be acknowledged yet.
     pub(super) fn has_changes(&self) -> bool {
-        !self.drafts.is_empty() || self.chosen.is_some() || self.is_unconfirmed
+        self.has_stamped_rows() || self.is_unconfirmed
+    }
+    pub(super) fn has_stamped_rows(&self) -> bool {
+        !self.drafts.is_empty() || self.chosen.is_some()
     }
 
-    /// Makes the pending drafts and status win over rows that a wrong clock stamped in the future. Only the running session may call this:
-    /// the save of a stopped one must lose to its successor's.
+    /// Makes the pending drafts and status win over rows that a wrong clock stamped in the future. The grant must be confirmed afterwards,
+    /// because the rows of a replaced session must lose to its successor's.
     pub async fn raise_stamps(&mut self, records: &dyn Records, user: UserId, now_ms: u64) -> Result<(), store::Error> {
         if let Some((_, stamp)) = &mut self.chosen {
             raise_stamp(records, ChosenStatus::key_of(user), stamp, now_ms).await?;
@@ -118,13 +121,16 @@ impl Default for BackgroundSaves {
 }
 
 impl Sessions {
-    /// Saves a stopping session's state in the background, and then has its successor read it.
+    /// Saves a stopping session's markers in the background, and then has its successor read the user's rows.
     pub(crate) fn save_later(self: &Arc<Self>, user: UserId, mut unsaved: Unsaved) {
+        // Unsaved drafts and statuses were not acknowledged, and could overwrite the successor's. An attempt may have stored them, though.
+        unsaved.is_unconfirmed |= unsaved.has_stamped_rows();
+        (unsaved.chosen, unsaved.drafts) = (None, HashMap::new());
         if unsaved.is_empty() {
             return;
         }
         let Ok(permit) = self.ended.0.clone().try_acquire_owned() else {
-            return tracing::warn!(%user, "dropped unsaved read markers and drafts: the store is not accepting writes and the retry queue is full");
+            return tracing::warn!(%user, "dropped unsaved read markers: the store is not accepting writes and the retry queue is full");
         };
         let ctx = Arc::downgrade(self);
         let records = self.reader.records.clone();

@@ -225,7 +225,7 @@ pub fn metrics() -> &'static Metrics {
         ),
         session_cache_bytes: gauge!(description: "Size of the cache of recently unloaded sessions.", "hubbub_actors_sessions_kept_bytes"),
         sessions_unsaved: gauge!(
-            description: "Ended sessions whose save is being retried. A crash loses their latest read markers and drafts.",
+            description: "Ended sessions whose save is being retried. A crash loses their latest read markers.",
             "hubbub_actors_sessions_unsaved"
         ),
         markers_evicted: counter!(

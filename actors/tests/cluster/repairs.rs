@@ -4,9 +4,10 @@ use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
-use schema::client::{Draft, Presence, RoomCommand, Status, Watch};
+use schema::client::{Draft, Presence, RoomCommand, Status, Unread, Watch};
 use schema::level::Capability;
 use schema::peer::{PeerMessage, UserChange};
+use schema::record::ChosenStatus;
 use schema::{ClientEvent, ErrorCode, Role, RoomId, ServerEvent, UserId};
 
 use crate::support::{TestCluster, connection_id, header};
@@ -121,6 +122,31 @@ async fn stored_marker_reaches_the_session_although_its_writer_crashes() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn lost_rest_marker_clears_the_unread_flag() {
+    let fixture = Fixture::new().await;
+    let (cluster, room, member) = (&fixture.cluster, fixture.room, fixture.member);
+    cluster.node(3).node.handle_client_event(member, connection_id(1), ClientEvent::Unread(Unread { id: 1, room, from: Some(2) }));
+    settle().await;
+    assert_eq!(cluster.node(2).node.room(member, room).await.unwrap().unread_from, Some(2));
+    cluster.net.cut(NodeId(1), NodeId(2));
+    cluster.node(1).node.read(member, room, 3, 2).await.unwrap();
+    fixture.reset_link(1, 2).await;
+    let state = cluster.node(2).node.room(member, room).await.unwrap();
+    assert_eq!((state.read_seq, state.unread_from), (3, None));
+}
+
+#[tokio::test(start_paused = true)]
+async fn former_session_owner_cannot_change_what_a_connection_shows() {
+    let fixture = Fixture::new().await;
+    fixture.cluster.move_slots(1, |_, owner| owner == NodeId(2));
+    settle().await;
+    let event = ServerEvent::Draft(schema::server::Draft { room: fixture.room, text: "late".into() });
+    fixture.cluster.node(2).send(3, &PeerMessage::Send { connection: connection_id(1), event });
+    settle().await;
+    assert_eq!(fixture.frames(), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
 async fn watcher_learns_of_invisibility_that_died_with_the_session_owner() {
     let mut fixture = Fixture::new().await;
     let (creator, member) = (fixture.creator, fixture.member);
@@ -145,7 +171,7 @@ async fn watcher_learns_of_invisibility_that_died_with_the_session_owner() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn replaced_session_acknowledges_no_status() {
+async fn replaced_session_neither_acknowledges_nor_stores_a_status() {
     let fixture = Fixture::new().await;
     let former_owner = fixture.cluster.node(2);
     fixture.cluster.reassign_slots(1, 2);
@@ -154,6 +180,9 @@ async fn replaced_session_acknowledges_no_status() {
     former_owner.node.handle_client_event(fixture.member, connection_id(2), event);
     let response = former_owner.wait_for_event(2, |event| Some(event.clone())).await;
     assert!(matches!(&response, ServerEvent::Error(refusal) if refusal.code == ErrorCode::Unavailable), "{response:?}");
+    fixture.cluster.move_slots(0, |_, _| false);
+    settle().await;
+    assert_eq!(fixture.cluster.store.with(|core| core.get(&ChosenStatus::key_of(fixture.member))), None);
 }
 
 #[tokio::test(start_paused = true)]

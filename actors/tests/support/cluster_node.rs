@@ -141,6 +141,11 @@ impl ClusterNode {
         self.cpu.limit(per_byte);
     }
 
+    /// What peers send meanwhile is handled afterwards.
+    pub fn pause(&self, time: Duration) {
+        self.cpu.pause(time);
+    }
+
     pub fn apply_table(&self, table: &Table) {
         if let Some(previous) = self.update_ring(table) {
             self.node.apply_table(&previous);

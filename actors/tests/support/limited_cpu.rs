@@ -40,6 +40,13 @@ impl LimitedCpu {
         });
     }
 
+    /// Handles no frame for this long.
+    pub fn pause(&self, time: Duration) {
+        let per_byte = self.limit.lock().as_ref().map_or(Duration::ZERO, |(per_byte, _)| *per_byte);
+        self.limit(per_byte);
+        self.limit.lock().iter().for_each(|(_, queue)| drop(queue.send((time, Box::new(|_| {})))));
+    }
+
     fn run(&self, bytes: usize, work: impl FnOnce(&Peers) + Send + 'static) {
         let limit = self.limit.lock().clone();
         match limit {

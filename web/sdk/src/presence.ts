@@ -4,7 +4,7 @@ import type { Link } from './link';
 import { retry } from './retry';
 import type { Ready, Status, UserId } from './types';
 
-/** A node saves a status up to 10 s after confirming it. */
+/** A node before 0.6.0 saves a status up to 10 s after confirming it. */
 const STATUS_SAVE_MS = 15_000;
 
 export interface PresenceRequests {

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use parking_lot::MutexGuard;
+use schema::client::{Read, Unread};
 use schema::peer::SessionRoom;
 use schema::{ClientEvent, ConnectionId, ServerEvent, SlotId, UserId};
 
@@ -36,8 +37,13 @@ impl Subscribers {
         self.sent_states.lock_at(connection.index as usize + usize::from(connection.lot))
     }
 
-    pub(crate) fn track_connection(&self, connection: ConnectionId) {
-        self.sent_state(connection).open(connection);
+    pub(crate) fn track_connection(&self, connection: ConnectionId, session_slot: SlotId) {
+        self.sent_state(connection).open(connection, session_slot);
+    }
+
+    /// `None` if the connection has closed.
+    pub(crate) fn session_slot(&self, connection: ConnectionId) -> Option<SlotId> {
+        self.sent_state(connection).session_slot(connection)
     }
 
     pub(crate) fn forget_connection(&self, connection: ConnectionId) {
@@ -50,8 +56,8 @@ impl Subscribers {
         match (&mut state, &event) {
             (Some(state), ServerEvent::Draft(draft)) => state.on_draft(connection, draft.room, &draft.text),
             (Some(state), ServerEvent::Room(room)) => state.on_room_state(connection, room.room, &room.draft),
-            (Some(state), _) => state.on_marker(connection),
-            (None, _) => {}
+            (Some(state), ServerEvent::Read(read)) => state.on_marker(connection, read.room),
+            _ => {}
         }
         self.worker_queue(connection).push(WorkerCommand::Send { connection, event: EncodedEvent::new(event) });
     }
@@ -59,7 +65,9 @@ impl Subscribers {
     /// A client shows its own change at once, and the session does not repeat it to that client.
     pub(crate) fn record_request(&self, connection: ConnectionId, event: &ClientEvent) {
         match event {
-            ClientEvent::Read(_) | ClientEvent::Unread(_) => self.sent_state(connection).on_marker(connection),
+            ClientEvent::Read(Read { room, .. }) | ClientEvent::Unread(Unread { room, .. }) => {
+                self.sent_state(connection).on_marker(connection, *room);
+            }
             ClientEvent::Draft(draft) => self.sent_state(connection).on_draft(connection, draft.room, &draft.text),
             _ => {}
         }

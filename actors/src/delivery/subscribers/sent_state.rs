@@ -8,17 +8,23 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 use schema::hash::FastMap;
 use schema::peer::SessionRoom;
 use schema::server::{Draft, Read, ReadMark};
-use schema::{ConnectionId, RoomId, ServerEvent, UserId};
+use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 
 use crate::routing::directory::shrink_if_sparse;
 
 /// No digest has this value.
 const UNKNOWN: u32 = 0;
+/// A connection with more rooms has a digest for every `ROOMS_PER_DIGEST` of them, so that one changed marker does not resend them all.
+const SINGLE_DIGEST_ROOMS_MAX: usize = 32;
+const ROOMS_PER_DIGEST: usize = 8;
 
 #[derive(Debug, Default)]
 pub(super) struct SentState {
-    /// For every open connection, a digest of its markers and unread flags. It is `UNKNOWN` from their next change until the next repair.
-    markers: FastMap<ConnectionId, u32>,
+    /// Every open connection, with its session's slot and a digest of its markers and unread flags. A digest is `UNKNOWN` from their next
+    /// change until the next repair.
+    connections: FastMap<ConnectionId, (SlotId, u32)>,
+    /// Replaces the single digest of a connection with many rooms.
+    digests: FastMap<ConnectionId, Box<[u32]>>,
     /// The hashes of the drafts that are not empty.
     drafts: FastMap<ConnectionId, Vec<(RoomId, u64)>>,
     fetches: FastMap<ConnectionId, Fetches>,
@@ -41,14 +47,20 @@ pub(super) struct Changes {
 }
 
 impl SentState {
-    pub fn open(&mut self, connection: ConnectionId) {
-        self.markers.insert(connection, UNKNOWN);
+    pub fn open(&mut self, connection: ConnectionId, session_slot: SlotId) {
+        self.connections.insert(connection, (session_slot, UNKNOWN));
+    }
+
+    pub fn session_slot(&self, connection: ConnectionId) -> Option<SlotId> {
+        self.connections.get(&connection).map(|(slot, _)| *slot)
     }
 
     pub fn close(&mut self, connection: ConnectionId) {
-        self.markers.remove(&connection);
+        self.connections.remove(&connection);
+        self.digests.remove(&connection);
         self.drafts.remove(&connection);
-        shrink_if_sparse(&mut self.markers);
+        shrink_if_sparse(&mut self.connections);
+        shrink_if_sparse(&mut self.digests);
         shrink_if_sparse(&mut self.drafts);
     }
 
@@ -83,8 +95,8 @@ impl SentState {
     }
 
     /// The connection has sent a marker or an unread flag, or has been sent one.
-    pub fn on_marker(&mut self, connection: ConnectionId) {
-        self.forget_markers(connection);
+    pub fn on_marker(&mut self, connection: ConnectionId, room: RoomId) {
+        self.forget_digest(connection, room);
         self.on_own_state_change(connection);
     }
 
@@ -95,14 +107,17 @@ impl SentState {
     }
 
     pub fn on_room_state(&mut self, connection: ConnectionId, room: RoomId, draft: &str) {
-        self.forget_markers(connection);
+        self.forget_digest(connection, room);
         self.set_draft(connection, room, draft);
     }
 
     /// Records the rooms of `ready`. It precedes the changes that have passed since the connection opened, so those stay in force.
     pub fn on_initial_sync(&mut self, connection: ConnectionId, rooms: &[SessionRoom]) {
+        if rooms.len() > SINGLE_DIGEST_ROOMS_MAX && self.connections.contains_key(&connection) {
+            self.digests.insert(connection, vec![UNKNOWN; rooms.len() / ROOMS_PER_DIGEST].into());
+        }
         if self.changes(connection).own_state == 0 {
-            self.markers.entry(connection).and_modify(|digest| *digest = digest_of(rooms));
+            self.update_digests(connection, rooms);
         }
         for entry in rooms.iter().filter(|entry| !entry.draft.is_empty()) {
             if self.draft(connection, entry.room).is_none() {
@@ -113,12 +128,11 @@ impl SentState {
 
     /// Returns the frames that bring the connection up to `rooms`, and records them as sent.
     pub fn repair(&mut self, connection: ConnectionId, user: UserId, rooms: &[SessionRoom]) -> Vec<ServerEvent> {
-        let digest = digest_of(rooms);
-        let Some(sent_digest) = self.markers.get_mut(&connection).map(|sent| std::mem::replace(sent, digest)) else { return Vec::new() };
+        let Some(has_changed) = self.update_digests(connection, rooms) else { return Vec::new() };
         let mut frames = Vec::new();
         for entry in rooms {
             let SessionRoom { room, mark, unread_from, .. } = *entry;
-            if sent_digest != digest && has_marker(entry) {
+            if has_marker(entry) && has_changed[digest_index(room, has_changed.len())] {
                 let mark = ReadMark { user, seq: mark.seq, delivered: mark.delivered, ordinal: mark.ordinal, unread_from };
                 frames.push(ServerEvent::Read(Read { room, marks: vec![mark] }));
             }
@@ -137,8 +151,28 @@ impl SentState {
         self.fetches.entry(connection).and_modify(|fetches| fetches.changes.own_state += 1);
     }
 
-    fn forget_markers(&mut self, connection: ConnectionId) {
-        self.markers.entry(connection).and_modify(|digest| *digest = UNKNOWN);
+    /// `None` if the connection has closed.
+    fn digests_of(&mut self, connection: ConnectionId) -> Option<&mut [u32]> {
+        let (_, single) = self.connections.get_mut(&connection)?;
+        Some(self.digests.get_mut(&connection).map_or(std::slice::from_mut(single), |digests| digests))
+    }
+
+    fn forget_digest(&mut self, connection: ConnectionId, room: RoomId) {
+        if let Some(digests) = self.digests_of(connection) {
+            digests[digest_index(room, digests.len())] = UNKNOWN;
+        }
+    }
+
+    /// Returns for each digest whether it has changed. A digest does not depend on the order of the rooms.
+    fn update_digests(&mut self, connection: ConnectionId, rooms: &[SessionRoom]) -> Option<Vec<bool>> {
+        let digests = self.digests_of(connection)?;
+        let mut sums = vec![0_u32; digests.len()];
+        for entry in rooms.iter().filter(|entry| has_marker(entry)) {
+            let sum = &mut sums[digest_index(entry.room, digests.len())];
+            *sum = sum.wrapping_add(hash_of((entry.room, entry.mark.seq, entry.unread_from)) as u32);
+        }
+        let sums = sums.into_iter().map(|sum| sum.max(UNKNOWN + 1));
+        Some(digests.iter_mut().zip(sums).map(|(digest, sum)| std::mem::replace(digest, sum) != sum).collect())
     }
 
     fn draft(&self, connection: ConnectionId, room: RoomId) -> Option<u64> {
@@ -149,7 +183,7 @@ impl SentState {
         let mut drafts = self.drafts.remove(&connection).unwrap_or_default();
         drafts.retain(|(other, _)| *other != room);
         drafts.extend(hash_of_draft(text).map(|hash| (room, hash)));
-        if !drafts.is_empty() && self.markers.contains_key(&connection) {
+        if !drafts.is_empty() && self.connections.contains_key(&connection) {
             drafts.shrink_to_fit();
             self.drafts.insert(connection, drafts);
         }
@@ -160,10 +194,8 @@ fn has_marker(entry: &SessionRoom) -> bool {
     entry.mark.seq > 0 || entry.unread_from.is_some()
 }
 
-/// It does not depend on the order of the rooms.
-fn digest_of(rooms: &[SessionRoom]) -> u32 {
-    let hashes = rooms.iter().filter(|entry| has_marker(entry)).map(|entry| hash_of((entry.room, entry.mark.seq, entry.unread_from)));
-    (hashes.fold(0, u64::wrapping_add) as u32).max(UNKNOWN + 1)
+fn digest_index(room: RoomId, digests: usize) -> usize {
+    if digests == 1 { 0 } else { hash_of(room) as usize % digests }
 }
 
 fn hash_of_draft(text: &str) -> Option<u64> {
@@ -192,7 +224,7 @@ mod tests {
 
     fn synced(rooms: &[SessionRoom]) -> SentState {
         let mut state = SentState::default();
-        state.open(CONNECTION);
+        state.open(CONNECTION, SlotId(0));
         state.on_initial_sync(CONNECTION, rooms);
         state
     }
@@ -224,9 +256,18 @@ mod tests {
     fn change_whose_reversal_was_lost_is_reversed() {
         let rooms = [room(1, 5, "")];
         let mut state = synced(&rooms);
-        state.on_marker(CONNECTION);
+        state.on_marker(CONNECTION, rooms[0].room);
         state.on_draft(CONNECTION, rooms[0].room, "a");
         assert_eq!(repair(&mut state, &rooms), ["read 1 5", "draft 1 \"\""]);
+    }
+
+    #[test]
+    fn one_marker_among_many_rooms_resends_few_others() {
+        let mut rooms: Vec<_> = (0..=u8::MAX).map(|n| room(n, 5, "")).collect();
+        let mut state = synced(&rooms);
+        rooms[7] = room(7, 6, "");
+        let frames = repair(&mut state, &rooms);
+        assert!(frames.contains(&"read 7 6".to_owned()) && frames.len() <= 3 * ROOMS_PER_DIGEST, "{frames:?}");
     }
 
     #[test]
@@ -248,6 +289,6 @@ mod tests {
         state.on_draft(CONNECTION, RoomId::default(), "late");
         assert!(repair(&mut state, &[room(1, 6, "b")]).is_empty());
         state.end_fetch(CONNECTION, true);
-        assert!(state.markers.is_empty() && state.drafts.is_empty() && state.fetches.is_empty());
+        assert!(state.connections.is_empty() && state.drafts.is_empty() && state.fetches.is_empty());
     }
 }

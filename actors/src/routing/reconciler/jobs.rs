@@ -38,6 +38,8 @@ pub enum Job {
 pub struct Details {
     /// Send the state of all the user's rooms.
     pub needs_refresh: bool,
+    /// Have the session repeat its recent mentions. A repair that only follows another one does not.
+    pub needs_replay: bool,
     pub markers: Vec<ForwardedMarker>,
 }
 
@@ -125,6 +127,7 @@ impl Jobs {
     pub fn add(&mut self, slot: SlotId, job: Job, details: Details) {
         let entry = self.jobs.entry(job).or_default();
         entry.details.needs_refresh |= details.needs_refresh;
+        entry.details.needs_replay |= details.needs_replay;
         entry.details.markers.extend(details.markers);
         if !entry.slots.contains(&slot) {
             entry.slots.push(slot);
@@ -212,6 +215,7 @@ impl Jobs {
                         entry.slots.push(id);
                     }
                     entry.details.needs_refresh |= details.needs_refresh;
+                    entry.details.needs_replay |= details.needs_replay;
                     entry.details.markers.append(&mut details.markers);
                 }
             }

@@ -28,6 +28,7 @@ type TrueRooms = BTreeMap<RoomId, TrueRoom>;
 impl Run {
     /// Errors: a description of the first mismatch.
     pub async fn check_convergence(&mut self) -> Result<(), String> {
+        self.run_clients_for(self.paused_until - tokio::time::Instant::now()).await?;
         let successor = self.cluster.nodes[0].id.0;
         self.reassign_slots(successor);
         self.heal();

@@ -22,6 +22,8 @@ pub struct Connection {
     pub client: ClientState,
     rooms: BTreeSet<RoomId>,
     pub is_synced: bool,
+    /// The worker has closed the socket, and the client has yet to notice.
+    is_closed: bool,
     /// The updates that await a response, by request ID.
     pub requests: BTreeMap<u32, Update>,
     /// The events held back between the first join and the initial sync.
@@ -30,10 +32,13 @@ pub struct Connection {
 
 impl Connection {
     pub fn new(client: ClientState) -> Self {
-        Self { client, rooms: BTreeSet::new(), is_synced: false, requests: BTreeMap::new(), held: Vec::new() }
+        Self { client, rooms: BTreeSet::new(), is_synced: false, is_closed: false, requests: BTreeMap::new(), held: Vec::new() }
     }
     /// Delivers one batch.
     fn deliver<'a>(&mut self, events: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
+        if self.is_closed {
+            return Ok(());
+        }
         if self.is_synced {
             return self.client.apply_all(events);
         }
@@ -125,10 +130,15 @@ impl Edge {
                     socket.deliver([event.event()].into_iter())?;
                 }
             }
-            WorkerCommand::Close { connection, .. } => signals.push(ClientSignal::Closed(connection.index)),
+            WorkerCommand::Close { connection, .. } => {
+                self.connections.entry(connection.index).and_modify(|socket| socket.is_closed = true);
+                signals.push(ClientSignal::Closed(connection.index));
+            }
             WorkerCommand::Lose { room, .. } => {
-                let lost = self.connections.iter().filter(|(_, socket)| socket.rooms.contains(&room));
-                signals.extend(lost.map(|(index, _)| ClientSignal::Closed(*index)));
+                for (index, socket) in self.connections.iter_mut().filter(|(_, socket)| socket.rooms.contains(&room)) {
+                    socket.is_closed = true;
+                    signals.push(ClientSignal::Closed(*index));
+                }
             }
             // These clients never send `show` or `subscribe`, and their rooms are small.
             WorkerCommand::Receipts(_) | WorkerCommand::Viewer(_) => {}

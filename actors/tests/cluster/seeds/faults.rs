@@ -1,11 +1,15 @@
 //! Faults of nodes, links, the store and the slot table.
 
+use std::time::Duration;
+
 use cluster::NodeId;
 use store::sim::Fault;
 use tokio::time::Instant;
 
 use super::run::Run;
 use crate::support::SLOTS;
+
+const PAUSE_TIME: Duration = Duration::from_secs(3);
 
 impl Run {
     pub fn move_slots(&mut self, to: u64, uninformed: u64) {
@@ -31,17 +35,25 @@ impl Run {
         }
     }
 
-    /// The other nodes see what they would see of a pause. The node itself carries on, which is the harder case.
+    /// Only the node's handling of its peers stands still. It resumes under its old table.
+    pub fn pause(&mut self, node: u64, successor: u64) {
+        self.record(format!("{node} is paused"));
+        self.cluster.node(node).pause(PAUSE_TIME);
+        self.paused_until = self.paused_until.max(Instant::now()) + PAUSE_TIME;
+        self.maybe_fail_over(node, successor);
+    }
+
     pub fn isolate(&mut self, node: u64, successor: u64) {
-        if node == successor {
-            return;
-        }
         self.record(format!("{node} is isolated"));
         for other in self.cluster.nodes.iter().map(|other| other.id).filter(|other| other.0 != node) {
             self.cluster.net.cut(NodeId(node), other);
             self.cluster.net.cut(other, NodeId(node));
         }
-        if self.rng.chance(500) {
+        self.maybe_fail_over(node, successor);
+    }
+
+    fn maybe_fail_over(&mut self, node: u64, successor: u64) {
+        if node != successor && self.rng.chance(500) {
             self.record(format!("{successor} takes over the slots of {node}, which is not told"));
             self.stale_table_since.get_or_insert_with(Instant::now);
             self.cluster.reassign_slots(successor, node);

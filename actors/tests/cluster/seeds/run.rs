@@ -24,7 +24,7 @@ const STALE_TABLE_MAX: Duration = Duration::from_secs(4);
 /// With odd seeds, a node handles about 50 frames a second.
 const SLOW_CPU_PER_BYTE: Duration = Duration::from_micros(100);
 /// The possible pauses after a step, in milliseconds.
-const PAUSES: [u64; 8] = [0, 0, 1, 5, 60, 300, 2_000, 12_000];
+const PAUSES: [u64; 16] = [0, 0, 0, 0, 1, 1, 5, 5, 60, 60, 300, 300, 700, 2_000, 2_000, 12_000];
 
 pub struct Run {
     pub cluster: TestCluster,
@@ -44,6 +44,7 @@ pub struct Run {
     pub stale_table_since: Option<Instant>,
     /// A crashed node whose slots have no new owner yet.
     pub orphaned: Option<u64>,
+    pub paused_until: Instant,
     started: Instant,
     pub log: Vec<String>,
 }
@@ -97,6 +98,7 @@ impl Run {
             pending: BTreeMap::new(),
             stale_table_since: None,
             orphaned: None,
+            paused_until: Instant::now(),
             started: Instant::now(),
             log: Vec::new(),
         };
@@ -162,7 +164,8 @@ impl Run {
             142..149 => self.disconnect(user_index),
             149..159 => self.move_slots(to, 0),
             159..163 => self.move_slots(to, other),
-            163..173 => self.break_link(&nodes),
+            163..170 => self.break_link(&nodes),
+            170..173 => self.pause(to, other),
             173..176 => self.isolate(to, other),
             176..178 => self.drain(to, other),
             178..180 => self.fail_store(),
