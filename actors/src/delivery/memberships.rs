@@ -34,7 +34,9 @@ impl Delivery {
     ) -> impl Future<Output = ()> + Send + use<> {
         self.update_online_counts(self.presence.add_room(&self.subscribers, user, entry.room));
         connections.iter().for_each(|connection| _ = self.subscribers.outdate_room_list(*connection));
-        let fetches: Vec<Fetch> = connections.iter().map(|connection| self.start_fetch(user, *connection, Scope::Rooms)).collect();
+        let mut fetches: Vec<Fetch> = connections.iter().map(|connection| self.start_fetch(user, *connection, Scope::Rooms)).collect();
+        // The session has yet to handle the connection's own change, which it will not repeat to that connection.
+        fetches.iter_mut().filter(|fetch| self.peers.session_requests.lock().has_any(fetch.connection)).for_each(Fetch::mark_outdated);
         let ctx = self.clone();
         async move {
             ctx.add_room_to_connections(user, &entry, connections).await;

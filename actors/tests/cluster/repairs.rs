@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
-use schema::client::{Draft, Presence, RoomCommand, Status, Unread, Watch};
+use schema::client::{Draft, Presence, Read, RoomCommand, Status, Unread, Watch};
 use schema::level::Capability;
 use schema::peer::{PeerMessage, UserChange};
 use schema::record::ChosenStatus;
@@ -82,6 +82,18 @@ async fn return_that_overtakes_the_removal_is_not_undone_by_it() {
     let head = fixture.execute(RoomCommand::Invite { user: fixture.member }).await;
     fixture.reset_link(1, 3).await;
     assert_eq!(fixture.frames(), [format!("room at {head}")]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn marker_that_is_in_flight_during_a_return_follows_the_rooms_state() {
+    let fixture = Fixture::new().await;
+    let marker = ClientEvent::Read(Read { id: 1, room: fixture.room, seq: 3, ordinal: 2 });
+    // It waits for a batch.
+    fixture.cluster.node(3).node.handle_client_event(fixture.member, connection_id(1), marker);
+    fixture.execute(RoomCommand::Kick { user: fixture.member }).await;
+    let head = fixture.execute(RoomCommand::Invite { user: fixture.member }).await;
+    settle().await;
+    assert_eq!(fixture.frames(), [format!("room at {head}"), "read 3".into()]);
 }
 
 #[tokio::test(start_paused = true)]

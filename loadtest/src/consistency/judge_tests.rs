@@ -1,3 +1,5 @@
+//! The judge must notice each kind of breach.
+
 use schema::server::{Behind, Draft, Gap, Presence, Read, ReadMark, RoomState, UserStatus};
 use schema::{EventBody, ServerEvent};
 
