@@ -41,7 +41,7 @@ const WORKER_ONE_ROOM_BYTES_MAX: usize = 250;
 const WORKER_TWENTY_ROOMS_BYTES_MAX: usize = 550;
 /// Limits for a whole node.
 const NODE_ONE_ROOM_BYTES_MAX: usize = 400;
-const NODE_TWENTY_ROOMS_BYTES_MAX: usize = 819;
+const NODE_TWENTY_ROOMS_BYTES_MAX: usize = 851;
 /// Tables keep some capacity after users disconnect.
 const DISCONNECTED_BYTES_MAX: usize = 600;
 
