@@ -74,9 +74,9 @@ export class Tab {
     return tab;
   }
 
-  async signIn(person: Person): Promise<void> {
+  async signIn(person: Person, path: string = '/'): Promise<void> {
     const { page } = this;
-    await page.goto(`${this.url}/`);
+    await page.goto(this.url + path);
     // In no language: pages are looked at in several.
     await page.locator('input[name="name"]').fill(person.name);
     await page.locator('input[name="password"]').fill(person.password);
