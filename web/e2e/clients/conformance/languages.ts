@@ -3,6 +3,7 @@
 import { copyFile, symlink } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { cached, REPOSITORY } from '../packages/cache';
+import { DART, installDart } from '../packages/dart';
 import { installKotlin } from '../packages/kotlin';
 import { installNpm } from '../packages/npm';
 import { installPython } from '../packages/python';
@@ -32,6 +33,9 @@ export const BUNDLED_DRIVERS = {
     const { classpath } = await installKotlin();
     // The driver is short-lived, so the optimising compiler and a parallel collector would only cost CPU time.
     return new Driver(['java', '-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-cp', classpath, 'hubbub.conformance.DriverKt']);
+  },
+  async dart(): Promise<Driver> {
+    return new Driver([...DART, 'run', join(await installDart(), 'conformance_driver.dill')]);
   },
 };
 

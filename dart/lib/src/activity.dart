@@ -1,0 +1,83 @@
+// Tells each connection what the user sees and does: shown rooms, watched users, typing, receipts and read markers.
+
+import 'dart:async';
+
+import 'events.dart';
+import 'scope.dart';
+import 'socket.dart';
+import 'wire.dart';
+
+final class Activity {
+  final _markers = <String, Json>{};
+  final _delivered = <String, int>{};
+  final _sinceTyping = Stopwatch()..start();
+  List<String>? _shown;
+  List<String> _watched = [];
+  String? _typingIn;
+  Timer? _receiptTimer;
+  Socket? _socket;
+
+  void connected(Socket socket, List<Json> rooms) {
+    _socket = socket;
+    if (_shown case final rooms?) show(rooms);
+    if (_watched.isNotEmpty) watch(_watched);
+    sendReceipts();
+    // A node that crashes can lose the latest read markers.
+    for (final state in rooms) {
+      final marker = _markers[state.room];
+      if (marker != null && marker.seq > state.get<int>('read_seq') && state['unread_from'] == null) {
+        background(socket.scope.retry(() => socket.call('read', marker)));
+      }
+    }
+  }
+
+  void disconnected() {
+    _socket = null;
+    _receiptTimer?.cancel();
+  }
+
+  /// Forgets the positions of another data set.
+  void reset() {
+    _markers.clear();
+    _delivered.clear();
+  }
+
+  void show(List<String> rooms) {
+    _shown = rooms;
+    _socket?.send('show', {'rooms': rooms});
+  }
+
+  void watch(List<String> users) {
+    _watched = users;
+    if (_socket case final socket?) background(socket.scope.retry(() => socket.call('watch', {'users': _watched})));
+  }
+
+  void typing(String room, {required bool on}) {
+    if (on && _typingIn == room && _sinceTyping.elapsed < const Duration(seconds: 3)) return;
+    _typingIn = on ? room : null;
+    _sinceTyping.reset();
+    _socket?.send('typing', {'room': room, 'on': on});
+  }
+
+  void signal(String room, String kind, String data) =>
+      _socket?.send('signal', {'room': room, 'kind': kind, 'data': data});
+
+  void markedRead(Json marker) {
+    if (marker.seq > (_markers[marker.room]?.seq ?? 0)) _markers[marker.room] = marker;
+  }
+
+  /// The protocol allows one receipt per second and room.
+  void delivered(Message message) {
+    _delivered[message.room] = message.seq;
+    if (_socket != null && _receiptTimer?.isActive != true) {
+      _receiptTimer = Timer(const Duration(seconds: 1), sendReceipts);
+    }
+  }
+
+  void sendReceipts() {
+    final socket = _socket;
+    if (socket == null) return;
+    _delivered.forEach((room, seq) => socket.send('delivered', {'room': room, 'seq': seq}));
+    _delivered.clear();
+  }
+}

@@ -1,0 +1,128 @@
+// The reconnect loop: failover between addresses, back-off, and pausing.
+
+import 'dart:async';
+
+import 'addresses.dart';
+import 'authenticator.dart';
+import 'exception.dart';
+import 'model.dart';
+import 'scope.dart';
+import 'session.dart';
+import 'socket.dart';
+import 'transport.dart';
+
+const _interrupted = HubbubException('offline', 'the application ended the connection', temporary: true);
+
+/// Keeps one socket open for the session.
+final class Connection {
+  Connection(this._transport, this._addresses, this._authenticator, this._session, this._scope) {
+    _session.onEstablished = _established;
+  }
+
+  final Transport _transport;
+  final Addresses _addresses;
+  final Authenticator _authenticator;
+  final Session _session;
+  final Scope _scope;
+  final states = StreamController<ClientState>.broadcast();
+  ClientState state = ClientState.connecting;
+  Completer<void> _wake = Completer();
+  Socket? _socket;
+  int _failures = 0;
+  bool _isMoving = false;
+
+  /// Throws the first permanent error, or the reason for which the scope has ended.
+  Future<Never> run() async {
+    while (true) {
+      _scope.check();
+      _wake = Completer();
+      if (state != ClientState.paused) _enter(_session.isIdle ? ClientState.idle : ClientState.connecting);
+      if (state != ClientState.connecting) {
+        await _scope.wait(_wake.future);
+        continue;
+      }
+      final socket = _socket = Socket(_session.receive);
+      final error = await _serve(socket);
+      if (state == ClientState.connected) _enter(ClientState.connecting);
+      if (error.code == 'token_expired') _authenticator.invalidate();
+      if (error.code == 'login_revoked') await _authenticator.forget(error);
+      if (!error.temporary) throw error;
+      if (error != _interrupted && !_session.isIdle) await _backOff(error, wasServed: socket.isEstablished);
+    }
+  }
+
+  void pause() => _interrupt(ClientState.paused);
+
+  void resume() {
+    if (state == ClientState.paused) _interrupt(ClientState.connecting);
+  }
+
+  void reconnect() {
+    if (state != ClientState.paused) _interrupt(ClientState.connecting);
+  }
+
+  void close() {
+    _interrupt(ClientState.closed);
+    unawaited(states.close());
+  }
+
+  /// A call needs the connection. That ends the delay of a move, but not a back-off.
+  void hurry() {
+    if ((_isMoving || state == ClientState.idle) && !_wake.isCompleted) _wake.complete();
+  }
+
+  void _interrupt(ClientState next) {
+    _enter(next);
+    _failures = 0;
+    _session.activity.sendReceipts();
+    _socket?.close(_interrupted);
+    if (!_wake.isCompleted) _wake.complete();
+  }
+
+  void _enter(ClientState next) {
+    if (state != next && state != ClientState.closed) states.add(state = next);
+  }
+
+  void _established(Socket socket) {
+    _failures = 0;
+    _enter(ClientState.connected);
+    if (!_session.isAnonymous) background(_authenticator.renewResumeTokens(socket));
+  }
+
+  /// Returns why the connection ended.
+  Future<HubbubException> _serve(Socket socket) async {
+    try {
+      final token = _session.isAnonymous ? null : await socket.scope.wait(_authenticator.helloToken());
+      await socket.open(_transport, _addresses.resolve('/v1/ws', {'level': '5'}), _failures);
+      if (token == null) {
+        _session.subscriptions.connected(socket);
+      } else {
+        socket.send('hello', {'token': token, 'device': _authenticator.device, 'resume': _session.delivery.resume()});
+      }
+    } on HubbubException catch (error) {
+      socket.close(error);
+    }
+    final error = await socket.closed;
+    final concernsOneRequest = switch (error.code) {
+      'bad_request' => _session.isAnonymous,
+      'too_long' => !_scope.hasEnded && _session.outbox.rejectLargest(error),
+      _ => false,
+    };
+    _session.disconnected();
+    return concernsOneRequest ? offline('the server refused a request and closed the connection', cause: error) : error;
+  }
+
+  Future<void> _backOff(HubbubException error, {required bool wasServed}) async {
+    if (wasServed && error.code == 'draining') {
+      await _scope.sleep(_addresses.advance(), _wake);
+      _isMoving = true;
+      if (!_session.hasWork) await _scope.sleep(error.retryAfter, _wake);
+      _isMoving = false;
+    } else {
+      _session.retrying(error);
+      _addresses.hold(error);
+      final delay = backoff(wasServed ? 0 : _failures++, firstMs: 500, maxMs: 30000);
+      await _scope.sleep(_addresses.advance() + delay, _wake);
+    }
+  }
+}

@@ -1,0 +1,7 @@
+name: hubbub
+description: A real-time client for the Hubbub chat server, for Dart and Flutter.
+version: 0.6.0
+publish_to: none
+
+environment:
+  sdk: ^3.8.0

@@ -1,0 +1,239 @@
+// What the conformance suite does not cover. web/e2e/clients/dart.test.ts runs each case against a node.
+// A case also fails if a closed client leaves a timer or socket behind, because the program then never exits.
+
+import 'dart:async';
+
+import 'package:hubbub/hubbub.dart';
+
+import 'fixture.dart';
+
+Future<void> main(List<String> arguments) {
+  final [name, url, ada, ben] = arguments;
+  return Fixture(Uri.parse(url), ada, ben).run(_cases[name]!);
+}
+
+final _cases = <String, Future<void> Function(Fixture)>{
+  'messages change in order, and history and the inbox show the result': (fixture) async {
+    final Fixture(:ada, :ben, :room) = fixture;
+    final seq = await ada.send(room, 'frist', custom: {'n': 1});
+    final doomed = await ben.send(room, 'wrong room');
+    await [
+      ada.edit(room, seq, 'fist'),
+      ada.edit(room, seq, 'first'),
+      ada.react(room, seq, '👍'),
+      ben.react(room, seq, '👍'),
+      ben.react(room, seq, '🎉'),
+      ben.react(room, seq, '🎉', on: false),
+      ben.delete(room, doomed),
+    ].wait;
+    await ada.send(room, 'answer', reply: seq);
+    final page = await ben.history(room);
+    expect(page.messages.texts, ['first', 'answer']);
+    expect([page.messages.first.custom?['n'], page.messages.last.reply, page.before], [1, seq, null]);
+    expect(page.reactions[seq], {'👍': 2});
+    await until(() async => (await ben.inbox()).rooms.firstOrNull?.lastMessage?.text == 'answer');
+    await ben.markRead(page.messages.last);
+    await until(() async => (await ben.inbox(unread: true)).rooms.isEmpty);
+    final inThread = await ben.send(room, 'in a thread', thread: seq);
+    expect((await ada.events.firstWhere((event) => event.seq == inThread) as Message).thread, seq);
+  },
+
+  'a member sees their own join and departure': (fixture) async {
+    final Fixture(:ada, :ben) = fixture;
+    final group = await ada.createGroup(name: 'Launch');
+    final events = ben.events.where((event) => event.room == group).record();
+    await [ada.send(group, 'before'), ada.invite(group, await ben.user), ada.send(group, 'welcome')].wait;
+    await until(() => events.length == 2);
+    await ben.leave(group);
+    await until(() => events.length == 3);
+    expect(events.texts, ['welcome']);
+    expect([for (final change in events.whereType<MembersChanged>()) change.roles[await ben.user]], ['member', null]);
+  },
+
+  'presence, signals and receipts arrive, also after a reconnect': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    final ada = fixture.client(transport: transport);
+    final peer = await ben.user;
+    final notices = ada.notices.record();
+    ada
+      ..show([room])
+      ..watch([peer]);
+    await until(() => notices.whereType<Presence>().any((notice) => notice.status == PresenceStatus.online));
+    ada.reconnect();
+    final seq = await ada.send(room, 'hello');
+    expect(transport.frames.where((frame) => frame.startsWith('{"show"')).length, 2);
+    await ben.setPresence(PresenceStatus.busy);
+    await until(() => notices.whereType<Presence>().last.status == PresenceStatus.busy);
+    await until(() => notices.whereType<OnlineCount>().lastOrNull?.count == 2);
+    ben.signal(room, 'cursor', '4');
+    await until(() => notices.whereType<RoomSignal>().any((signal) => signal.user == peer && signal.data == '4'));
+    final message = await ben.events.firstWhere((event) => event.seq == seq);
+    await until(() => notices.whereType<Receipt>().any((receipt) => receipt.user == peer && receipt.delivered == seq));
+    await ben.markRead(message);
+    await until(() => ada.receipts(room).any((receipt) => receipt.user == peer && receipt.read == seq));
+  },
+
+  'a paused client sends and catches up when it resumes': (fixture) async {
+    final Fixture(:ada, :ben, :room) = fixture;
+    final events = ada.events.record();
+    final states = ada.states.map((state) => state.name).record();
+    ada
+      ..pause()
+      ..reconnect();
+    final sent = ada.send(room, 'queued');
+    await ben.send(room, 'missed');
+    expect([events.texts.length, (await ada.pending()).single.content['text']], [0, 'queued']);
+    ada
+      ..resume()
+      ..pause()
+      ..resume();
+    await sent;
+    await until(() => events.texts.length == 2);
+    expect(events.texts, ['missed', 'queued']);
+    expect(states, ['paused', 'connecting', 'paused', 'connecting', 'connected']);
+  },
+
+  'a stored outbox is sent once after a crash, and only by its user': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    final events = ben.events.record();
+    final store = MemoryStore();
+    final crashing = fixture.client(outbox: store, transport: transport);
+    await crashing.user;
+    transport.isDeaf = true;
+    final lost = [
+      for (final text in ['unconfirmed', 'unsent']) failureOf(crashing.send(room, text)),
+    ];
+    await until(() => events.texts.isNotEmpty);
+    final atCrash = MemoryStore(store.value);
+    await crashing.close();
+    expect(await lost.wait, ['closed', 'closed']);
+
+    final stranger = fixture.client(credentials: Credentials.password(fixture.benName, password), outbox: store);
+    expect(await failureOf((await stranger.pending()).last.seq), 'user_changed');
+
+    final restarted = fixture.client(outbox: atCrash);
+    await restarted.send(room, 'new');
+    await restarted.close();
+    expect((await ben.history(room)).messages.texts, ['unconfirmed', 'unsent', 'new']);
+    expect(atCrash.value, null);
+  },
+
+  'nothing is sent until the outbox is stored': (fixture) async {
+    final store = MemoryStore()..isFull = true;
+    final client = fixture.client(outbox: store, transport: fixture.transport);
+    await client.user;
+    final sent = client.send(fixture.room, 'waits');
+    await client.notices.where((notice) => notice is Retrying).elementAt(1);
+    expect(fixture.transport.frames.any((frame) => frame.contains('waits')), false);
+    store.isFull = false;
+    await sent;
+    client.send(fixture.room, 'last words').ignore();
+    await client.close();
+    expect(store.value?.contains('last words'), true);
+  },
+
+  'a late listener misses nothing, and a new client continues from its positions': (fixture) async {
+    final Fixture(:ada, :ben, :room) = fixture;
+    // More than the client holds in memory.
+    final texts = List.generate(2100, (index) => '$index');
+    await texts.map((text) => ben.send(room, text)).wait;
+    expect((await ben.events.take(1 + texts.length).toList()).texts, texts);
+    await for (final event in ada.events) {
+      if (event case Message(text: '9')) await ada.close();
+    }
+    final next = fixture.client(resumeFrom: Positions.fromJson(ada.positions!.toJson()));
+    expect((await next.events.take(texts.length - 10).toList()).texts, texts.sublist(10));
+  },
+
+  'an upload resumes after a broken request': (fixture) async {
+    final Fixture(:ben, :room, :transport) = fixture;
+    final client = fixture.client(transport: transport..cuts = 1);
+    final bytes = List.generate(1500000, (index) => index % 251);
+    final progress = <int>[];
+    final file = await client.upload(
+      room,
+      Stream.value(bytes),
+      name: 'größe.bin',
+      size: bytes.length,
+      onProgress: progress.add,
+    );
+    expect(progress, [1 << 20, bytes.length]);
+    expect(transport.methods.contains('HEAD'), true);
+    await client.send(room, '', attachments: [file]);
+    final attached = (await ben.history(room)).messages.single.attachments.single;
+    final download = await transport.send(
+      'GET',
+      await ben.downloadUrl(attached),
+      headers: {},
+      body: [],
+      abort: Completer<void>().future,
+    );
+    expect([attached.name, '${download.body}' == '$bytes'], ['größe.bin', true]);
+    for (final size in [1, 3]) {
+      expect(await failureOf(client.upload(room, Stream.value([1, 2]), name: 'a', size: size)), 'ArgumentError');
+    }
+  },
+
+  'a stored login keeps its pushes until it signs out': (fixture) async {
+    Future<int> subscriptions() async =>
+        ((await fixture.ada.request('GET', '/v1/push/subscriptions'))['subscriptions'] as List<Object?>).length;
+    final login = MemoryStore();
+    final first = fixture.client(credentials: Credentials.password(fixture.adaName, password, store: login));
+    await first.unregisterPush(await first.registerPush(PushProvider.fcm, 'old'));
+    expect(await subscriptions(), 0);
+    await first.registerPush(PushProvider.fcm, 'new', dataOnly: true);
+    await first.close();
+
+    final outbox = MemoryStore();
+    final second = fixture.client(credentials: Credentials.stored(login), outbox: outbox, transport: fixture.transport);
+    expect([await second.user, await subscriptions()], [await fixture.ada.user, 1]);
+    final retries = second.notices.where((notice) => notice is Retrying).record();
+    second
+      ..reportAttention(active: true)
+      ..reportAttention(active: false)
+      ..pause();
+    await until(() => fixture.transport.methods.where((method) => method == 'PUT').length == 2);
+    second.send(fixture.room, 'discarded').ignore();
+    await second.signOut();
+    expect([login.value, outbox.value, retries.length, second.state.name], [null, null, 0, 'closed']);
+    await until(() async => await subscriptions() == 0);
+    expect(await failureOf(fixture.client(credentials: Credentials.stored(login)).user), 'unauthenticated');
+  },
+
+  'a node that sends Retry-After does not delay the others': (fixture) async {
+    final transport = fixture.transport..refusals = 1;
+    final urls = [fixture.url, fixture.url.replace(host: 'localhost')];
+    final client = HubbubClient(urls, Credentials.password(fixture.adaName, password), transport: transport);
+    expect((await client.notices.first as Retrying).cause.retryAfter.inHours, 1);
+    await client.user;
+    expect(transport.hosts.toSet().length, 2);
+    await client.close();
+  },
+
+  'invalid input fails its own call only': (fixture) async {
+    final Fixture(:ada, :room) = fixture;
+    Map<String, Object?> nested(int levels) => {if (levels > 1) 'a': nested(levels - 1)};
+    expect(await failureOf(ada.send('general', 'a')), 'ArgumentError');
+    expect(await failureOf(ada.send(room, 'a', custom: {'n': double.nan})), 'ArgumentError');
+    expect(await failureOf(ada.send(room, 'a', custom: nested(31))), 'ArgumentError');
+    expect(await failureOf(ada.send(room, 'a', custom: nested(30))), 'bad_request');
+    expect(await failureOf(ada.send(room, 'a' * 70000)), 'too_long');
+    // Within the protocol's limit but above this node's, so the node closes the connection.
+    expect(await failureOf(ada.send(room, 'a' * 40000)), 'too_long');
+    expect(await failureOf(ada.edit(room, -1, 'a')), 'bad_request');
+    expect(await failureOf(ada.invite(room, 'ben')), 'bad_request');
+    expect(await failureOf(ada.history(room, limit: 0)), 'RangeError');
+    await ada.send(room.toUpperCase(), '👍👍'.substring(0, 3));
+    expect((await ada.history(room)).messages.texts, ['👍\uFFFD']);
+
+    final viewer = fixture.client(credentials: const Credentials.anonymous());
+    expect(await failureOf(viewer.subscribe(room: room)), 'not_found');
+    expect(await failureOf(viewer.send(room, 'a')), 'StateError');
+    await until(() => viewer.state == ClientState.idle);
+    final intruder = fixture.client(credentials: Credentials.password(fixture.adaName, 'not the password'));
+    expect(
+      await [intruder.user, intruder.send(room, 'a'), intruder.events.first].map(failureOf).wait,
+      List.filled(3, 'wrong_password'),
+    );
+  },
+};

@@ -1,0 +1,148 @@
+// Users, stores, a faulty transport and assertions for the cases.
+
+import 'dart:async';
+import 'dart:convert';
+
+import 'package:hubbub/hubbub.dart';
+
+const password = 'canary-q7x dart';
+
+/// Compares the JSON forms.
+void expect(Object? actual, Object? expected) {
+  if (jsonEncode(actual) != jsonEncode(expected)) throw StateError('expected $expected, but got $actual');
+}
+
+/// The code of the [HubbubException] that [call] fails with, or the type of another error.
+Future<String> failureOf(Future<void> call) =>
+    call.then((_) => 'none', onError: (Object error) => error is HubbubException ? error.code : '${error.runtimeType}');
+
+Future<void> until(FutureOr<bool> Function() condition) async {
+  final clock = Stopwatch()..start();
+  while (!await condition()) {
+    if (clock.elapsed.inMinutes >= 1) throw TimeoutException('the condition never held');
+    await Future<void>.delayed(const Duration(milliseconds: 20));
+  }
+}
+
+extension Recording<T> on Stream<T> {
+  /// A list that grows with the stream.
+  List<T> record() {
+    final items = <T>[];
+    listen(items.add);
+    return items;
+  }
+}
+
+extension Texts on Iterable<RoomEvent> {
+  List<String> get texts => [for (final message in whereType<Message>()) message.text];
+}
+
+/// Two connected users and their direct room.
+final class Fixture {
+  Fixture(this.url, this.adaName, this.benName);
+
+  final Uri url;
+  final String adaName;
+  final String benName;
+  final transport = FaultyTransport();
+  final _clients = <HubbubClient>[];
+  late final ada = client();
+  late final ben = client(credentials: Credentials.password(benName, password));
+  late final String room;
+
+  /// Another client, by default for Ada.
+  HubbubClient client({Credentials? credentials, ValueStore? outbox, Positions? resumeFrom, Transport? transport}) {
+    credentials ??= Credentials.password(adaName, password);
+    _clients.add(HubbubClient([url], credentials, outbox: outbox, resumeFrom: resumeFrom, transport: transport));
+    return _clients.last;
+  }
+
+  Future<void> run(Future<void> Function(Fixture) body) async {
+    await ada.user;
+    room = await ada.openDirect(await ben.user);
+    await until(() => [ada, ben].every((client) => client.positions!.rooms.containsKey(room)));
+    await body(this);
+    await _clients.map((client) => client.close()).wait;
+    transport.real.close();
+  }
+}
+
+final class MemoryStore implements ValueStore {
+  MemoryStore([this.value]);
+
+  String? value;
+  bool isFull = false;
+
+  @override
+  Future<String?> read() async => value;
+
+  @override
+  Future<void> write(String? next) async => value = isFull ? throw StateError('the disk is full') : next;
+}
+
+final class FaultyTransport implements Transport {
+  final real = IoTransport();
+  final frames = <String>[];
+  final methods = <String>[];
+  final hosts = <String>[];
+  bool isDeaf = false;
+
+  /// Upgrades that are refused with a long `Retry-After`.
+  int refusals = 0;
+
+  /// Upload requests of which only half arrives.
+  int cuts = 0;
+
+  @override
+  Future<TransportResponse> send(
+    String method,
+    Uri url, {
+    required Map<String, String> headers,
+    required List<int> body,
+    required Future<void> abort,
+  }) async {
+    methods.add(method);
+    final isCut = method == 'PATCH' && cuts-- > 0;
+    final response = await real.send(
+      method,
+      url.replace(host: '127.0.0.1'),
+      headers: headers,
+      body: isCut ? body.sublist(0, body.length ~/ 2) : body,
+      abort: abort,
+    );
+    return isCut ? throw StateError('the connection broke') : response;
+  }
+
+  @override
+  Future<TransportSocket> connect(Uri url, {required String protocol, required Future<void> abort}) async {
+    hosts.add(url.host);
+    if (refusals-- > 0) throw const UpgradeException(503, retryAfter: '3600');
+    return _FaultySocket(
+      this,
+      await real.connect(
+        url.replace(host: '127.0.0.1'),
+        protocol: protocol,
+        abort: abort,
+      ),
+    );
+  }
+}
+
+final class _FaultySocket implements TransportSocket {
+  _FaultySocket(this._faults, this._real);
+
+  final FaultyTransport _faults;
+  final TransportSocket _real;
+
+  @override
+  Stream<String> get messages => _real.messages.where((_) => !_faults.isDeaf);
+
+  @override
+  int? get closeCode => _real.closeCode;
+
+  @override
+  void send(String message) {
+    _faults.frames.add(message);
+    _real.send(message);
+  }
+}
