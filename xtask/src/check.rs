@@ -24,6 +24,10 @@ pub fn check() -> Result<()> {
         Some(reason) => println!("skipped shell-lints: {reason}"),
         None => record("shell-lints", linters::shell()),
     }
+    match doctor::missing(&["Dart"]) {
+        Some(reason) => println!("skipped dart-lints: {reason}"),
+        None => record("dart-lints", linters::dart()),
+    }
     record("lints", lints());
     if failed.is_empty() {
         return Ok(());

@@ -70,6 +70,13 @@ pub const FOR_TESTS: &[Tool] = &[
         min_version: &[],
         hint: "run `apt-get install shellcheck`",
     },
+    Tool {
+        name: "Dart",
+        programs: &["dart"],
+        args: &["--suppress-analytics", "--version"],
+        min_version: &[3, 12],
+        hint: "install the Dart SDK, or install micromamba and run `.ci/install`",
+    },
     Tool { name: "Go", programs: &["go"], args: &["version"], min_version: &[1, 19], hint: "run `apt-get install golang-go`" },
     Tool {
         name: "javac",

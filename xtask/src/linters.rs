@@ -22,6 +22,23 @@ pub fn python() -> Result<()> {
     lint.and(format).and(run::checked(python_tool("mypy")?.arg("--strict").args(sources)))
 }
 
+pub fn dart() -> Result<()> {
+    resolve_dart_package()?;
+    let lint = run::checked(dart_tool().args(["analyze", "--fatal-infos"]));
+    lint.and(run::checked(dart_tool().args(["format", "--output=none", "--set-exit-if-changed", "."])))
+}
+
+/// Records the package's language version, on which the analyser and the formatter depend. It downloads nothing.
+fn resolve_dart_package() -> Result<()> {
+    run::checked(dart_tool().args(["pub", "get", "--offline"]))
+}
+
+fn dart_tool() -> Command {
+    let mut command = Command::new("dart");
+    command.arg("--suppress-analytics").current_dir("dart");
+    command
+}
+
 pub fn shell() -> Result<()> {
     let scripts = repo::sources()?.into_iter().filter(is_shell_script);
     run::checked(Command::new("shellcheck").args(scripts.map(|script| script.path)))
@@ -42,6 +59,10 @@ pub fn format() -> Result<()> {
     run::checked(run::npm("web").args(["run", "format"]))?;
     if doctor::missing(&["Python"]).is_none() {
         run::checked(python_tool("ruff")?.arg("format"))?;
+    }
+    if doctor::missing(&["Dart"]).is_none() {
+        resolve_dart_package()?;
+        run::checked(dart_tool().args(["format", "."]))?;
     }
     Ok(())
 }

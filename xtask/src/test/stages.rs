@@ -92,7 +92,7 @@ pub struct Stage {
 const CASSANDRA: Tools = &["Java", "Maven"];
 const SERVICES: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager"];
 const SLOW: Tools = &["Java", "Maven", "Redis", "Python", "Chromium", "ffmpeg", "coturn", "Alertmanager", "buildah", "Firefox"];
-const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "git"];
+const CLIENTS: Tools = &["Chromium", "Python", "Java", "javac", "Maven", "Go", "Dart", "git"];
 const DEPLOY: Tools = &["Chromium", "Python", "nginx", "HAProxy", "OpenSSL", "systemd"];
 const NET: Tools = &["ip", "nft", "faketime", "Java", "Maven"];
 const PRODUCTION: Tools = &["ip", "Java", "Maven", "Python", "nginx", "OpenSSL", "systemd", "Prometheus"];
@@ -133,6 +133,7 @@ pub const STAGES: &[Stage] = &[
     Lints.stage(Check, "web-lints", "oxlint and oxfmt", &[], || one(linters::typescript())),
     Lints.stage(Check, "python-lints", "ruff and mypy", &["Python"], || one(linters::python())),
     Lints.stage(Check, "shell-lints", "ShellCheck", &["ShellCheck"], || one(linters::shell())),
+    Lints.stage(Check, "dart-lints", "dart analyze and dart format", &["Dart"], || one(linters::dart())),
     Lints.stage(Check, "lints", "clippy", &["clippy"], || one(check::lints())),
     Browser.stage(Alone(NODE), "browser/smoke", "a first day, and each release's stored data, in Chromium", &["Chromium"], || {
         suites::browser(Only(SMOKE_FILES))

@@ -6,7 +6,7 @@ use crate::repo::Source;
 pub fn check(source: &Source) -> Vec<Finding> {
     let markers: &[&str] = match source.extension() {
         "rs" => &["//! "],
-        "ts" | "tsx" | "js" | "mjs" | "css" | "kt" | "java" | "go" => &["//", "/*"],
+        "ts" | "tsx" | "js" | "mjs" | "css" | "kt" | "dart" | "java" | "go" => &["//", "/*"],
         "py" => &["\"\"\"", "#"],
         _ => return Vec::new(),
     };

@@ -4,7 +4,7 @@ use super::Finding;
 use crate::repo::Source;
 
 const LINES_MAX: usize = 500;
-const CODE: &[&str] = &["rs", "ts", "tsx", "js", "mjs", "css", "py", "kt", "java", "go", "sh", "html"];
+const CODE: &[&str] = &["rs", "ts", "tsx", "js", "mjs", "css", "py", "kt", "dart", "java", "go", "sh", "html"];
 /// ARCHITECTURE must stay short enough to be read in full.
 const ARCHITECTURE_LINES_MAX: usize = 300;
 
