@@ -59,8 +59,8 @@ pub enum Capability {
     AccessRules,
     /// Nodes report their release to each other, and the data refuses every release that would ignore its access rules.
     ReleaseCheck,
-    /// What the release in development adds. Name it after its first format.
-    Unreleased,
+    /// A room's owner stores read receipts, and a reattachment returns the user's markers and drafts.
+    OwnedReceipts,
 }
 
 struct Row {
@@ -81,7 +81,7 @@ const CAPABILITIES: [Row; 6] = [
     Row { capability: Capability::Applications, level: 2, version: [0, 3, 0], stores: &[] },
     Row { capability: Capability::AccessRules, level: 2, version: [0, 4, 0], stores: &[] },
     Row { capability: Capability::ReleaseCheck, level: 3, version: [0, 5, 0], stores: &[] },
-    Row { capability: Capability::Unreleased, level: 4, version: [0, 6, 0], stores: &[] },
+    Row { capability: Capability::OwnedReceipts, level: 4, version: [0, 6, 0], stores: &[] },
 ];
 
 /// Why a node, a store process or a migration refuses to start beside a release that lacks [`Capability::PREVIOUS`].

@@ -317,7 +317,7 @@ fn schedule_late_detach(ctx: &Arc<Connector>, user: UserId, connection: Connecti
     });
 }
 
-/// Returns the user's rooms from the active session, or else from the session cache or the store: a passive session has no unsaved state.
+/// Returns the user's rooms from the active session, or else from the session cache or the store.
 /// The connection is already attached, so a session that activates concurrently sends it any changes.
 ///
 /// Fails with `unavailable` if another node may own the session by now.
@@ -328,6 +328,7 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     if let Some(response) = attach_if_active(ctx, user, attachment, again) {
         return response.await.map_err(|_| ErrorCode::Unavailable);
     }
+    let _reading = ctx.sessions.start_reading(user);
     let grant = ctx.router.session_grant(user);
     let generation = ctx.sessions.asleep.generation_for(user);
     let snapshot = ctx.sessions.cached_snapshot(user);

@@ -13,9 +13,9 @@ mod service;
 pub(crate) mod stored_receipts;
 pub mod subscribers;
 mod topics;
-mod unsaved_receipts;
 mod viewers;
 pub mod worker_queue;
+pub(crate) mod write_buffer;
 
 pub use crate::history::room_state;
 pub use service::{Delivery, unavailable};

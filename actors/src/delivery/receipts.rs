@@ -1,26 +1,27 @@
-//! Carries receipts to the room's owner, which broadcasts them and stores the delivery receipts. Sessions store the read receipts.
+//! Carries receipts to the room's owner, which broadcasts and stores them.
+//!
+//! The rows only rise, so any node may write them. The sender does so for a read receipt that the owner may never store.
 
-use std::sync::{Arc, Weak};
-use std::time::Duration;
+use std::sync::Arc;
 
+use schema::level::Capability;
 use schema::peer::PeerMessage;
 use schema::rest::ReceiptEntry;
 use schema::server::{Read, ReadMark};
 use schema::{RoomId, UserId};
+use store::memory::scaled_limit;
 
+use super::service::run_or_spawn;
+use super::stored_receipts::UnsavedReceipt;
 use super::subscribers::LARGE_MESSAGES_MAX;
 use super::{Delivery, stored_receipts};
 use crate::telemetry::metrics::metrics;
 
 const MEMBERS_PAGE: usize = 1_000;
 /// Limits the receipts that wait for a slow store to say whether their user is concealed.
-const CHECKS_MAX: usize = 16_384;
-/// Twice the interval at which the SDK sends delivery receipts, so that a busy room saves every other one.
-const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// The pause between the calls of a regular save, which keeps appends from queueing behind a burst.
-const SAVE_PAUSE: Duration = Duration::from_millis(5);
-/// Calls grow beyond this many rows if a save would otherwise need more than this many calls.
-const SAVE_CALL_ROWS: usize = 256;
+const CHECKS_PER_GIB: usize = 16_384;
+/// Further receipts are broadcast but not stored. A member's next receipt makes up for it.
+const UNSAVED_PER_GIB: usize = 1 << 20;
 
 impl Delivery {
     /// Handles a local connection's delivery receipt. One from a non-member or beyond the room's head is ignored.
@@ -29,48 +30,68 @@ impl Delivery {
             return;
         }
         // Receipts have no rate limit, so repeating one must cause no work.
-        if self.relay.recently_delivered(room, user) >= seq {
-            return;
+        if self.relay.recently_delivered(room, user) < seq {
+            self.send_unless_concealed(room, user, 0, seq);
         }
+    }
+
+    /// A concealed member's receipt is only stored. The list of receipts shows it once the member is no longer concealed.
+    pub(crate) fn send_unless_concealed(self: &Arc<Self>, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         if self.reader.restrictions.get().is_none_or(|source| !source.conceals_rooms()) {
-            return self.send_receipt(room, user, 0, seq);
+            return self.send_receipt(room, user, seq, delivered);
         }
         let check = self.relay.receipt_checks.clone();
-        if Arc::strong_count(&check) > CHECKS_MAX {
-            return metrics().markers_evicted.increment(1);
+        if Arc::strong_count(&check) > scaled_limit(CHECKS_PER_GIB) {
+            return self.save_later(room, user, seq, delivered);
         }
         let this = self.clone();
-        tokio::spawn(async move {
+        run_or_spawn(async move {
             let _check = check;
             if this.reader.is_concealed_in(user, room).await {
-                // The list of receipts shows it once the user is no longer concealed.
-                this.save_later(room, [(user, seq)]);
+                this.save_later(room, user, seq, delivered);
             } else {
-                this.send_receipt(room, user, 0, seq);
+                this.send_receipt(room, user, seq, delivered);
             }
         });
     }
 
     /// Sends a member's receipt to the room's other members.
     pub fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
-        match self.reader.owner(room) {
-            None => {
-                self.subscribers.tracer.record_read(room, user, seq);
-                self.relay.receipt(room, user, seq, delivered);
-            }
-            Some(owner) if self.peers.send_soon(owner, &PeerMessage::Receipt { room, user, seq, delivered }) => {
-                self.relay.retain_receipt(room, user, seq, delivered);
-            }
+        let Some(owner) = self.reader.owner(room) else { return self.accept_receipt(room, user, seq, delivered) };
+        let is_sent = self.peers.send_soon(owner, &PeerMessage::Receipt { room, user, seq, delivered });
+        if is_sent {
+            self.relay.retain_receipt(room, user, seq, delivered);
+        } else {
             // The relay holds the receipt until the room's owner is reachable.
-            Some(_) => self.relay.receipt(room, user, seq, delivered),
+            self.relay.receipt(room, user, seq, delivered);
+        }
+        if seq > 0 && !(is_sent && self.ring.supports(Capability::OwnedReceipts)) {
+            self.save_later(room, user, seq, delivered);
+        }
+    }
+
+    /// Handles a receipt as the room's owner. If the room has moved, the relay forwards the receipt on its next tick, because nodes with
+    /// different tables would otherwise bounce it in a tight loop.
+    pub(crate) fn accept_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
+        self.subscribers.tracer.record_read(room, user, seq);
+        self.relay.receipt(room, user, seq, delivered);
+        self.save_later(room, user, seq, delivered);
+    }
+
+    /// Sends the recent receipts of the matching rooms again, because their owner has changed or may have missed them.
+    pub(crate) fn resend_receipts(&self, is_affected: &impl Fn(RoomId) -> bool) {
+        self.relay.rooms_with_receipts().into_iter().filter(|room| is_affected(*room)).for_each(|room| self.resend_receipts_of(room));
+    }
+
+    pub(crate) fn resend_receipts_of(&self, room: RoomId) {
+        for (user, seq, delivered) in self.relay.recent_receipts(room) {
+            self.send_receipt(room, user, seq, delivered);
         }
     }
 
     /// Handles one tick's receipts of a room that this node owns.
     pub(super) fn broadcast_receipts(self: &Arc<Self>, read: Read) {
         let room = read.room;
-        // A read receipt implies delivery up to its seq.
-        self.save_later(room, read.marks.iter().filter(|mark| mark.delivered > mark.seq).map(|mark| (mark.user, mark.delivered)));
         let Some(head) = self.subscribers.route_receipts(read) else { return };
         let this = self.clone();
         tokio::spawn(async move {
@@ -80,37 +101,21 @@ impl Delivery {
         });
     }
 
-    fn save_later(self: &Arc<Self>, room: RoomId, receipts: impl IntoIterator<Item = (UserId, u64)>) {
-        let mut unsaved = self.relay.unsaved_receipts.lock();
-        for (user, seq) in receipts {
-            if !unsaved.add((room, user), seq) {
-                metrics().markers_evicted.increment(1);
-            }
+    fn save_later(&self, room: RoomId, user: UserId, read: u64, delivered: u64) {
+        if self.relay.unsaved_receipts.len() >= scaled_limit(UNSAVED_PER_GIB) {
+            return metrics().markers_evicted.increment(1);
         }
-        if unsaved.start_saving() {
-            tokio::spawn(save_regularly(Arc::downgrade(self)));
-        }
+        self.relay.unsaved_receipts.add((room, user), UnsavedReceipt { read, delivered });
     }
 
-    /// Makes one attempt to store each unsaved delivery receipt. Returns whether the store accepted all of them.
-    pub(crate) async fn save_receipts(&self, pause: Option<Duration>) -> bool {
-        let call_rows = SAVE_CALL_ROWS.max(self.relay.unsaved_receipts.lock().len() / SAVE_CALL_ROWS);
-        let mut after = None;
-        let mut is_saved = true;
-        loop {
-            let receipts = self.relay.unsaved_receipts.lock().page(after, call_rows);
-            let Some((last, _)) = receipts.last() else { return is_saved };
-            if let Some(pause) = pause.filter(|_| after.is_some()) {
-                tokio::time::sleep(pause).await;
-            }
-            after = Some(*last);
-            let rows = receipts.iter().map(|((room, user), seq)| stored_receipts::delivered_row(*room, *user, *seq));
-            match self.reader.records.put_max_many(rows.collect()).await {
-                Ok(()) => self.relay.unsaved_receipts.lock().on_saved(&receipts),
-                Err(error) if std::mem::take(&mut is_saved) => tracing::warn!(%error, "failed to save delivery receipts; retrying"),
-                Err(_) => {}
-            }
-        }
+    /// Makes one attempt to store each unsaved receipt. Returns whether the store accepted all of them.
+    pub(crate) async fn save_receipts(self: Arc<Self>) -> bool {
+        self.relay.unsaved_receipts.save(&*self.reader.records, |_| true, |_| true).await
+    }
+
+    pub(crate) fn start_saving_receipts(self: &Arc<Self>) {
+        let this = Arc::downgrade(self);
+        tokio::spawn(self.relay.unsaved_receipts.clone().run(move || this.upgrade().map(Self::save_receipts)));
     }
 
     async fn stored_receipts(&self, room: RoomId) -> Result<Vec<ReadMark>, store::Error> {
@@ -123,18 +128,6 @@ impl Delivery {
             if is_last {
                 return Ok(marks);
             }
-        }
-    }
-}
-
-/// Runs until nothing is unsaved.
-async fn save_regularly(delivery: Weak<Delivery>) {
-    loop {
-        crate::tick::sleep(SAVE_INTERVAL).await;
-        let Some(delivery) = delivery.upgrade() else { return };
-        delivery.save_receipts(Some(SAVE_PAUSE)).await;
-        if delivery.relay.unsaved_receipts.lock().stop_saving() {
-            return;
         }
     }
 }

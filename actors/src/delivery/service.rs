@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use cluster::{NodeId, Ring};
+use futures_util::FutureExt;
 use schema::peer::SessionRoom;
 use schema::server::Refusal;
 use schema::{CloseCode, ConnectionId, ErrorCode, LoginId, RoomId, ServerEvent, UserId};
@@ -110,7 +111,7 @@ impl Delivery {
     fn if_member(self: &Arc<Self>, room: RoomId, user: UserId, then: impl FnOnce(&Arc<Self>) + Send + 'static) {
         let Some(view) = self.subscribers.view(room) else { return };
         let ctx = self.clone();
-        tokio::spawn(async move {
+        run_or_spawn(async move {
             if ctx.reader.may_signal(user, room, &view, ctx.presence.lists_room(user, room)).await {
                 then(&ctx);
             }
@@ -134,6 +135,14 @@ impl Delivery {
         let lost = select(&mut self.peers.session_requests.lock(), self.router.elapsed_ms());
         metrics().forwards_lost.increment(lost.len() as u64);
         lost.into_iter().for_each(|(connection, id)| self.subscribers.send(connection, unavailable(id)));
+    }
+}
+
+/// Runs `work` on the caller's stack, and gives it a task only if it has to wait. Most signals are decided from memory.
+pub(super) fn run_or_spawn(work: impl Future<Output = ()> + Send + 'static) {
+    let mut work = Box::pin(work);
+    if work.as_mut().now_or_never().is_none() {
+        tokio::spawn(work);
     }
 }
 

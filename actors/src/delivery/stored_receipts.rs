@@ -2,12 +2,14 @@
 //! row that was written below feature level 3.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
-use schema::peer::ReadMarker;
 use schema::record::{Receipt, ReceiptPosition};
 use schema::rest::ReceiptEntry;
 use schema::{RoomId, UserId};
 use store::{Error, Range, Records, RecordsExt, Write};
+
+use super::write_buffer::Position;
 
 /// The receipts of the first `limit` members after `after` who have one.
 pub async fn list(records: &dyn Records, room: RoomId, after: Option<UserId>, limit: usize) -> Result<Vec<ReceiptEntry>, Error> {
@@ -27,13 +29,36 @@ pub async fn list(records: &dyn Records, room: RoomId, after: Option<UserId>, li
     Ok(receipts.into_iter().take(limit).map(|(user, (seq, delivered))| ReceiptEntry { user, seq, delivered }).collect())
 }
 
-pub fn delivered_row(room: RoomId, user: UserId, seq: u64) -> Write {
+fn delivered_row(room: RoomId, user: UserId, seq: u64) -> Write {
     Write::put(&ReceiptPosition { room, user, is_read: false, seq }, seq)
 }
 
-/// The rows that store a session's marker as a receipt.
-pub fn rows_of_marker(room: RoomId, user: UserId, marker: ReadMarker) -> impl Iterator<Item = Write> {
-    let ReadMarker { seq, delivered, .. } = marker;
-    let read = (seq > 0).then(|| Write::put(&ReceiptPosition { room, user, is_read: true, seq }, seq));
-    read.into_iter().chain((delivered > seq).then(|| delivered_row(room, user, delivered)))
+/// The seqs up to which a member has read and received a room. 0 means no update.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct UnsavedReceipt {
+    pub read: u64,
+    pub delivered: u64,
+}
+
+impl Position for UnsavedReceipt {
+    type Key = (RoomId, UserId);
+    const NAME: &'static str = "receipts";
+    /// Twice the interval at which the SDK sends delivery receipts, so that a busy room saves every other one.
+    const SAVE_INTERVAL: Duration = Duration::from_secs(5);
+
+    fn partition((room, _): &Self::Key) -> &[u8; 16] {
+        room.as_bytes()
+    }
+
+    fn merge(&mut self, later: Self) {
+        self.read = self.read.max(later.read);
+        self.delivered = self.delivered.max(later.delivered);
+    }
+
+    fn rows(self, (room, user): Self::Key) -> impl Iterator<Item = Write> {
+        let read = (self.read > 0).then(|| Write::put(&ReceiptPosition { room, user, is_read: true, seq: self.read }, self.read));
+        // A read receipt implies delivery up to its seq.
+        let delivered = (self.delivered > self.read).then(|| delivered_row(room, user, self.delivered));
+        read.into_iter().chain(delivered)
+    }
 }

@@ -84,7 +84,7 @@ impl EncodedEvent {
     pub fn extra_frame(&self) -> Option<&ExtraServerEvent> {
         self.0.extra.as_deref()
     }
-    /// Called once by each I/O worker that has no recipient for an online count.
+    /// Called once by each I/O worker where no connection displays the room of an online count, a typing notice or a receipt.
     #[doc(hidden)]
     pub fn mark_ignored(&self) {
         self.0.times_ignored.fetch_add(1, Ordering::Relaxed);

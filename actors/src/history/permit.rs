@@ -57,7 +57,7 @@ impl Reader {
         let role = match has_joined && view.removed == Some(0) {
             _ if self.may_hide(view) => Box::pin(self.visible_role(room, user)).await.unwrap_or(None),
             true => Some(Role::Guest),
-            // Boxed, because every typing notice is a task of this size.
+            // Boxed, because every typing notice allocates a future of this size.
             false => Box::pin(self.cache.role(room, view, user, self.role(room, user))).await.unwrap_or(None),
         };
         if role.is_none() {

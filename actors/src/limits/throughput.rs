@@ -11,6 +11,8 @@ const WINDOW_MS: u64 = 1_000;
 pub const STALLED: Duration = Duration::from_millis(500);
 /// Refusals shorten the wait, and must not end for that reason alone.
 const STALLED_HOLD_MS: u64 = 5_000;
+/// A backlog that gets no response at all for this long counts too, because the first slow responses could take many seconds.
+const SILENCE_MS: u64 = 2_000;
 /// Fewer pending requests than this are light traffic. Something else delays the runtime, and refusing them would not help.
 const PER_SECOND_MIN: usize = 8;
 
@@ -21,11 +23,14 @@ pub struct Throughput {
     stalled: usize,
     per_second: usize,
     stalled_until_ms: u64,
+    /// When a backlog was first seen after the latest response.
+    silent_since_ms: Option<u64>,
 }
 
 impl Throughput {
     /// Records responses, of which `stalled` took at least [`STALLED`].
     pub fn record(&mut self, answered: usize, stalled: usize, now_ms: u64) {
+        self.silent_since_ms = None;
         self.answered += answered;
         self.stalled += stalled;
         let elapsed_ms = now_ms.saturating_sub(self.window_start_ms);
@@ -42,7 +47,11 @@ impl Throughput {
     }
 
     /// The seconds of work in `pending` requests, or 0 while responses are prompt.
-    pub fn backlog_seconds(&self, pending: usize, now_ms: u64) -> f32 {
+    pub fn backlog_seconds(&mut self, pending: usize, now_ms: u64) -> f32 {
+        self.silent_since_ms = (pending >= PER_SECOND_MIN).then(|| self.silent_since_ms.unwrap_or(now_ms));
+        if self.silent_since_ms.is_some_and(|since_ms| now_ms >= since_ms + SILENCE_MS) {
+            return pending as f32 / PER_SECOND_MIN as f32;
+        }
         if now_ms >= self.stalled_until_ms {
             return 0.0;
         }
@@ -65,6 +74,14 @@ mod tests {
         assert_eq!(after_one_second(20, 20).backlog_seconds(60, WINDOW_MS), 3.0);
         assert_eq!(after_one_second(600, 600).backlog_seconds(60, WINDOW_MS), 0.1);
         assert_eq!(after_one_second(1, 1).backlog_seconds(2, WINDOW_MS), 0.25, "light traffic");
+    }
+
+    #[test]
+    fn backlog_without_any_response_counts_until_the_next_one() {
+        let mut throughput = after_one_second(600, 0);
+        assert_eq!([5_000, 6_999, 7_000].map(|now_ms| throughput.backlog_seconds(80, now_ms)), [0.0, 0.0, 10.0]);
+        throughput.record(1, 0, 7_000);
+        assert_eq!(throughput.backlog_seconds(80, 7_000), 0.0);
     }
 
     #[test]

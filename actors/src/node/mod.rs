@@ -112,6 +112,8 @@ impl Node {
         tokio::spawn(services.relay.clone().run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::delivery::presence::outbox::run(Arc::downgrade(&services.delivery)));
         tokio::spawn(crate::connect::disconnect::run(Arc::downgrade(&services.connector), services.config.offline_after));
+        services.delivery.start_saving_receipts();
+        services.sessions.start_saving_markers();
         let node = Self { services, projector };
         node.serve_repairs();
         node.services.inbound.start();
@@ -193,26 +195,27 @@ impl Node {
 
     /// Saves the slot's sessions and projects its tail, so that the next owner has less to read.
     pub async fn prepare_handover(&self, slot: SlotId) -> Result<(), Error> {
-        self.save_sessions(|user| self.services.router.session_slot(user) == slot).await;
+        self.save_sessions(Some(slot)).await;
         Ok(self.projector.flush_slot(slot).await?)
     }
 
-    /// Saves the sessions of the matching users. Returns whether the store accepted all unsaved state.
-    async fn save_sessions(&self, filter: impl Fn(UserId) -> bool) -> bool {
+    /// Saves the sessions of a slot, or all. Returns whether the store accepted all unsaved state.
+    async fn save_sessions(&self, slot: Option<SlotId>) -> bool {
         let mut receivers = Vec::new();
         self.services.sessions.directory.for_each_active(|user, actor| {
-            if filter(user) {
+            if slot.is_none_or(|slot| self.services.router.session_slot(user) == slot) {
                 let (sender, receiver) = oneshot::channel();
                 let _ = actor.cast(SessionMessage::Save { answer: sender });
                 receivers.push(receiver);
             }
         });
-        let mut is_saved = self.services.sessions.ended.is_empty();
+        let mut is_saved = true;
         for receiver in receivers {
             // A session that stopped meanwhile handed its unsaved state to a background task.
             is_saved &= receiver.await.unwrap_or(false);
         }
-        is_saved
+        is_saved &= self.services.sessions.clone().save_markers(slot).await;
+        is_saved && self.services.sessions.ended.is_confirmed()
     }
 
     /// Projects every applied event and saves all sessions and receipts, giving up on those after `SAVE_TIMEOUT`. Errors: projection failed.
@@ -220,7 +223,7 @@ impl Node {
         boxed(async move {
             self.services.peers.send_all_batches();
             let saved = async {
-                while !(self.save_sessions(|_| true).await & self.services.delivery.save_receipts(None).await) {
+                while !(self.save_sessions(None).await & self.services.delivery.clone().save_receipts().await) {
                     tokio::time::sleep(SAVE_RETRY_DELAY).await;
                 }
             };

@@ -13,7 +13,7 @@ use tokio::time::Instant;
 
 use super::{extra, messages, resync, rpc};
 use crate::remote::Inbound;
-use crate::routing::{LinkEvent, PeerReceiver};
+use crate::routing::{LinkEvent, PeerReceiver, is_batch};
 use crate::telemetry::metrics::metrics;
 
 impl PeerReceiver for Inbound {
@@ -27,6 +27,11 @@ impl PeerReceiver for Inbound {
 
 fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
+        // Most frames are batches, and the other decoder would build an error message for each.
+        LinkEvent::Message(frame) if is_batch(&frame.body) => {
+            dispatch_extra(ctx, &frame).unwrap_or_else(|error| report_undecodable(frame.from.node, &error));
+            ctx.peers.count_received(frame.from.node, frame.body.len());
+        }
         LinkEvent::Message(frame) => match PeerMessage::from_msgpack(&frame.body) {
             Ok(PeerMessage::Begin { .. }) => match Position::from_begin(&frame.body) {
                 Some(position) => resync::on_link_session_started(ctx, frame.from.node, position),
@@ -86,11 +91,12 @@ fn dispatch_message(ctx: &Arc<Inbound>, frame: ReceivedMessage, message: Result<
             }
             None => messages::handle_message(ctx, frame.from.node, frame.table, message),
         },
-        Err(error) => match from_msgpack(&frame.body) {
-            Ok(message) => extra::handle_message(ctx, frame.from.node, frame.table, message),
-            Err(_) => report_undecodable(frame.from.node, &error),
-        },
+        Err(error) => dispatch_extra(ctx, &frame).unwrap_or_else(|_| report_undecodable(frame.from.node, &error)),
     }
+}
+
+fn dispatch_extra(ctx: &Arc<Inbound>, frame: &ReceivedMessage) -> Result<(), DecodeError> {
+    from_msgpack(&frame.body).map(|message| extra::handle_message(ctx, frame.from.node, frame.table, message))
 }
 
 fn report_undecodable(node: NodeId, error: &DecodeError) {

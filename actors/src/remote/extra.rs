@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use cluster::NodeId;
-use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse};
+use schema::peer::{ExtraMessage, ExtraRequest, ExtraResponse, UserFilter};
 use tokio::time::Instant;
 
 use super::{messages, rescan, resync};
@@ -16,7 +16,10 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Ext
         ExtraMessage::Batch { messages: batch } => {
             batch.into_iter().for_each(|message| messages::handle_message(ctx, from, table, message))
         }
-        ExtraMessage::MuteCounts { rooms } => rooms.into_iter().for_each(|room| ctx.subscribers.handle_mute(room, from)),
+        ExtraMessage::MuteCounts { rooms, members } => {
+            let members = members.into_iter().chain(std::iter::repeat(UserFilter::EVERYONE));
+            rooms.into_iter().zip(members).for_each(|(room, members)| ctx.subscribers.handle_mute(room, from, members));
+        }
         ExtraMessage::UnmuteCounts { room } => ctx.subscribers.handle_unmute(room, from),
         ExtraMessage::Received { process, through } => ctx.peers.ledger(from, |ledger, _| ledger.on_acknowledged(process, through)),
         ExtraMessage::Renew { topics } => resync::renew(ctx, from, topics),

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::{repairs, rescan, resync};
 use crate::remote::Inbound;
+use crate::routing::STALL_SECONDS;
 
 /// The delay before forwarded requests are sent again after a failed or misdirected send.
 const RESEND_DELAY: Duration = Duration::from_millis(20);
@@ -71,15 +72,19 @@ fn tick(ctx: &Arc<Inbound>) {
         peers.acknowledge();
         subscribers.retry_subscriptions();
         resync::drop_expired_peers(ctx);
-        subscribers.mute_ignored_counts();
+        subscribers.mute_ignored_rooms();
         let reachable = peers.reachable_nodes();
         let table = ctx.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);
         let unreachable: HashSet<NodeId> = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();
         if unreachable.is_empty() {
-            peers.forwarded_markers.lock().expire();
+            peers.forwarded_markers.each().for_each(|mut markers| markers.expire());
         }
         let incomplete = peers.notifications.lock().take_incomplete(&unreachable);
+        // Receipts that a link has lost may expire before it returns. This attempt fails, so they are stored and held instead.
+        for owner in unreachable.iter().filter(|owner| peers.unreachable_seconds(**owner) == STALL_SECONDS) {
+            ctx.delivery.resend_receipts(&|room| ctx.reader.owner(room) == Some(*owner));
+        }
         peers.unreachable_owners.lock().tick(unreachable);
         rescan::schedule_users(ctx, incomplete);
         peers.received_changes.lock().expire(Instant::now().into_std());

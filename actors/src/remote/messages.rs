@@ -56,11 +56,7 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
             let connection = ctx.peers.local_connection_id(from, connection);
             ctx.delivery.signal(schema::server::Signal { room, user, kind, data }, connection);
         }
-        PeerMessage::Receipt { room, user, seq, delivered } if ctx.reader.owner(room).is_none() => {
-            ctx.delivery.send_receipt(room, user, seq, delivered)
-        }
-        // Forwarded on the relay's next tick. Nodes with different tables would otherwise bounce it in a tight loop.
-        PeerMessage::Receipt { room, user, seq, delivered } => ctx.relay.receipt(room, user, seq, delivered),
+        PeerMessage::Receipt { room, user, seq, delivered } => ctx.delivery.accept_receipt(room, user, seq, delivered),
         PeerMessage::Online { room, count } => ctx.relay.set_remote_count(room, (from, table), count),
         PeerMessage::Changed { user, room, seq, change } => handle_change(ctx, (from, table), (user, room, seq), change),
         PeerMessage::Said { user, connection, event, beyond } => {
@@ -69,10 +65,13 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         // Dropped, because nodes with different tables would bounce it between them.
         PeerMessage::Marked { user, .. } if ctx.router.session_owner(user).is_some() && table > ctx.ring.version() => {}
         PeerMessage::Marked { user, room, seq, ordinal, again, delivered } => {
-            if !again {
+            let marker = ReadMarker { seq, ordinal, delivered: delivered.max(seq) };
+            if again {
+                ctx.sessions.send_marker(user, room, marker, true);
+            } else {
                 record_received(ctx, marker_change(user, room, seq));
+                ctx.sessions.send_stored_marker(user, room, marker);
             }
-            ctx.sessions.send_marker(user, room, ReadMarker { seq, ordinal, delivered: delivered.max(seq) }, again);
         }
         PeerMessage::Detached { user, connection } => {
             let connection = ctx.peers.local_connection_id(from, connection);

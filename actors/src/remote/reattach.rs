@@ -97,7 +97,7 @@ async fn attach_all(
     for attachment in attachments {
         let mut result = try_attach(&ctx.connector, user, *attachment, needs_replay).await;
         // With the replay, an owner of release 0.5.0 may omit the markers and drafts.
-        if needs_replay && result.is_ok() && !ctx.ring.supports(Capability::Unreleased) {
+        if needs_replay && result.is_ok() && !ctx.ring.supports(Capability::OwnedReceipts) {
             result = try_attach(&ctx.connector, user, *attachment, false).await;
         }
         match result {

@@ -178,7 +178,7 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
             Topic::Room(room) => rooms.push(room),
             Topic::Online(room) => ctx.relay.schedule_count(room),
             Topic::Viewers(room) => ctx.relay.add_viewers(room, 0),
-            Topic::Receipts(room) => ctx.relay.resend_receipts_of(room),
+            Topic::Receipts(room) => ctx.delivery.resend_receipts_of(room),
             Topic::Status(user) => watched.push(user),
             Topic::Session(user) => _ = users.insert(user),
             Topic::Connection(connection) => _ = connections.insert(connection),
@@ -192,7 +192,7 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
     if !connections.is_empty() {
         users.extend(ctx.presence.attachments_matching(|connection| connections.contains(&connection)).into_iter().map(|(user, _)| user));
     }
-    let users = users.into_iter().map(|user| (user, ctx.peers.forwarded_markers.lock().of(user))).collect();
+    let users = users.into_iter().map(|user| (user, ctx.peers.forwarded_markers.lock(user.as_bytes()).of(user))).collect();
     reattach(ctx, users, |_| is_outage_long);
 }
 
@@ -202,9 +202,9 @@ fn renew_slots(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(Sl
     ctx.subscribers.renew_slots(&ctx.reader, slots.iter().copied());
     let is_affected_room = |room: RoomId| slots.contains(&ctx.reader.slot(room));
     ctx.relay.resend_counts(&is_affected_room);
-    ctx.relay.resend_receipts(&is_affected_room);
+    ctx.delivery.resend_receipts(&is_affected_room);
     ctx.delivery.watch(ctx.presence.watched(is_affected));
-    let mut users = ctx.peers.forwarded_markers.lock().matching(is_affected);
+    let mut users: HashMap<_, _> = ctx.peers.forwarded_markers.each().flat_map(|markers| markers.matching(is_affected)).collect();
     let attached = ctx.presence.attachments_matching(|connection| ctx.peers.remote_connection(connection).is_none());
     attached.into_iter().filter(|(user, _)| is_affected(*user)).for_each(|(user, _)| _ = users.entry(user).or_default());
     reattach(ctx, users, needs_refresh);

@@ -16,6 +16,10 @@ static PREFIX: LazyLock<Bytes> = LazyLock::new(|| {
     empty.slice(..empty.len() - 1)
 });
 
+pub(crate) fn is_batch(frame: &[u8]) -> bool {
+    frame.starts_with(&PREFIX)
+}
+
 /// Holds encoded messages, so that a message for many nodes is encoded once.
 #[derive(Default)]
 pub(super) struct Batch {
@@ -70,6 +74,7 @@ mod tests {
             messages.iter().for_each(|message| batch.push(to_msgpack(message)));
             assert_eq!(batch.fits(&Bytes::new()), count < 70_000);
             let frame = batch.take().unwrap();
+            assert_eq!(is_batch(&frame), count > 1);
             if count == 1 {
                 assert_eq!(from_msgpack::<PeerMessage>(&frame).unwrap(), messages[0]);
             } else {

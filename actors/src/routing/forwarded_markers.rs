@@ -3,20 +3,22 @@
 
 use std::collections::HashMap;
 
+use schema::hash::FastMap;
 use schema::peer::ReadMarker;
 use schema::{RoomId, UserId};
+use store::memory::scaled_limit;
 
 use crate::routing::directory::shrink_if_sparse;
 
 /// Longer than a session owner takes to save a marker.
 const TTL_SECONDS: u8 = 15;
 /// Markers beyond these limits are lost if their session owner crashes. The per-user limit stops one user from taking all the space.
-const MARKERS_MAX: usize = 65_536;
+const SHARD_MARKERS_PER_GIB: usize = 2_048;
 const MARKERS_PER_USER_MAX: usize = 1_000;
 
 #[derive(Debug, Default)]
 pub struct ForwardedMarkers {
-    users: HashMap<UserId, Vec<ForwardedMarker>>,
+    users: FastMap<UserId, Vec<ForwardedMarker>>,
     count: usize,
 }
 
@@ -36,7 +38,7 @@ impl ForwardedMarkers {
             *entry = ForwardedMarker { room, marker, seconds_left: TTL_SECONDS };
             return true;
         }
-        let fits = self.count < MARKERS_MAX && markers.len() < MARKERS_PER_USER_MAX;
+        let fits = self.count < scaled_limit(SHARD_MARKERS_PER_GIB) && markers.len() < MARKERS_PER_USER_MAX;
         if fits {
             markers.push(ForwardedMarker { room, marker, seconds_left: TTL_SECONDS });
             self.count += 1;

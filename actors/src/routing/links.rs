@@ -1,6 +1,6 @@
 //! Sends one-way messages, at once or in batches, and keeps each peer's ledger in step with its links.
 //!
-//! Invariant: nothing overtakes a batch. Any other message or request to its node sends it first, usually in the same socket write.
+//! Invariant: nothing overtakes a batch. Any other message or request to its node sends it first, in the same frame where it can.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Weak};
@@ -11,6 +11,7 @@ use cluster::NodeId;
 use parking_lot::{Mutex, RwLock};
 use schema::peer::{ExtraMessage, PeerMessage, Topic, TopicChange};
 use schema::wire::to_msgpack;
+use schema::{ConnectionId, RoomId, ServerEvent};
 use tokio::sync::Notify;
 
 use super::Peers;
@@ -33,6 +34,18 @@ struct Link {
     ledger: Ledger,
     /// Unless it is empty, the ledger has counted it as the latest message.
     batch: Batch,
+    /// The recipient of the last response in the batch.
+    last_answered: Option<ConnectionId>,
+}
+
+impl Link {
+    /// Whether a message for the peer's connections must be dropped. The peer then renews its topics.
+    fn withholds(&mut self, message: &PeerMessage) -> bool {
+        if self.ledger.is_keeping() {
+            changes_of(message, &mut |(TopicChange::Request(topic) | TopicChange::Update(topic))| self.ledger.invalidate(topic));
+        }
+        self.ledger.is_keeping()
+    }
 }
 
 impl Default for Links {
@@ -62,7 +75,7 @@ impl Peers {
         if let Some(link) = self.links.by_node.read().get(&node) {
             return change(&mut link.lock());
         }
-        let link = Link { ledger: Ledger::new(self.links.process), batch: Batch::default() };
+        let link = Link { ledger: Ledger::new(self.links.process), batch: Batch::default(), last_answered: None };
         change(self.links.by_node.write().entry(node).or_insert(Mutex::new(link)).get_mut())
     }
 
@@ -103,45 +116,62 @@ impl Peers {
     pub(crate) fn send(&self, to: NodeId, message: &PeerMessage) -> bool {
         let bytes = to_msgpack(message);
         let is_for_connections = matches!(message, PeerMessage::Send { .. } | PeerMessage::Enter { .. } | PeerMessage::Exit { .. });
-        self.with_link(to, |link| {
-            if is_for_connections && link.ledger.is_keeping() {
-                changes_of(message, &mut |(TopicChange::Request(topic) | TopicChange::Update(topic))| link.ledger.invalidate(topic));
-                return false;
+        self.with_link(to, |link| match message {
+            _ if is_for_connections && link.withholds(message) => false,
+            PeerMessage::Answered { .. } | PeerMessage::Send { .. } | PeerMessage::Told { .. } | PeerMessage::Detached { .. } => {
+                self.send_with_batch(to, link, bytes, |log| changes_of(message, log))
             }
-            self.send_on(to, link, bytes, |log| changes_of(message, log))
+            _ => self.send_on(to, link, bytes, |log| changes_of(message, log)),
         })
+    }
+
+    /// Like [`Self::send`], for an encoded `Shown` of the room.
+    pub(crate) fn send_events(&self, to: NodeId, room: RoomId, message: Bytes) {
+        self.with_link(to, |link| self.send_with_batch(to, link, message, |log| log(TopicChange::Update(Topic::Room(room)))));
+    }
+
+    /// Sends a connection of that node a response that can wait for `BATCH_INTERVAL`.
+    pub(crate) fn respond_soon(&self, to: NodeId, connection: ConnectionId, event: ServerEvent) {
+        let message = PeerMessage::Send { connection, event };
+        let bytes = to_msgpack(&message);
+        self.with_link(to, |link| {
+            let is_added = !link.withholds(&message) && self.add_to_batch(to, link, &message, bytes);
+            // A connection has few requests in flight, so a series of them must not wait at every step.
+            if is_added && link.last_answered.replace(connection) == Some(connection) {
+                self.say_batch(to, link);
+            }
+        });
     }
 
     /// Like [`Self::send`], for a message that can wait for `BATCH_INTERVAL`. The recipient passes a batch straight to
     /// `remote::messages`, so this does not suit the kinds that `remote::dispatch` treats specially, nor those for connections.
     pub(crate) fn send_soon(&self, to: NodeId, message: &PeerMessage) -> bool {
-        self.add_to_batch(to, message, to_msgpack(message))
+        let bytes = to_msgpack(message);
+        self.with_link(to, |link| self.add_to_batch(to, link, message, bytes))
     }
 
     /// Like [`Self::send_soon`], to each of the nodes.
     pub(crate) fn broadcast_soon(&self, nodes: &[NodeId], message: &PeerMessage) {
         if !nodes.is_empty() {
             let bytes = to_msgpack(message);
-            nodes.iter().for_each(|node| _ = self.add_to_batch(*node, message, bytes.clone()));
+            nodes.iter().for_each(|node| _ = self.with_link(*node, |link| self.add_to_batch(*node, link, message, bytes.clone())));
         }
     }
 
-    fn add_to_batch(&self, to: NodeId, message: &PeerMessage, bytes: Bytes) -> bool {
-        self.with_link(to, |link| {
-            if !link.ledger.is_sending() {
-                return self.send_on(to, link, bytes, |log| changes_of(message, log));
-            }
-            if !link.batch.fits(&bytes) {
-                self.say_batch(to, link);
-            }
-            if link.batch.is_empty() {
-                link.ledger.count_sent();
-                self.links.batch_started.notify_one();
-            }
-            changes_of(message, &mut |change| link.ledger.log(change));
-            link.batch.push(bytes);
-            true
-        })
+    fn add_to_batch(&self, to: NodeId, link: &mut Link, message: &PeerMessage, bytes: Bytes) -> bool {
+        if !link.ledger.is_sending() {
+            return self.send_on(to, link, bytes, |log| changes_of(message, log));
+        }
+        if !link.batch.fits(&bytes) {
+            self.say_batch(to, link);
+        }
+        if link.batch.is_empty() {
+            link.ledger.count_sent();
+            self.links.batch_started.notify_one();
+        }
+        changes_of(message, &mut |change| link.ledger.log(change));
+        link.batch.push(bytes);
+        true
     }
 
     /// Sends the node's batch without further delay.
@@ -150,14 +180,14 @@ impl Peers {
     }
 
     pub(crate) fn send_all_batches(&self) {
-        self.links.by_node.read().iter().for_each(|(node, link)| self.say_batch(*node, &mut link.lock()));
+        self.links.by_node.read().iter().for_each(|(node, link)| _ = self.say_batch(*node, &mut link.lock()));
     }
 
     /// Like [`Self::send`].
     pub(crate) fn send_extra(&self, to: NodeId, message: &ExtraMessage) -> bool {
         self.send_logged(to, to_msgpack(message), |log| match message {
             ExtraMessage::Batch { messages } => messages.iter().for_each(|message| changes_of(message, log)),
-            ExtraMessage::MuteCounts { rooms } => rooms.iter().for_each(|room| log(TopicChange::Request(Topic::Room(*room)))),
+            ExtraMessage::MuteCounts { rooms, .. } => rooms.iter().for_each(|room| log(TopicChange::Request(Topic::Room(*room)))),
             ExtraMessage::UnmuteCounts { room } => log(TopicChange::Request(Topic::Room(*room))),
             ExtraMessage::Renew { topics } => topics.iter().for_each(|topic| log(TopicChange::Update(*topic))),
             ExtraMessage::Received { .. } => {}
@@ -185,10 +215,19 @@ impl Peers {
         self.say(to, message)
     }
 
-    fn say_batch(&self, to: NodeId, link: &mut Link) {
-        if let Some(frame) = link.batch.take() {
-            self.say(to, frame);
+    /// Like `send_on`, for a message that may be part of a batch.
+    fn send_with_batch(&self, to: NodeId, link: &mut Link, message: Bytes, log_changes: impl FnOnce(&mut dyn FnMut(TopicChange))) -> bool {
+        if link.batch.is_empty() || !link.batch.fits(&message) {
+            return self.send_on(to, link, message, log_changes);
         }
+        log_changes(&mut |change| link.ledger.log(change));
+        link.batch.push(message);
+        self.say_batch(to, link)
+    }
+
+    fn say_batch(&self, to: NodeId, link: &mut Link) -> bool {
+        link.last_answered = None;
+        link.batch.take().is_some_and(|frame| self.say(to, frame))
     }
 
     fn say(&self, to: NodeId, message: Bytes) -> bool {

@@ -12,7 +12,7 @@ use schema::peer::{ExtraRequest, ExtraResponse, PeerMessage, PeerRequest, PeerRe
 use schema::wire::{from_msgpack, to_msgpack};
 use schema::{ConnectionId, RoomId, ServerEvent, SlotId, UserId};
 use serde::de::DeserializeOwned;
-use store::locks::NodeMutex;
+use store::locks::{NodeMutex, Sharded};
 use tokio::sync::{Notify, oneshot, watch};
 use tokio::time::Instant;
 
@@ -61,7 +61,8 @@ pub struct Peers {
     remote_connections: RemoteConnections,
     pub(crate) uptime: Uptime,
     pub(crate) session_requests: NodeMutex<PendingSessionRequests>,
-    pub(crate) forwarded_markers: NodeMutex<ForwardedMarkers>,
+    /// By user.
+    pub(crate) forwarded_markers: Sharded<ForwardedMarkers>,
     pub(super) links: Links,
     pub(crate) jobs: NodeMutex<Jobs>,
     /// Notified when a job may have become ready.
@@ -159,7 +160,7 @@ impl Peers {
 
     /// Retains a marker that was passed to a session, until the session has had time to save it.
     pub(crate) fn record_marker(&self, user: UserId, room: RoomId, marker: ReadMarker) {
-        if !self.forwarded_markers.lock().record(user, room, marker) {
+        if !self.forwarded_markers.lock(user.as_bytes()).record(user, room, marker) {
             metrics().markers_evicted.increment(1);
         }
     }

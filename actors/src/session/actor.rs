@@ -74,9 +74,9 @@ pub struct State {
     last_saved: Instant,
 }
 
-/// The longest that a marker stays unsaved, and the retry interval after a failed save.
+/// The retry interval after a failed save.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
-/// How long a moving session waits for the store. A background task saves the rest.
+/// How long a moving session waits for the store.
 const LEAVE_SAVE_TIMEOUT: Duration = Duration::from_millis(100);
 const DEPARTURE_RETRY_DELAY: Duration = Duration::from_secs(2);
 const LOAD_RETRIES_MAX: usize = 5;
@@ -190,7 +190,7 @@ impl Actor for SessionActor {
             }
             SessionMessage::Save { answer } => {
                 state.save().await;
-                let _ = answer.send(state.unsaved.is_empty());
+                let _ = answer.send(!state.unsaved.has_changes());
             }
             SessionMessage::Reload => Box::pin(state.reload()).await,
             SessionMessage::Leave(done) => {
@@ -319,7 +319,7 @@ impl State {
         self.ctx.router.session_owner(self.user).is_some_and(|owner| !self.ctx.peers.reachable_nodes().contains(&owner))
     }
     fn is_idle(&self) -> bool {
-        self.unsaved.is_empty() && !self.needs_reload && self.core().is_idle(self.ctx.router.elapsed_ms())
+        !self.unsaved.has_changes() && !self.needs_reload && self.core().is_idle(self.ctx.router.elapsed_ms())
     }
 
     async fn save(&mut self) {
@@ -327,33 +327,34 @@ impl State {
         self.write().await;
     }
     async fn write(&mut self) {
+        if !self.unsaved.has_changes() {
+            return;
+        }
         let write = Box::pin(async {
-            let records = &*self.ctx.reader.records;
-            let stamped = async {
+            if self.unsaved.has_stamped_rows() {
+                let records = &*self.ctx.reader.records;
                 self.unsaved.raise_stamps(records, self.user, self.ctx.reader.clock.wall_ms()).await?;
                 // A replaced session would stamp a late request after the changes that its successor has acknowledged.
-                if self.unsaved.has_stamped_rows() { self.ctx.confirm_grant(self.user, self.grant).await } else { Ok(()) }
-            };
-            match stamped.await {
-                Ok(()) => self.unsaved.write(records, self.user).await?,
-                Err(error) => return self.unsaved.write_markers(records, self.user).await.and(Err(error)),
+                self.ctx.confirm_grant(self.user, self.grant).await?;
+                self.unsaved.write(records, self.user).await?;
             }
             // After a move, the background task reports the write.
             if self.unsaved.is_unconfirmed && self.ctx.router.owns_session(self.user, self.grant) {
                 self.ctx.confirm_grant(self.user, self.grant).await?;
                 self.unsaved.is_unconfirmed = false;
             }
-            Ok(())
+            Ok::<(), store::Error>(())
         });
         if let Err(error) = write.await {
-            // Entry nodes resend only recent markers to the next owner, so these now need a confirmation like any other write.
-            self.unsaved.is_unconfirmed = true;
-            tracing::warn!(%error, "failed to save read markers and drafts; retrying");
+            tracing::warn!(%error, "failed to save a draft or a status; retrying");
         }
     }
 
     fn stop(&mut self, myself: &ActorRef<SessionMessage>) {
-        self.ctx.save_later(self.user, std::mem::take(&mut self.unsaved));
+        // Unsaved changes were not acknowledged, and could overwrite the successor's. An attempt may have stored them, though.
+        if self.unsaved.has_changes() && !self.ctx.confirm_later(vec![(self.user, self.grant)]) {
+            tracing::warn!(user = %self.user, "too many confirmations are pending; a moved session may show an older draft or status");
+        }
         myself.stop(None);
     }
 
@@ -393,15 +394,10 @@ impl State {
                 }
             }
             Effect::Send { connection, event } => ctx.subscribers.send(connection, event),
-            Effect::Receipt { room, mark } => {
-                if !ctx.reader.is_concealed_in(user, room).await {
-                    ctx.delivery.send_receipt(room, user, mark.seq, mark.delivered);
-                }
-                ctx.reader.commits().notify(|listener| listener.marker_moved(user, room, mark.seq));
-            }
+            Effect::Receipt { room, mark } => ctx.publish_marker(user, self.grant, room, mark),
             Effect::SaveChosen(status) => self.unsaved.set_status(status, ctx.reader.clock.wall_ms()),
-            // Markers are written with the next periodic save.
-            Effect::SaveMarks(markers) => self.unsaved.add_markers(markers),
+            // The save of each marker was scheduled with its receipt.
+            Effect::SaveMarks(_) => {}
             Effect::SaveLeft { room, left } => self.unsaved.set_draft_state(room, left, ctx.reader.clock.wall_ms()),
             // Legacy rows are no longer written. `load` deletes those that remain.
             Effect::ForgetMentions { .. } => {}

@@ -13,10 +13,11 @@ use arc_swap::ArcSwapOption;
 use bytes::Bytes;
 use parking_lot::MutexGuard;
 use schema::UserId;
+use schema::hash::FastMap;
 use schema::peer::SessionSnapshot;
 use schema::wire::{from_msgpack, to_msgpack};
 use store::locks::{SHARDS, Sharded};
-use store::memory::{Kind, Share};
+use store::memory::{Kind, Share, scaled_limit};
 use tokio::time::Instant;
 
 pub use crate::delivery::presence::CacheGeneration;
@@ -27,15 +28,20 @@ const TTL: Duration = Duration::from_secs(300);
 /// How long cached memberships stay valid while a slot owner's notifications are not being received. Its link may be just starting.
 const COVERAGE_GRACE: Duration = Duration::from_secs(1);
 /// Above this total or the memory budget's limit, the shards take turns to evict their oldest entry.
-const BYTES_MAX: usize = 16 << 20;
+const BYTES_PER_GIB: usize = 16 << 20;
 /// Longer than a session takes to activate, passivate or move here.
 const MEMBERSHIP_NOTICE_TTL: Duration = Duration::from_secs(1);
 /// Longer than a mention takes to be projected. Membership changes need no such wait, because lookups read the tails.
 const MENTION_NOTICE_TTL: Duration = Duration::from_secs(60);
 /// Maximum users in `notices`, divided among the shards. On overflow, a shard trusts no cached memberships for `MENTION_NOTICE_TTL`.
-const NOTICES_MAX: usize = 65_536;
+const NOTICES_PER_GIB: usize = 65_536;
+
+/// By user, the number of connects that are reading the passive session.
+pub(super) type Readers = FastMap<UserId, u32>;
 
 pub struct SessionCache {
+    /// Its lock also guards changes to a passive session's snapshot (`passive.rs`), and is taken before any other.
+    pub(super) readers: Sharded<Readers>,
     /// By user.
     shards: Sharded<Shard>,
     /// The size of all shards' entries. It changes under the lock of the shard concerned.
@@ -50,6 +56,7 @@ pub struct SessionCache {
 impl Default for SessionCache {
     fn default() -> Self {
         Self {
+            readers: Sharded::default(),
             shards: Sharded::default(),
             bytes: AtomicUsize::new(0),
             share: Share::new(Kind::Sessions),
@@ -110,15 +117,26 @@ impl SessionCache {
         let mut shard = self.shard(user);
         self.remove(&mut shard, user);
         let generation = generation.filter(|_| shard.has_no_recent_notice(user, |_| true));
-        self.bytes.fetch_add(bytes_of(&snapshot), Relaxed);
-        shard.order.insert((now, user));
-        shard.users.insert(user, CacheEntry { since: now, grant, generation, snapshot });
+        self.insert(shard, user, CacheEntry { since: now, grant, generation, snapshot });
+    }
+    /// Replaces a snapshot that is still cached under `grant`. An invalid one stays invalid.
+    pub(super) fn update(&self, user: UserId, grant: u64, snapshot: &SessionSnapshot, now: Instant) {
+        let mut shard = self.shard(user);
+        if let Some(entry) = self.remove(&mut shard, user).filter(|entry| entry.grant == grant) {
+            self.insert(shard, user, CacheEntry { since: now, snapshot: to_msgpack(snapshot), ..entry });
+        }
+    }
+
+    fn insert(&self, mut shard: MutexGuard<'_, Shard>, user: UserId, entry: CacheEntry) {
+        self.bytes.fetch_add(bytes_of(&entry.snapshot), Relaxed);
+        shard.order.insert((entry.since, user));
+        shard.users.insert(user, entry);
         drop(shard);
         self.evict_excess();
     }
 
     fn evict_excess(&self) {
-        let bytes_max = self.share.limit().min(BYTES_MAX as u64) as usize;
+        let bytes_max = self.share.limit().min(scaled_limit(BYTES_PER_GIB) as u64) as usize;
         while self.bytes.load(Relaxed) > bytes_max {
             let mut shard = self.shards.lock_at(self.next_to_evict.fetch_add(1, Relaxed));
             if let Some((_, oldest)) = shard.order.first().copied() {
@@ -148,7 +166,7 @@ impl SessionCache {
         if let Some(entry) = shard.users.get_mut(&user) {
             entry.generation = None;
         }
-        if shard.notices.len() < NOTICES_MAX / SHARDS {
+        if shard.notices.len() < scaled_limit(NOTICES_PER_GIB) / SHARDS {
             let notice = shard.notices.entry(user).or_insert(Notice { at: now, is_mention });
             *notice = Notice { at: now, is_mention: is_mention || notice.is_mention };
         } else {

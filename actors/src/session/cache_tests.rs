@@ -83,7 +83,7 @@ fn unhandled_mention_bypasses_the_cache_until_it_is_projected() {
     assert_eq!(cache.generation_for(user(1)), None);
     cache.expire(now + MENTION_NOTICE_TTL);
     assert_eq!((cache.generation_for(user(1)), cache.generation_for(user(2))), (before, before));
-    (0..NOTICES_MAX + SHARDS).for_each(|n| cache.record_notification(user(n + 10), false, now));
+    (0..NOTICES_PER_GIB + SHARDS).for_each(|n| cache.record_notification(user(n + 10), false, now));
     assert_eq!(cache.generation_for(user(1)), None, "after an overflow the notified users are unknown");
     cache.expire(now + MENTION_NOTICE_TTL);
     assert!(
@@ -142,7 +142,7 @@ fn oldest_snapshots_are_evicted_above_the_byte_limit() {
     let large = SessionSnapshot { personal, told: None };
     for n in 0..100 {
         cache.put(user(n), 7, Some(cache.generation()), &large, now + Duration::from_millis(n as u64));
-        assert!(cache.bytes.load(Relaxed) <= BYTES_MAX);
+        assert!(cache.bytes.load(Relaxed) <= BYTES_PER_GIB);
     }
     assert!(cache.get(user(0), 7).is_none() && (50..100).all(|n| cache.get(user(n), 7).is_some()));
 }

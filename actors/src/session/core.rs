@@ -271,9 +271,11 @@ impl Core {
             Input::Read { connection, id, room, seq, ordinal } => self.handle_read(connection, id, room, seq, ordinal, effects),
             Input::HadRead { room, mark: ReadMarker { seq, ordinal, delivered } } => {
                 match self.rooms.raise(room, seq, ordinal) {
-                    Some(change) if change.rose => self.publish_read(None, room, change, effects),
-                    // The session loaded this marker, but its connections may have synced without it.
-                    Some(_) if seq > 0 && self.rooms.marker(room).seq == seq => self.broadcast_marker(None, room, effects),
+                    // The session may have loaded this marker, although its connections or the room's owner have missed it.
+                    Some(change) if seq > 0 && self.rooms.marker(room).seq == seq => {
+                        self.publish_read(None, room, ReadChange { rose: true, ..change }, effects);
+                    }
+                    Some(_) if seq > 0 => effects.push(Effect::Receipt { room, mark: self.rooms.marker(room) }),
                     _ => {}
                 }
                 self.handle_delivered(room, delivered, effects);

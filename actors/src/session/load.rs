@@ -1,6 +1,7 @@
 //! Loads a session from its cached snapshot, or else from the store. Connects to a passive session wait for this too, so all rows are read
 //! in one store call.
 
+use std::cmp::Reverse;
 use std::sync::Arc;
 
 use schema::peer::{RoomUpdates, SessionSnapshot};
@@ -21,7 +22,10 @@ const MENTIONS_MAX: usize = 10_000;
 pub async fn load(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<SessionSnapshot>) -> Result<Loaded, Error> {
     if let Some(SessionSnapshot { personal, told: Some(told) }) = snapshot {
         metrics().session_cache_hits.increment(1);
-        return from_snapshot(ctx, user, personal, told).await;
+        let mut loaded = with_snapshot(connection_state(ctx, user), personal, told);
+        // The snapshot may come from a node with another release or configuration.
+        ctx.reader.remove_hidden(user, &mut loaded.rooms).await?;
+        return Ok(loaded);
     }
     load_stored(ctx, user, true).await
 }
@@ -32,6 +36,7 @@ pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool)
     let mut loaded = connection_state(ctx, user);
     // The tails are read first, so that a change projected in between appears in the room list.
     let recent = ctx.reader.recent_memberships(user, is_notified).await;
+    let unsaved = ctx.unsaved_markers_of(user);
     let any_room = RoomId::default();
     let ranges = vec![
         room_list(user),
@@ -51,7 +56,7 @@ pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool)
     }
     loaded.personal = UserState {
         chosen: decode_status(&chosen)?,
-        marks: decode_markers(&with_remaining_rows(records, markers).await?)?,
+        marks: highest(decode_markers(&with_remaining_rows(records, markers).await?)?, unsaved),
         left: decode_drafts(&with_remaining_rows(records, drafts).await?)?,
     };
     let read = take_read_mentions(user, &mut loaded);
@@ -63,8 +68,18 @@ pub(super) async fn load_stored(ctx: &Sessions, user: UserId, is_notified: bool)
 }
 
 pub(super) async fn load_marker(ctx: &Sessions, user: UserId, room: RoomId) -> Result<Option<ReadMarker>, Error> {
+    let mut unsaved = ctx.unsaved_markers_of(user);
+    unsaved.retain(|(other, _)| *other == room);
     let row = ctx.reader.records.get(Marker::key_of(user, room)).await?;
-    Ok(decode_markers(row.as_slice())?.pop().map(|(_, marker)| marker))
+    Ok(highest(decode_markers(row.as_slice())?, unsaved).pop().map(|(_, marker)| marker))
+}
+
+/// Keeps the highest marker of each room.
+fn highest(mut markers: Vec<(RoomId, ReadMarker)>, others: Vec<(RoomId, ReadMarker)>) -> Vec<(RoomId, ReadMarker)> {
+    markers.extend(others);
+    markers.sort_unstable_by_key(|(room, marker)| (*room, Reverse(marker.seq)));
+    markers.dedup_by_key(|(room, _)| *room);
+    markers
 }
 
 /// Removes the legacy mention rows at or below the read markers, and returns their deletions.
@@ -82,17 +97,13 @@ pub async fn load_rooms(ctx: &Arc<Sessions>, user: UserId, snapshot: Option<Sess
     load(ctx, user, snapshot).await
 }
 
-async fn from_snapshot(ctx: &Sessions, user: UserId, personal: UserState, updates: RoomUpdates) -> Result<Loaded, Error> {
-    let RoomUpdates { roles, mentions } = updates;
-    let mut loaded = Loaded {
+pub(super) fn with_snapshot(connections: Loaded, personal: UserState, RoomUpdates { roles, mentions }: RoomUpdates) -> Loaded {
+    Loaded {
         rooms: roles.into_iter().map(|(room, role, seq)| (room, (role, seq))).collect(),
         mentions: mentions.into_iter().map(|(room, seqs)| (room, seqs.into_iter().collect())).collect(),
         personal,
-        ..connection_state(ctx, user)
-    };
-    // The snapshot may come from a node with another release or configuration.
-    ctx.reader.remove_hidden(user, &mut loaded.rooms).await?;
-    Ok(loaded)
+        ..connections
+    }
 }
 
 fn connection_state(ctx: &Sessions, user: UserId) -> Loaded {
@@ -107,7 +118,10 @@ fn decode_status(chosen: &[Row]) -> Result<schema::client::Status, Error> {
 
 fn decode_drafts(drafts: &[Row]) -> Result<Vec<(RoomId, DraftState)>, Error> {
     let to_draft = |row: DraftRow| (row.room, DraftState { text: row.text, unread_from: row.unread_from });
-    drafts.iter().map(|row| decode(row).map(to_draft)).collect()
+    let mut drafts = drafts.iter().map(|row| decode(row).map(to_draft)).collect::<Result<Vec<_>, _>>()?;
+    // A cleared draft keeps its row, for its stamp. In a snapshot it would prevent packing.
+    drafts.retain(|(_, draft)| *draft != DraftState::default());
+    Ok(drafts)
 }
 
 fn decode_markers(markers: &[Row]) -> Result<Vec<(RoomId, ReadMarker)>, Error> {

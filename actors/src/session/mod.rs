@@ -1,7 +1,7 @@
 //! The session actor: one user's state across all devices. It holds the user's rooms, read markers, drafts and mentions, and decides the
 //! user's presence. Messages do not pass through it.
 //!
-//! A session passivates quickly, so an idle user costs only connections and rows. Connecting does not activate it.
+//! A session passivates quickly, so an idle user costs only connections and rows. Neither connecting nor reading activates it.
 
 pub mod actor;
 mod cache;
@@ -12,18 +12,20 @@ mod markers;
 mod outside_writes;
 pub(crate) mod ownership;
 mod passivation;
+mod passive;
 pub mod pending_response;
 mod presence;
 mod replay;
 mod room_list;
 mod rooms;
 mod service;
-pub(crate) mod unsaved;
+mod unsaved;
+mod unsaved_markers;
 
 pub use crate::compat::aliases::session::*;
 pub use actor::{SessionActor, SessionMessage};
 pub use cache::{CacheGeneration, SessionCache};
 pub use core::Attachment;
 pub use load::{load, load_rooms};
+pub use outside_writes::BackgroundSaves;
 pub(crate) use service::Sessions;
-pub use unsaved::BackgroundSaves;

@@ -2,37 +2,98 @@
 //! user's rows again, and has every connection compared with them.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
 
 use cluster::NodeId;
+use futures_util::{StreamExt, stream};
 use schema::peer::{ExtraMessage, ReadMarker, Topic};
+use schema::timing::Backoff;
 use schema::{RoomId, UserId};
 use store::Error;
+use tokio::sync::Semaphore;
 
-use super::unsaved::Unsaved;
+use super::unsaved_markers::{UnsavedMarker, marker_row};
 use super::{SessionMessage, Sessions};
+use crate::delivery::stored_receipts::UnsavedReceipt;
+use crate::delivery::write_buffer::{Position, WriteBuffer};
 use crate::history::Confirmation;
 use crate::routing::reconciler::CHANGES_MAX;
 use crate::routing::{marker_change, unannounced_change};
+use crate::telemetry::metrics::metrics;
+
+const BACKGROUND_TASKS_MAX: usize = 10_000;
+const CONFIRMATIONS_PER_TASK: usize = 64;
+const BACKOFF: Backoff = Backoff::new(Duration::from_millis(500), Duration::from_secs(2));
+
+/// The writes that continue without their sessions' actors.
+pub struct BackgroundSaves {
+    pub(super) markers: Arc<WriteBuffer<UnsavedMarker>>,
+    /// Counts and limits the tasks that confirm late writes.
+    confirmations: Arc<Semaphore>,
+}
+
+impl BackgroundSaves {
+    pub fn is_empty(&self) -> bool {
+        self.markers.len() == 0 && self.is_confirmed()
+    }
+
+    pub(crate) fn is_confirmed(&self) -> bool {
+        self.confirmations.available_permits() == BACKGROUND_TASKS_MAX
+    }
+}
+
+impl Default for BackgroundSaves {
+    fn default() -> Self {
+        Self { markers: Arc::default(), confirmations: Arc::new(Semaphore::new(BACKGROUND_TASKS_MAX)) }
+    }
+}
 
 impl Sessions {
     /// Stores a marker that came over REST, and passes it to the session. Errors: the outcome is unknown.
-    pub(crate) async fn store_marker(&self, user: UserId, room: RoomId, marker: ReadMarker) -> Result<(), Error> {
-        let mut unsaved = Unsaved::default();
-        unsaved.add_markers(vec![(room, marker)]);
-        unsaved.write(&*self.reader.records, user).await?;
+    pub(crate) async fn store_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker) -> Result<(), Error> {
+        let receipt = UnsavedReceipt { read: marker.seq, delivered: marker.delivered };
+        self.reader.records.put_max_many(receipt.rows((room, user)).chain([marker_row(user, room, marker)]).collect()).await?;
         if self.peers.is_clustered() {
             self.peers.record_marker(user, room, marker);
         }
         let grant = self.router.session_grant(user);
-        self.send_marker(user, room, marker, false);
+        self.send_stored_marker(user, room, marker);
         match self.router.session_owner(user) {
             Some(_) => self.reader.confirm_change(marker_change(user, room, marker.seq)).await,
             None => self.confirm_grant(user, grant).await,
         }
     }
 
-    /// Must follow any other write. Errors: it must be called again.
-    pub(super) async fn report_write(&self, user: UserId) -> Result<(), Error> {
+    /// Must follow any other write that another owner of these sessions may not have read. Each comes with the grant under which the
+    /// change was accepted. Returns false if too many confirmations are pending.
+    pub(super) fn confirm_later(self: &Arc<Self>, sessions: Vec<(UserId, u64)>) -> bool {
+        let Ok(permit) = self.ended.confirmations.clone().try_acquire_owned() else { return false };
+        let ctx = Arc::downgrade(self);
+        metrics().sessions_unsaved.increment(sessions.len() as f64);
+        tokio::spawn(async move {
+            let _permit = permit;
+            let ctx = &ctx;
+            let confirm = |(user, grant)| async move {
+                let mut backoff = BACKOFF;
+                while let Some(ctx) = ctx.upgrade()
+                    && ctx.confirm_write(user, grant).await.is_err()
+                {
+                    drop(ctx);
+                    tokio::time::sleep(backoff.next_delay()).await;
+                }
+                metrics().sessions_unsaved.decrement(1.0);
+            };
+            stream::iter(sessions).for_each_concurrent(CONFIRMATIONS_PER_TASK, confirm).await;
+        });
+        true
+    }
+
+    /// Errors: it must be called again.
+    async fn confirm_write(&self, user: UserId, grant: u64) -> Result<(), Error> {
+        if self.router.owns_session(user, grant) {
+            return self.confirm_grant(user, grant).await;
+        }
         if self.router.session_owner(user).is_some() {
             return self.reader.confirm_change(unannounced_change(user)).await;
         }

@@ -32,6 +32,8 @@ impl Sessions {
 
     /// Removes and returns the snapshot, for an activating session.
     pub(crate) fn take_snapshot(&self, user: UserId, grant: u64) -> Option<SessionSnapshot> {
+        // Waits for a marker that found the session still passive.
+        let _lock = self.asleep.readers.lock(user.as_bytes());
         let recent = self.asleep.take(user, grant);
         let held = self.presence.take_snapshot(user).map(|(generation, snapshot)| self.asleep.drop_stale_updates(snapshot, generation));
         held.or(recent)

@@ -36,7 +36,7 @@ pub struct Sessions {
     pub directory: Directory<UserId, SessionMessage>,
     /// The snapshots of passive sessions.
     pub asleep: SessionCache,
-    /// The saves that continue after their sessions stopped.
+    /// The writes that continue without their sessions' actors.
     pub ended: BackgroundSaves,
     /// The grants under which this node owns sessions.
     pub homes: SessionOwnership,
@@ -69,6 +69,12 @@ impl Sessions {
         self.send_to_session(user, SessionMessage::Event(input));
         true
     }
+    /// Like `send_marker` for a marker that came over REST, but leaves the session passive if it can.
+    pub(crate) fn send_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker) {
+        if !self.handle_passively(user, &Input::Read { connection: None, id: 0, room, seq: marker.seq, ordinal: marker.ordinal }) {
+            self.send_marker(user, room, marker, false);
+        }
+    }
     /// Drops the message if the session is remote. The sender resends it to the owner once it has the new table.
     pub fn send_to_session(&self, user: UserId, message: SessionMessage) {
         if self.router.session_owner(user).is_some() {
@@ -80,7 +86,7 @@ impl Sessions {
     }
     /// Passes an event from a local or remote connection to a local session.
     pub(crate) fn handle_client_event(
-        &self,
+        self: &Arc<Self>,
         user: UserId,
         connection: ConnectionId,
         event: ClientEvent,
@@ -88,6 +94,7 @@ impl Sessions {
         precondition: Option<Precondition>,
     ) {
         match to_input(connection, event, is_beyond_head) {
+            Some(input) if self.handle_passively(user, &input) => {}
             Some(input) => {
                 let owed = input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
                 let owed = owed.map(|owed| owed.with_precondition(precondition));

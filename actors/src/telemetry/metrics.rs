@@ -225,11 +225,11 @@ pub fn metrics() -> &'static Metrics {
         ),
         session_cache_bytes: gauge!(description: "Size of the cache of recently unloaded sessions.", "hubbub_actors_sessions_kept_bytes"),
         sessions_unsaved: gauge!(
-            description: "Ended sessions whose save is being retried. A crash loses their latest read markers.",
+            description: "Sessions with a late write that their owner has not confirmed yet. Their devices may show older state meanwhile.",
             "hubbub_actors_sessions_unsaved"
         ),
         markers_evicted: counter!(
-            description: "Read markers that a node crash could lose, and delivery receipts that were not stored, because too many were unsaved.",
+            description: "Read markers that a node crash could lose, and receipts that were not stored, because too many were unsaved.",
             "hubbub_actors_marks_forgotten_total"
         ),
         initial_sync_seconds: histogram!(

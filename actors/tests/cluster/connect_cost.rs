@@ -17,8 +17,6 @@ use crate::support::{ClusterNode, TestCluster, connection_id, header};
 /// Nodes 2 and 3 own the rooms.
 const OWNERS: usize = 2;
 const MESSAGES_PER_OWNER: usize = 4;
-/// Counts are spread over four ticks.
-const BATCHES_PER_COUNT: usize = 4;
 const LATENCY: Duration = Duration::from_millis(100);
 
 async fn pass(duration: Duration) {
@@ -130,13 +128,14 @@ async fn online_counts_and_ended_subscriptions_are_batched_per_node() {
     pass(Duration::from_secs(20)).await;
     assert!(fixture.rooms_with_online_count(1) >= 200);
     // A share to each owner, and its total before and after that share.
-    let counts = OWNERS * 3 * BATCHES_PER_COUNT;
+    let counts = OWNERS * 3;
     assert!(fixture.messages() - before <= counts, "{} messages after connecting", fixture.messages() - before);
 
     let before = fixture.messages();
     fixture.disconnect(1);
     pass(Duration::from_secs(60)).await;
-    assert!(fixture.messages() - before <= counts, "{} messages after disconnecting", fixture.messages() - before);
+    // A share, its total, the muting and the end of the subscriptions.
+    assert!(fixture.messages() - before <= OWNERS * 4, "{} messages after disconnecting", fixture.messages() - before);
     let sent = fixture.cluster.node(1).take_sent();
     assert_eq!(sent.iter().filter(|(_, message)| matches!(message, PeerMessage::Unfollow { .. })).count(), 200);
     fixture.post_everywhere(1, "for nobody").await;

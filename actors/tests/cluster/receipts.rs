@@ -1,4 +1,4 @@
-//! Receipts, typing notices and read markers travel in batches, and a room's owner stores its delivery receipts.
+//! Receipts, typing notices and read markers travel in batches, and a room's owner stores its receipts.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -215,4 +215,98 @@ async fn unread_mark_does_not_overtake_a_waiting_read_marker() {
     pass(1).await;
     let state = fixture.cluster.node(1).attach(user(member), 100, Vec::new()).await.rooms.remove(0);
     assert_eq!((state.read_seq, state.unread_from), (HEAD, Some(3)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn signals_start_no_task_and_activate_no_session() {
+    let fixture = Fixture::new().await;
+    let tasks = || tokio::runtime::Handle::current().metrics().num_alive_tasks();
+    fixture.cluster.node(3).attach(user(AUTHOR), 100, Vec::new()).await;
+    pass(UNTIL_STORED_S).await;
+    let before = tasks();
+    let typing = ClientEvent::Typing(Typing { room: fixture.room, on: true });
+    fixture.cluster.node(3).node.handle_client_event(user(AUTHOR), connection_id(100), typing);
+    assert_eq!(tasks(), before);
+    (1..=MEMBERS).for_each(|member| fixture.read(member, HEAD));
+    pass(1).await;
+    assert_eq!(tasks(), before, "an active session would have two tasks");
+    for member in 1..=MEMBERS {
+        fixture
+            .cluster
+            .node(entry_of(member))
+            .wait_for_event(member.into(), |event| matches!(event, ServerEvent::Ok(_)).then_some(()))
+            .await;
+    }
+    let own_marker = |event: &ServerEvent| if let ServerEvent::Read(read) = event { Some(read.marks[0].ordinal) } else { None };
+    assert_eq!(fixture.cluster.node(3).wait_for_event(100, own_marker).await, HEAD - 1, "the user's other device is told");
+    assert_eq!(fixture.cluster.node(3).attach(user(2), 101, Vec::new()).await.rooms[0].read_seq, HEAD);
+    pass(UNTIL_STORED_S).await;
+    let rows = |table| fixture.written.lock().iter().filter(|key| key.table == table).count();
+    assert_eq!([Table::Markers, Table::Receipts].map(rows), [usize::from(MEMBERS); 2]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn marker_that_the_store_lacks_outlasts_the_sessions_snapshot() {
+    let fixture = Fixture::new().await;
+    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMax { .. }) { Fault::Never } else { Fault::None });
+    fixture.read(2, HEAD);
+    fixture.cluster.node(entry_of(2)).node.detach(user(2), connection_id(2));
+    pass(400).await;
+    assert_eq!(fixture.cluster.node(3).attach(user(2), 100, Vec::new()).await.rooms[0].read_seq, HEAD);
+}
+
+#[tokio::test(start_paused = true)]
+async fn series_of_markers_waits_for_no_batch() {
+    let fixture = Fixture::new().await;
+    let member = fixture.member_with_remote_session();
+    [1, 2]
+        .into_iter()
+        .for_each(|id| fixture.send(member, ClientEvent::Read(Read { id, room: fixture.room, seq: HEAD, ordinal: HEAD - 1 })));
+    let started = tokio::time::Instant::now();
+    let is_last = |event: &ServerEvent| matches!(event, ServerEvent::Ok(done) if done.id == 2).then_some(());
+    fixture.cluster.node(entry_of(member)).wait_for_event(member.into(), is_last).await;
+    assert_eq!(started.elapsed(), Duration::ZERO, "in paused time");
+}
+
+#[tokio::test(start_paused = true)]
+async fn sender_stores_a_read_receipt_that_the_owner_may_not() {
+    for is_cut in [true, false] {
+        let fixture = Fixture::new().await;
+        let cluster = &fixture.cluster;
+        let member = (2..=MEMBERS).find(|member| cluster.owner(cluster.session_slot(user(*member))) == NodeId(1)).unwrap();
+        if is_cut {
+            cluster.net.cut(NodeId(1), NodeId(3));
+        } else {
+            cluster.node(1).ring.set_feature_level(schema::level::Capability::ReleaseCheck.level());
+            cluster.node(1).swallow(|message| matches!(message, PeerMessage::Receipt { .. }));
+        }
+        fixture.read(member, HEAD);
+        pass(UNTIL_STORED_S).await;
+        assert!(fixture.written.lock().iter().any(|key| key.table == Table::Receipts), "cut: {is_cut}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn receipts_skip_a_node_that_neither_displays_the_room_nor_holds_an_author() {
+    let fixture = Fixture::new().await;
+    let (cluster, room) = (&fixture.cluster, fixture.room);
+    let recipients = async || {
+        let seq = cluster.node(3).post(user(AUTHOR), room, HEAD, "text").await.unwrap().seq;
+        pass(1).await;
+        fixture.deliver(2, seq);
+        pass(2).await;
+        let sent = cluster.node(3).take_sent().into_iter().filter(|(_, message)| matches!(message, PeerMessage::Receipts { .. }));
+        sent.map(|(to, _)| to.0).collect::<Vec<_>>()
+    };
+    for (is_displayed, expected) in [(true, vec![1, 2]), (false, vec![entry_of(AUTHOR)])] {
+        cluster.nodes.iter().for_each(|node| node.set_ignores_counts(!is_displayed));
+        for _ in 0..8 {
+            recipients().await;
+        }
+        assert_eq!(recipients().await, expected);
+    }
+    cluster.node(1).attach(user(AUTHOR), 100, Vec::new()).await;
+    for _ in 0..10 {
+        assert_eq!(recipients().await, [1, 2], "the author's new device gets them, also once its node has muted the room again");
+    }
 }

@@ -150,7 +150,9 @@ fn marker_from_the_previous_owner_does_not_clear_a_later_unread_flag() {
          hadread r5 10 8
          -> c1: r5 read to 10 (8) unread from 3
          -> c2: r5 read to 10 (8) unread from 3
+         -> receipt r5 10 delivered 10
          hadread r5 9 7
+         -> receipt r5 10 delivered 10
          hadread r5 0 0 12
          -> receipt r5 10 delivered 12",
     );

@@ -3,10 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::{Config, Node};
+use actors::worker_queue::WorkerQueue;
+use actors::{Config, ConnectRequest, Node};
 use schema::client::RoomCommand;
-use schema::record::Table;
-use store::SimStore;
+use schema::record::{DraftRow, Table};
+use store::{Records, SimStore, Write};
 
 use crate::node::counting_store::CountingStore;
 use crate::support::{TestNode, connection_id, header, user};
@@ -64,4 +65,27 @@ async fn mention_while_offline_survives_a_reconnect_before_it_is_projected() {
     fixture.node.flush().await.unwrap();
     fixture.connect(user(2), 3, Vec::new()).await.unwrap();
     assert_eq!(fixture.wait_for_initial_sync(3).await.0.rooms[0].mentions, [mention_seq]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn user_with_a_cleared_draft_is_read_once_for_a_second_device_and_an_early_return() {
+    let fixture = TestNode::new().await;
+    let room = fixture.create_group(user(1), &[user(2)]).await;
+    let cleared = DraftRow { user: user(2), room, text: String::new(), unread_from: None };
+    fixture.store.put_many(vec![Write::put(&cleared, 1)]).await.unwrap();
+    fixture.node.flush().await.unwrap();
+    fixture.store.with(|core| core.restart());
+    let store = CountingStore::new(&fixture.store);
+    store.may_read.add_permits(1_000);
+    let (config, queue) = (Config { slots: 4, ..Config::default() }, WorkerQueue::new(0, 1 << 20, || {}));
+    let node = Node::start(config, Arc::new(fixture.store.clone()), store.clone(), vec![queue]).await.unwrap();
+    for connections in [[1, 2], [3, 4]].map(|indexes| indexes.map(connection_id)) {
+        for connection in connections {
+            let (device, login) = Default::default();
+            node.attach(ConnectRequest { user: user(2), device, login, connection, resume: Vec::new() }).await.unwrap();
+        }
+        assert_eq!(store.reads(Table::Drafts), 1);
+        connections.into_iter().for_each(|connection| node.detach(user(2), connection));
+        tokio::time::sleep(Duration::from_secs(60)).await; // poll: paused time, until the user is offline
+    }
 }

@@ -11,16 +11,40 @@ use crate::id::{RoomId, SlotId, UserId};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum ExtraMessage {
-    /// Counts, statuses or messages about subscriptions. They are handled in order, as if each had been sent alone.
+    /// Messages that share a frame. They are handled in order, as if each had been sent alone.
     Batch { messages: Vec<PeerMessage> },
-    /// To the owner of `rooms`: no connection of the sender displays their online counts. It lasts until the sender subscribes again.
-    MuteCounts { rooms: Vec<RoomId> },
+    /// To the owner of `rooms`: no connection of the sender displays them. It lasts until the sender subscribes again.
+    MuteCounts {
+        rooms: Vec<RoomId>,
+        /// For each room, the members who are connected to the sender. Release 0.5.0 omits it.
+        #[serde(default)]
+        members: Vec<UserFilter>,
+    },
     /// To a room's owner: ends `MuteCounts`. The owner replies with the current count, as `Told`.
     UnmuteCounts { room: RoomId },
     /// The sender has received the one-way messages of the recipient's `process` up to this number.
     Received { process: u64, through: u64 },
     /// To a subscriber: the sender has dropped these topics or missed a request about them.
     Renew { topics: Vec<Topic> },
+}
+
+/// A Bloom filter of users: it may contain users who were never added, but omits none who were.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct UserFilter(u32);
+
+impl UserFilter {
+    pub const EVERYONE: Self = Self(u32::MAX);
+
+    pub fn with(self, user: UserId) -> Self {
+        // The last byte varies in every version of UUID. All nodes must derive the same bit.
+        Self(self.0 | 1 << (u32::from(user.as_bytes()[15]) % u32::BITS))
+    }
+
+    pub fn intersects(self, other: Self) -> bool {
+        self.0 & other.0 != 0
+    }
 }
 
 /// The response is the [`ExtraResponse`] variant of the same name, or `Unavailable`.

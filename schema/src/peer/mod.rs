@@ -12,7 +12,7 @@ mod rpc;
 pub mod trace;
 
 #[doc(hidden)]
-pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin};
+pub use extra::{ExtraMessage, ExtraRequest, ExtraResponse, JoinedRoom, RoomJoin, UserFilter};
 pub use message::{Audience, Forwarded, Outcome, PeerMessage, RoomCommand, UserChange};
 #[doc(hidden)]
 pub use position::{Position, Topic, TopicChange};

@@ -25,8 +25,10 @@ impl Budget {
                 "hubbub_memory_held_bytes", "holder" => holder
             )
         };
+        let bytes = budget_bytes(thresholds.limit_bytes);
+        store::memory::set_budget(bytes);
         Self {
-            bytes: budget_bytes(thresholds.limit_bytes),
+            bytes,
             target_bytes: thresholds.limit_bytes / 100 * u64::from(thresholds.soft_percent).saturating_sub(MARGIN_PERCENT).min(100),
             current: gauge!(
                 description: "Memory for what can be reloaded or flushed. It falls under memory pressure.",

@@ -17,6 +17,11 @@ pub fn store_cache_bytes(limit_bytes: u64) -> u64 {
     ((budget_bytes(limit_bytes) - BUDGET_BYTES_MIN) / 2).clamp(32 * MIB, 4096 * MIB)
 }
 
+pub(super) fn scale(per_gib: usize, budget_bytes: u64) -> usize {
+    let budget_mib = (budget_bytes / MIB).max(1024);
+    usize::try_from((per_gib as u64).saturating_mul(budget_mib) / 1024).unwrap_or(usize::MAX)
+}
+
 /// The max-min fair limit: holders below it keep what they have, and the larger ones share the rest equally. If everything fits, it lets
 /// the largest holder grow by what is free.
 pub fn fair_limit(mut sizes: Vec<u64>, available_bytes: u64) -> u64 {
@@ -30,4 +35,14 @@ pub fn fair_limit(mut sizes: Vec<u64>, available_bytes: u64) -> u64 {
         remaining -= size;
     }
     remaining
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn limits_grow_with_a_budget_above_one_gib() {
+        assert_eq!([0, 64, 1_024, 1_536, 32_768].map(|mib| scale(1_000, mib * MIB)), [1_000, 1_000, 1_000, 1_500, 32_000]);
+    }
 }

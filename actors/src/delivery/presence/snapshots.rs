@@ -10,10 +10,15 @@ use super::{Presence, Shard};
 impl Presence {
     /// Caches a passive session's snapshot. Returns false if the user is not in the table or the snapshot cannot be packed.
     pub fn cache_snapshot(&self, user: UserId, generation: CacheGeneration, snapshot: &SessionSnapshot) -> bool {
-        let shard = &mut *self.shard(user);
-        let Some(entry) = shard.users.get_mut(&user) else { return false };
-        let packed = pack(snapshot, shard.interner.resolve(&entry.rooms));
-        packed.is_some_and(|packed| entry.rooms.set_payload(generation.0, &packed))
+        self.shard(user).cache_snapshot(user, generation, snapshot)
+    }
+    /// Replaces a snapshot that is still cached, and keeps its generation.
+    pub(crate) fn update_snapshot(&self, user: UserId, snapshot: &SessionSnapshot) {
+        let mut shard = self.shard(user);
+        let Some((generation, _)) = shard.users.get(&user).and_then(|entry| entry.rooms.payload()) else { return };
+        if !shard.cache_snapshot(user, CacheGeneration(generation), snapshot) {
+            shard.take_snapshot(user);
+        }
     }
     pub fn snapshot(&self, user: UserId) -> Option<(CacheGeneration, SessionSnapshot)> {
         self.shard(user).snapshot(user)
@@ -41,6 +46,11 @@ impl Presence {
 }
 
 impl Shard {
+    fn cache_snapshot(&mut self, user: UserId, generation: CacheGeneration, snapshot: &SessionSnapshot) -> bool {
+        let Some(entry) = self.users.get_mut(&user) else { return false };
+        let packed = pack(snapshot, self.interner.resolve(&entry.rooms));
+        packed.is_some_and(|packed| entry.rooms.set_payload(generation.0, &packed))
+    }
     fn snapshot(&self, user: UserId) -> Option<(CacheGeneration, SessionSnapshot)> {
         let rooms = &self.users.get(&user)?.rooms;
         let (generation, packed) = rooms.payload()?;

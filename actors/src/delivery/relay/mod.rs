@@ -10,14 +10,14 @@ mod pacing;
 mod receipts;
 mod typing;
 
-use std::collections::HashMap;
 use std::sync::atomic::AtomicUsize;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Headroom;
-use parking_lot::{Mutex, MutexGuard};
+use parking_lot::MutexGuard;
+use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use schema::viewer::Viewers;
 use schema::{RoomId, ServerEvent, UserId};
@@ -26,7 +26,8 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 use crate::delivery::Delivery;
-use crate::delivery::unsaved_receipts::UnsavedReceipts;
+use crate::delivery::stored_receipts::UnsavedReceipt;
+use crate::delivery::write_buffer::WriteBuffer;
 use crate::routing::MessageBatches;
 use count_queue::CountQueue;
 use online::Online;
@@ -48,7 +49,7 @@ pub struct Relay {
     /// By room.
     shards: Sharded<Shard>,
     recent_receipts: AtomicUsize,
-    pub(super) unsaved_receipts: Mutex<UnsavedReceipts>,
+    pub(super) unsaved_receipts: Arc<WriteBuffer<UnsavedReceipt>>,
     /// Each receipt holds a clone while it is checked.
     pub(super) receipt_checks: Arc<()>,
     /// Ends the sleep of `run`, which does not tick while the relay is empty.
@@ -72,7 +73,7 @@ impl Shard {
 }
 
 /// At most one event per room.
-type TickEvents = HashMap<RoomId, ServerEvent>;
+type TickEvents = FastMap<RoomId, ServerEvent>;
 
 impl Relay {
     pub fn typing(&self, room: RoomId, user: UserId, on: bool, now_ms: u64) {
@@ -91,15 +92,8 @@ impl Relay {
     pub(super) fn recently_delivered(&self, room: RoomId, user: UserId) -> u64 {
         self.shards.lock(room.as_bytes()).receipts.recently_delivered(room, user)
     }
-    pub(crate) fn resend_receipts_of(&self, room: RoomId) {
-        self.change(room).receipts.resend(room);
-    }
-    /// Resends the recent receipts of rooms whose owner has changed or may have missed them.
-    pub(crate) fn resend_receipts(&self, is_affected: &impl Fn(RoomId) -> bool) {
-        self.change_all(|shard| {
-            let rooms = shard.receipts.recent_rooms();
-            rooms.into_iter().filter(|room| is_affected(*room)).for_each(|room| shard.receipts.resend(room));
-        });
+    pub(super) fn rooms_with_receipts(&self) -> Vec<RoomId> {
+        self.shards.each().flat_map(|shard| shard.receipts.recent_rooms()).collect()
     }
     /// Returns the room's recent receipts as (user, read seq, delivered seq). They may not be saved yet.
     pub fn recent_receipts(&self, room: RoomId) -> Vec<(UserId, u64, u64)> {
@@ -274,7 +268,7 @@ impl Relay {
     }
 
     fn viewer_counts(&self, table: u64, is_local: &impl Fn(RoomId) -> bool) -> impl Iterator<Item = Viewers> {
-        let mut events = TickEvents::new();
+        let mut events = TickEvents::default();
         for mut shard in self.shards.each() {
             let tick = shard.tick;
             shard.viewers.collect_due(tick, table, is_local, &mut events);
@@ -295,7 +289,7 @@ impl Relay {
     }
 
     fn tick(&self, now_ms: u64, table: u64, is_local: &impl Fn(RoomId) -> bool) -> TickEvents {
-        let mut events = TickEvents::new();
+        let mut events = TickEvents::default();
         for mut shard in self.shards.each() {
             let Shard { typing, receipts, online, tick, .. } = &mut *shard;
             *tick += 1;

@@ -11,10 +11,12 @@ use schema::{RoomId, ServerEvent};
 use super::TickEvents;
 use crate::routing::directory::shrink_if_sparse;
 
-/// Minimum ticks between a room's counts, staggered by room. While the count keeps changing, the wait doubles up to `WAIT_MAX` ticks.
+/// Minimum ticks between a room's counts. While the count keeps changing, the wait doubles up to `WAIT_MAX` ticks.
 pub const TICKS_PER_COUNT: usize = 4;
 const WAIT_MAX: usize = 8 * TICKS_PER_COUNT;
 const WAITS: Backoff<u64> = Backoff::new(TICKS_PER_COUNT as u64, WAIT_MAX as u64);
+/// Up to this many rooms of a shard share a tick, so that a user's rooms cost one frame per node. More are staggered, to avoid bursts.
+const SIMULTANEOUS_MAX: usize = 16;
 /// Ticks after the last session move until all nodes have reported their counts, and the longest that members wait for that.
 const SETTLE_TICKS: usize = 12;
 const SETTLE_TICKS_MAX: usize = 60;
@@ -139,9 +141,11 @@ impl Online {
             self.release_rooms(table, &|room| !is_local(room));
         }
         let mut schedules = std::mem::take(&mut self.schedules);
+        let is_staggered = schedules.len() > SIMULTANEOUS_MAX;
         schedules.retain(|room, schedule| {
             let next = schedule.next as usize;
-            let is_room_tick = (usize::from(room.as_bytes()[15]) + tick).is_multiple_of(TICKS_PER_COUNT);
+            let offset = if is_staggered { usize::from(room.as_bytes()[15]) } else { 0 };
+            let is_room_tick = (offset + tick).is_multiple_of(TICKS_PER_COUNT);
             // While sessions move, only reports to a remote room owner are sent, because that owner waits for them.
             let is_due = if are_moving { !is_local(*room) } else { tick >= next };
             if !schedule.has_changed || !is_due || !is_room_tick {
@@ -169,7 +173,7 @@ mod tests {
     fn sent_counts(online: &mut Online, ticks: std::ops::Range<usize>, is_local: bool) -> Vec<(usize, u32)> {
         let mut sent = Vec::new();
         for tick in ticks {
-            let mut events = TickEvents::new();
+            let mut events = TickEvents::default();
             online.collect_due(tick, 1, &|_| is_local, &mut events);
             sent.extend(events.into_values().map(|event| match event {
                 ServerEvent::Online(online) => (tick, online.count),

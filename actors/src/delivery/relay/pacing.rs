@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use tokio::time::{Instant, sleep_until};
 
-/// Up to this many events are sent without delay.
-const BATCH_MIN: usize = 8;
+/// Up to this many events are sent without delay. Each further batch wakes the runtime and the I/O workers.
+const BATCH_MIN: usize = 64;
 const BATCHES_MAX: usize = 40;
 const INTERVAL: Duration = Duration::from_millis(5);
 
@@ -45,7 +45,7 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn many_events_are_sent_in_small_batches_within_one_tick() {
-        for (count, largest) in [(9, 8), (320, 8), (321, 9), (100_000, 2_500)] {
+        for (count, largest) in [(65, 64), (2_560, 64), (2_561, 65), (100_000, 2_500)] {
             let delays = delays(count).await;
             assert_eq!(delays.chunk_by(PartialEq::eq).map(<[_]>::len).max(), Some(largest));
             assert!(delays[count - 1] < TICK);

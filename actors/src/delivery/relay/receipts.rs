@@ -6,6 +6,7 @@ use std::sync::atomic::Ordering::Relaxed;
 use schema::hash::FastMap;
 use schema::server::{Read, ReadMark};
 use schema::{RoomId, ServerEvent, UserId};
+use store::memory::scaled_limit;
 
 use super::TickEvents;
 
@@ -15,7 +16,7 @@ pub const MARKERS_MAX: usize = 2_000;
 /// The longest that it takes to save a receipt, in ticks.
 const SAVE_DELAY_TICKS: usize = 60;
 /// Maximum entries in `recent`, in all shards together. Further markers are listed only once they are saved, and are not resent.
-const RECENT_MAX: usize = 65_536;
+const RECENT_PER_GIB: usize = 65_536;
 
 /// The newest (seq, delivered) of each reader.
 #[derive(Default)]
@@ -39,7 +40,7 @@ impl Receipts {
                 raise(current, marker);
                 *received_at = tick;
             }
-            None if recent_count.load(Relaxed) < RECENT_MAX => {
+            None if recent_count.load(Relaxed) < scaled_limit(RECENT_PER_GIB) => {
                 recent.insert(user, (marker, tick));
                 recent_count.fetch_add(1, Relaxed);
             }
@@ -54,12 +55,6 @@ impl Receipts {
     }
     pub fn recent_rooms(&self) -> Vec<RoomId> {
         self.recent.keys().copied().collect()
-    }
-    /// Makes the room's recent markers due again.
-    pub fn resend(&mut self, room: RoomId) {
-        for (user, (marker, _)) in self.recent.get(&room).into_iter().flatten() {
-            raise(self.due.entry(room).or_default().entry(*user).or_default(), *marker);
-        }
     }
     pub fn is_empty(&self) -> bool {
         self.due.is_empty() && self.recent.is_empty()

@@ -1,5 +1,7 @@
 //! What the relay sends on each tick, and when it sleeps.
 
+use std::collections::HashMap;
+
 use futures_util::FutureExt;
 use schema::server::Online as OnlineEvent;
 

@@ -239,7 +239,7 @@ impl Subscribers {
                 Ok(mut authors) => {
                     window.set_names(&mut authors);
                     if !authors.is_empty() {
-                        self.push_to_workers(entry, room, ServerEvent::Authors(Authors { room, authors }), None);
+                        self.push_to_workers(entry, room, &EncodedEvent::new(ServerEvent::Authors(Authors { room, authors })), None);
                     }
                 }
                 Err(error) => {

@@ -9,6 +9,7 @@ use schema::RoomId;
 use schema::hash::FastMap;
 use schema::peer::PeerMessage;
 use store::locks::NodeMutex;
+use store::memory::scaled_limit;
 use tokio::time::Instant;
 
 use super::{Entry, Subscribers};
@@ -20,7 +21,7 @@ pub use crate::compat::aliases::subscribers_idle::*;
 /// Counted from when the room first became idle, even if subscribers come and go meanwhile.
 pub const IDLE_RETENTION: Duration = Duration::from_secs(30);
 /// Beyond this many retained rooms, an idle room is evicted at once.
-const ROOMS_MAX: usize = 65_536;
+const ROOMS_PER_GIB: usize = 65_536;
 
 /// Idle rooms in order of expiry.
 #[derive(Default)]
@@ -30,7 +31,7 @@ impl IdleRooms {
     /// Returns false if the queue is full.
     fn push(&self, room: RoomId) -> bool {
         let mut rooms = self.0.lock();
-        let has_capacity = rooms.len() < ROOMS_MAX;
+        let has_capacity = rooms.len() < scaled_limit(ROOMS_PER_GIB);
         if has_capacity {
             rooms.push_back((Instant::now() + IDLE_RETENTION, room));
         }
@@ -105,11 +106,11 @@ mod tests {
     #[test]
     fn idle_rooms_expire_in_order_and_their_number_is_limited() {
         let (idle, room) = (IdleRooms::default(), |n: usize| RoomId::from_bytes((n as u128).to_be_bytes()));
-        assert!((0..ROOMS_MAX).all(|n| idle.push(room(n))));
-        assert!(!idle.push(room(ROOMS_MAX)));
+        assert!((0..ROOMS_PER_GIB).all(|n| idle.push(room(n))));
+        assert!(!idle.push(room(ROOMS_PER_GIB)));
         assert_eq!(idle.pop_expired(Instant::now()), None);
         let later = Instant::now() + IDLE_RETENTION;
         assert_eq!([idle.pop_expired(later), idle.pop_expired(later)], [Some(room(0)), Some(room(1))]);
-        assert!(idle.push(room(ROOMS_MAX)));
+        assert!(idle.push(room(ROOMS_PER_GIB)));
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use schema::peer::SessionRoom;
+use schema::peer::{SessionRoom, UserFilter};
 use schema::{ConnectionId, RoomId, ServerEvent, UserId};
 use tokio::time::{Instant, timeout_at};
 
@@ -16,7 +16,7 @@ use crate::history::{Reader, View};
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// What a connection receives before the room's events.
-enum Greeting<'a> {
+enum InitialFrames<'a> {
     /// The initial sync describes the room.
     None,
     State(&'a SessionRoom),
@@ -39,7 +39,7 @@ impl Subscribers {
         room: RoomId,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
-        self.join_with_greeting(reader, (user, since), room, connection, Greeting::None).await
+        self.join_with_frames(reader, (user, since), room, connection, InitialFrames::None).await
     }
 
     /// Like `join`, but first sends the room's state.
@@ -50,7 +50,7 @@ impl Subscribers {
         entry: &SessionRoom,
         connection: ConnectionId,
     ) -> Result<Option<View>, store::Error> {
-        self.join_with_greeting(reader, (user, entry.since), entry.room, connection, Greeting::State(entry)).await
+        self.join_with_frames(reader, (user, entry.since), entry.room, connection, InitialFrames::State(entry)).await
     }
 
     /// Waits until this node has broadcast the room up to `seq`. Fails with `Unknown` if that takes too long.
@@ -69,19 +69,19 @@ impl Subscribers {
     ) -> Result<Option<View>, store::Error> {
         let room = deferred.session_room.room;
         let since = deferred.session_room.since;
-        let greeting = Greeting::Replay(Replay::new(deferred, budget));
-        let view = self.join_with_greeting(reader, (user, since), room, connection, greeting).await?;
+        let frames = InitialFrames::Replay(Replay::new(deferred, budget));
+        let view = self.join_with_frames(reader, (user, since), room, connection, frames).await?;
         self.deferred.lock().remove(connection, room);
         Ok(view)
     }
 
-    async fn join_with_greeting(
+    async fn join_with_frames(
         &self,
         reader: &Reader,
         (user, since): (UserId, u64),
         room: RoomId,
         connection: ConnectionId,
-        mut greeting: Greeting<'_>,
+        mut frames: InitialFrames<'_>,
     ) -> Result<Option<View>, store::Error> {
         let pending = self.start_join(room);
         let deadline = Instant::now() + CATCH_UP_TIMEOUT;
@@ -100,12 +100,12 @@ impl Subscribers {
             let is_owner_unchanged = || join_point.is_local == reader.owner(room).is_none();
             let is_caught_up = || (!join_point.is_local || reader.is_room_caught_up(room)) && pending.has_reached(join_point.since);
             pending.wait_until(reader, deadline, || !is_owner_unchanged() || is_caught_up()).await?;
-            if let Greeting::Replay(replay) = &mut greeting {
+            if let InitialFrames::Replay(replay) = &mut frames {
                 // Boxed, so that the future of an ordinary join is small.
                 Box::pin(replay.read(reader, &pending)).await?;
             }
             if is_owner_unchanged()
-                && let Some(view) = pending.join(user, connection, state.removals, &greeting)
+                && let Some(view) = pending.join(user, connection, state.removals, &frames)
             {
                 return Ok(Some(view));
             }
@@ -226,17 +226,19 @@ impl PendingJoin<'_> {
     }
 
     /// Returns `None` if the room has no view or a member has been removed since `removals` was read.
-    fn join(&self, user: UserId, connection: ConnectionId, removals: u64, greeting: &Greeting<'_>) -> Option<View> {
+    fn join(&self, user: UserId, connection: ConnectionId, removals: u64, frames: &InitialFrames<'_>) -> Option<View> {
         let room = self.room;
         self.with(|entry| {
             let view = entry.view.as_deref().filter(|_| entry.removals == removals)?.clone();
+            let members = if entry.workers.is_empty() { UserFilter::default() } else { entry.members };
+            entry.members = members.with(user);
             self.add(entry, connection, WorkerCommand::Join { connection, user, room });
             self.subscribers.unmute(room, entry);
             // Queued under the lock, so that they precede the next broadcast.
-            match greeting {
-                Greeting::None => {}
-                Greeting::State(state) => self.subscribers.send(connection, ServerEvent::Room(room_state(user, state, &view))),
-                Greeting::Replay(replay) => {
+            match frames {
+                InitialFrames::None => {}
+                InitialFrames::State(state) => self.subscribers.send(connection, ServerEvent::Room(room_state(user, state, &view))),
+                InitialFrames::Replay(replay) => {
                     replay.frames(user, &view).into_iter().for_each(|frame| self.subscribers.send(connection, frame))
                 }
             }

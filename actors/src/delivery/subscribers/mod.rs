@@ -39,7 +39,7 @@ use std::sync::atomic::AtomicU64;
 use cluster::{Kind, NodeId, slot_of};
 use parking_lot::Mutex;
 use schema::hash::FastMap;
-use schema::peer::{Outcome, PeerMessage};
+use schema::peer::{Outcome, PeerMessage, UserFilter};
 use schema::refusal::RequestError;
 use schema::viewer::{ALL_VIEWERS, is_for_viewers};
 use schema::{CloseCode, ConnectionId, RoomId, ServerEvent};
@@ -87,8 +87,8 @@ pub struct Subscribers {
     idle: IdleRooms,
     /// The rooms whose requests did not fit in a burst.
     postponed: NodeMutex<Vec<RoomId>>,
-    /// The remote rooms that have received an online count in the current second.
-    counted_rooms: NodeMutex<Vec<RoomId>>,
+    /// The remote rooms that have got a probe in the current second (`muting.rs`).
+    probed_rooms: NodeMutex<Vec<RoomId>>,
     pub(crate) pressure: Pressure,
     pub(crate) deferred: NodeMutex<DeferredJoins>,
     /// By connection.
@@ -111,6 +111,8 @@ struct Entry {
     removals: u64,
     /// Connections per I/O worker: the `Join`s pushed, minus the departures that the worker has reported.
     workers: Vec<(u16, u32)>,
+    /// The users who have joined since `workers` was last empty.
+    members: UserFilter,
     pending_joins: u32,
     /// Whether the last typing event sent to local connections listed any typists.
     is_typing: bool,
@@ -159,7 +161,7 @@ impl Subscribers {
             buffered: Arc::default(),
             idle: IdleRooms::default(),
             postponed: NodeMutex::default(),
-            counted_rooms: NodeMutex::default(),
+            probed_rooms: NodeMutex::default(),
             pressure: Pressure::default(),
             deferred: NodeMutex::default(),
             sent_states: Sharded::default(),
@@ -190,6 +192,13 @@ impl Subscribers {
         match self.peers.remote_connection(connection) {
             None => self.send_locally(connection, event),
             Some((node, connection)) => _ = self.peers.send(node, &PeerMessage::Send { connection, event }),
+        }
+    }
+    /// Like `send`, for a response that nobody waits for. To another node it travels with the next batch.
+    pub(crate) fn respond_soon(&self, connection: ConnectionId, event: ServerEvent) {
+        match self.peers.remote_connection(connection) {
+            None => self.send_locally(connection, event),
+            Some((node, connection)) => self.peers.respond_soon(node, connection, event),
         }
     }
     /// Answers a request of a local connection.
@@ -290,10 +299,13 @@ impl Subscribers {
             }
             _ => {}
         }
-        self.push_to_workers(entry, room, event, except);
-    }
-    fn push_to_workers(&self, entry: &Entry, room: RoomId, event: ServerEvent, except: Option<ConnectionId>) {
         let event = EncodedEvent::new(event);
+        if matches!(event.event(), ServerEvent::Typing(_)) {
+            self.record_signal(room, entry, &event);
+        }
+        self.push_to_workers(entry, room, &event, except);
+    }
+    fn push_to_workers(&self, entry: &Entry, room: RoomId, event: &EncodedEvent, except: Option<ConnectionId>) {
         for (worker, _) in &entry.workers {
             self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except });
         }

@@ -1,29 +1,34 @@
-//! Keeps a room's online counts and typing notices from nodes where no connection displays the room.
+//! Keeps a room's online counts, typing notices and receipts from nodes where no connection displays the room. Such a node still gets the
+//! receipts that concern one of its connected members.
 //!
-//! A node mutes a room at its owner once all its I/O workers have ignored a count. A join or a `show` unmutes it, and the owner then
-//! reports the current count. Every new subscription is unmuted.
+//! Some of these events serve as probes: a node mutes a room at its owner once all its I/O workers have ignored one. A join or a `show`
+//! unmutes it, and the owner then reports the current count. Every new subscription is unmuted.
 //!
 //! Invariant: if the owner has muted a room, the subscriber knows it or is about to unmute it. The opposite error only costs traffic.
 
 use std::collections::BTreeMap;
 
 use cluster::NodeId;
-use schema::peer::{ExtraMessage, PeerMessage};
+use schema::peer::{ExtraMessage, PeerMessage, UserFilter};
 use schema::server::Online;
 use schema::{RoomId, ServerEvent};
 
 use super::{Entry, Subscribers};
-use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand};
+use crate::delivery::worker_queue::EncodedEvent;
 
 /// Maximum rooms in one message.
 const ROOMS_MAX: usize = 4_096;
+/// Muting and unmuting cost about as much as this many typing notices or receipts, so a room that is shown often is not worth muting.
+const SIGNALS_PER_PROBE: u8 = 8;
 
 /// The subscriber's state of a room.
 #[derive(Default)]
 pub(super) struct Muting {
     pub is_muted: bool,
-    /// The latest count and the number of workers that it was sent to, unless a connection has joined or shown the room since.
-    last_count: Option<(EncodedEvent, u32)>,
+    /// Typing notices and receipts since the last probe, join or `show`.
+    signals: u8,
+    /// The latest probe and the number of workers that it was sent to, unless a connection has joined or shown the room since.
+    probe: Option<(EncodedEvent, u32)>,
 }
 
 /// The subscriber's side.
@@ -38,32 +43,45 @@ impl Subscribers {
             view.online = count;
         }
         let event = EncodedEvent::new(ServerEvent::Online(Online { room, count }));
-        for (worker, _) in &entry.workers {
-            self.queues[usize::from(*worker)].push(WorkerCommand::Ephemeral { room, event: event.clone(), except: None });
-        }
-        if let Some(remote) = entry.remote.as_deref_mut()
-            && remote.muting.last_count.replace((event, entry.workers.len() as u32)).is_none()
-        {
-            self.counted_rooms.lock().push(room);
+        self.push_to_workers(entry, room, &event, None);
+        self.set_probe(room, entry, event);
+    }
+
+    /// Must be called for each typing notice and receipt that goes to all of the room's I/O workers.
+    pub(super) fn record_signal(&self, room: RoomId, entry: &mut Entry, event: &EncodedEvent) {
+        let Some(remote) = entry.remote.as_deref_mut().filter(|remote| remote.subscriptions.owner().is_some()) else { return };
+        remote.muting.signals = (remote.muting.signals + 1) % SIGNALS_PER_PROBE;
+        if remote.muting.signals == 0 && !remote.muting.is_muted {
+            self.set_probe(room, entry, event.clone());
         }
     }
 
-    /// Mutes the rooms whose latest count no connection wanted. Must be called once a second.
-    pub(crate) fn mute_ignored_counts(&self) {
-        let counted = std::mem::take(&mut *self.counted_rooms.lock());
-        let mut muted: BTreeMap<NodeId, Vec<RoomId>> = BTreeMap::new();
-        for room in counted {
-            let mut shard = self.shard(room).lock();
-            if let Some(owner) = shard.get_mut(&room).and_then(Entry::mute_if_ignored) {
-                muted.entry(owner).or_default().push(room);
+    fn set_probe(&self, room: RoomId, entry: &mut Entry, event: EncodedEvent) {
+        if let Some(remote) = entry.remote.as_deref_mut()
+            && remote.muting.probe.replace((event, entry.workers.len() as u32)).is_none()
+        {
+            self.probed_rooms.lock().push(room);
+        }
+    }
+
+    /// Mutes the rooms whose latest probe no connection wanted. Must be called once a second.
+    pub(crate) fn mute_ignored_rooms(&self) {
+        let probed = std::mem::take(&mut *self.probed_rooms.lock());
+        let mut muted: BTreeMap<NodeId, Vec<(RoomId, UserFilter)>> = BTreeMap::new();
+        for room in probed {
+            if let Some(entry) = self.shard(room).lock().get_mut(&room)
+                && let Some(owner) = entry.mute_if_ignored()
+            {
+                muted.entry(owner).or_default().push((room, entry.members));
             }
         }
         for (owner, rooms) in muted {
             for batch in rooms.chunks(ROOMS_MAX) {
-                self.peers.send_extra(owner, &ExtraMessage::MuteCounts { rooms: batch.to_vec() });
+                let (rooms, members) = batch.iter().copied().unzip();
+                self.peers.send_extra(owner, &ExtraMessage::MuteCounts { rooms, members });
             }
             // A request to unmute may have overtaken the batch.
-            for room in rooms {
+            for (room, _) in rooms {
                 let is_wanted = self.shard(room).lock().get(&room).is_some_and(|entry| entry.pending_joins > 0 || !entry.is_muted());
                 if is_wanted {
                     self.peers.send_extra(owner, &ExtraMessage::UnmuteCounts { room });
@@ -98,9 +116,9 @@ impl Entry {
     /// Returns the owner that must be told.
     fn mute_if_ignored(&mut self) -> Option<NodeId> {
         let remote = self.remote.as_deref_mut()?;
-        let (count, workers) = remote.muting.last_count.take()?;
+        let (probe, workers) = remote.muting.probe.take()?;
         let owner = remote.subscriptions.owner()?;
-        if count.times_ignored() < workers || self.pending_joins > 0 {
+        if probe.times_ignored() < workers || self.pending_joins > 0 {
             return None;
         }
         // Reported as unknown, because it is no longer updated.
@@ -123,10 +141,10 @@ impl Entry {
 
 /// The room owner's side.
 impl Subscribers {
-    pub(crate) fn handle_mute(&self, room: RoomId, subscriber: NodeId) {
+    pub(crate) fn handle_mute(&self, room: RoomId, subscriber: NodeId, members: UserFilter) {
         let mut shard = self.shard(room).lock();
         if let Some(remote) = shard.get_mut(&room).and_then(|entry| entry.remote.as_deref_mut()) {
-            remote.subscriptions.mute(subscriber);
+            remote.subscriptions.mute(subscriber, members);
         }
     }
 

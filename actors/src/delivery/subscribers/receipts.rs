@@ -4,7 +4,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use schema::limits::RECEIPT_MEMBERS_MAX;
-use schema::peer::{PeerMessage, ReceiptAdvance, ReceiptBatch};
+use schema::peer::{PeerMessage, ReceiptAdvance, ReceiptBatch, UserFilter};
 use schema::server::{Read, ReadMark};
 use schema::viewer::ReadCounts;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, UserId};
@@ -127,9 +127,13 @@ impl Subscribers {
         }
         if let Some(subscriptions) = entry.remote.as_ref().map(|remote| &remote.subscriptions) {
             // An author gets receipts also for a room that is not displayed.
-            let nodes = if concerns_no_author { &subscriptions.attentive_followers() } else { &subscriptions.followers };
+            let authors = match &batch.messages {
+                Some(messages) => messages.iter().map(|message| message.author).fold(UserFilter::default(), UserFilter::with),
+                None => UserFilter::EVERYONE,
+            };
+            let nodes = subscriptions.followers_for(authors);
             if !nodes.is_empty() {
-                self.peers.broadcast_soon(nodes, &PeerMessage::Receipts { room, batch: batch.clone() });
+                self.peers.broadcast_soon(&nodes, &PeerMessage::Receipts { room, batch: batch.clone() });
             }
         }
         self.push_receipts(entry, room, batch);
@@ -140,6 +144,9 @@ impl Subscribers {
             entry.on_ephemeral();
         }
         let routed = Arc::new(RoutedReceipts::new(room, batch));
+        if let Some(event) = routed.all() {
+            self.record_signal(room, entry, event);
+        }
         for (worker, _) in &entry.workers {
             let all = routed.all().map(|event| WorkerCommand::Ephemeral { room, event: event.clone(), except: None });
             let own = routed.concerns_anyone().then(|| WorkerCommand::Receipts(routed.clone()));

@@ -8,7 +8,7 @@ use std::time::Duration;
 use cluster::NodeId;
 use cluster::recovery::Work;
 use schema::hash::FastMap;
-use schema::peer::{PeerMessage, Topic, TopicChange};
+use schema::peer::{PeerMessage, UserFilter};
 use schema::server::Online;
 use schema::timing::Backoff;
 use schema::{ConnectionId, Event, RoomId, ServerEvent, SlotId, limits};
@@ -67,7 +67,7 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
         let message = PeerMessage::Shown { room, events: frame.iter().map(|event| (***event).clone()).collect(), followed };
         let message = schema::wire::to_msgpack(&message);
         for node in subscribers {
-            peers.send_change(*node, TopicChange::Update(Topic::Room(room)), message.clone());
+            peers.send_events(*node, room, message.clone());
         }
     }
     metrics().remote_frames.increment(subscribers.len() as u64);
@@ -75,7 +75,8 @@ pub(super) fn send_events((peers, tracer): (&Peers, &Tracer), room: RoomId, subs
 
 pub(super) fn send_ephemeral(peers: &Peers, room: RoomId, to: &RemoteSubscriptions, event: &ServerEvent, except: Option<ConnectionId>) {
     if matches!(event, ServerEvent::Typing(_)) {
-        return peers.broadcast_soon(&to.attentive_followers(), &PeerMessage::Told { room, event: event.clone(), except: None });
+        return peers
+            .broadcast_soon(&to.followers_for(UserFilter::default()), &PeerMessage::Told { room, event: event.clone(), except: None });
     }
     let except = except.and_then(|connection| peers.remote_connection(connection));
     for node in &to.followers {

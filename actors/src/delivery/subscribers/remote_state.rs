@@ -5,6 +5,7 @@
 //! requests them from that head, so a lost peer message loses no data.
 
 use cluster::NodeId;
+use schema::peer::UserFilter;
 
 pub use crate::compat::aliases::subscribers_remote_state::*;
 
@@ -12,8 +13,8 @@ pub use crate::compat::aliases::subscribers_remote_state::*;
 pub struct RemoteSubscriptions {
     /// The nodes that subscribe to this room, which this node owns.
     pub followers: Vec<NodeId>,
-    /// The nodes where no connection displays the room. A former follower stays here until it subscribes again.
-    muted: Vec<NodeId>,
+    /// The nodes where no connection displays the room, each with its connected members. A former follower stays until it subscribes again.
+    muted: Vec<(NodeId, UserFilter)>,
     /// The remote owner that this node subscribes to.
     owner: Option<NodeId>,
     /// The ID of the unconfirmed request. A response to an older one does not count: the owner may have dropped the subscription since.
@@ -60,20 +61,21 @@ impl RemoteSubscriptions {
         }
         self.unmute(node);
     }
-    pub(super) fn mute(&mut self, node: NodeId) {
-        if !self.has_muted(node) {
-            self.muted.push(node);
-        }
+    pub(super) fn mute(&mut self, node: NodeId, members: UserFilter) {
+        self.unmute(node);
+        self.muted.reserve_exact(1);
+        self.muted.push((node, members));
     }
     pub(super) fn unmute(&mut self, node: NodeId) {
-        self.muted.retain(|other| *other != node);
+        self.muted.retain(|(other, _)| *other != node);
     }
     pub(super) fn has_muted(&self, node: NodeId) -> bool {
-        self.muted.contains(&node)
+        self.muted.iter().any(|(other, _)| *other == node)
     }
-    /// The followers where a connection may display the room.
-    pub(super) fn attentive_followers(&self) -> Vec<NodeId> {
-        self.followers.iter().copied().filter(|node| !self.has_muted(*node)).collect()
+    /// The followers where a connection may display the room, or belong to one of `users`.
+    pub(super) fn followers_for(&self, users: UserFilter) -> Vec<NodeId> {
+        let is_excluded = |node: &NodeId| self.muted.iter().any(|(other, members)| other == node && !members.intersects(users));
+        self.followers.iter().copied().filter(|node| !is_excluded(node)).collect()
     }
 
     /// Starts a subscription for a room that has no local view. Returns the ID of the pending request, which is `request_id` if there was

@@ -11,6 +11,7 @@ use schema::{RoomId, ServerEvent, SlotId};
 
 use super::muting::Muting;
 use super::{Entry, Subscribers};
+use crate::delivery::worker_queue::EncodedEvent;
 use crate::history::Reader;
 use crate::routing::MessageBatches;
 use crate::routing::reconciler::{Check, Found, OwnerState};
@@ -156,7 +157,7 @@ impl Subscribers {
                 due.push(*room);
             }
             if let Some(head) = entry.head().filter(|_| check.must_report && !entry.workers.is_empty()) {
-                self.push_to_workers(entry, *room, ServerEvent::Behind(Behind { room: *room, head }), None);
+                self.push_to_workers(entry, *room, &EncodedEvent::new(ServerEvent::Behind(Behind { room: *room, head })), None);
                 *reported += 1;
             }
         }

@@ -40,3 +40,8 @@ fn device_that_misses_a_draft() {
 fn watcher_that_misses_a_status() {
     assert_detected("sees the status", |node| node.swallow(|message| matches!(message, PeerMessage::Seen { .. })));
 }
+
+#[test]
+fn author_who_misses_a_receipt() {
+    assert_detected("lacks the receipt", |node| node.swallow(|message| matches!(message, PeerMessage::Receipts { .. })));
+}

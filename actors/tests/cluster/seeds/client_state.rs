@@ -10,6 +10,8 @@ pub struct ClientState {
     pub user: UserId,
     pub rooms: BTreeMap<RoomId, Room>,
     pub statuses: BTreeMap<UserId, Status>,
+    /// The room of the last `show`. `None`: the client has sent none, like a released one.
+    pub shown: Option<RoomId>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -26,13 +28,18 @@ pub struct Room {
     state_head: u64,
     /// Other users' receipts.
     pub receipts: BTreeMap<UserId, u64>,
+    pub deliveries: BTreeMap<UserId, u64>,
 }
 
 impl ClientState {
     /// `heads` are the seqs that the client resumes from.
     pub fn new(user: UserId, heads: &BTreeMap<RoomId, u64>) -> Self {
         let rooms = heads.iter().map(|(room, head)| (*room, Room { head: *head, ..Room::default() })).collect();
-        Self { user, rooms, statuses: BTreeMap::new() }
+        Self { user, rooms, statuses: BTreeMap::new(), shown: None }
+    }
+
+    pub fn displays(&self, room: RoomId) -> bool {
+        self.shown.is_none_or(|shown| shown == room)
     }
 
     pub fn apply_all<'a>(&mut self, mut events: impl Iterator<Item = &'a ServerEvent>) -> Result<(), String> {
@@ -98,6 +105,8 @@ impl Room {
         } else if mark.user != own_user {
             let receipt = self.receipts.entry(mark.user).or_default();
             *receipt = mark.seq.max(*receipt);
+            let delivery = self.deliveries.entry(mark.user).or_default();
+            *delivery = mark.delivered.max(*delivery);
         }
     }
 }

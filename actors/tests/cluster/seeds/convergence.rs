@@ -3,9 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use schema::client::Status;
+use schema::client::{Delivered, Status};
 use schema::server::RoomState;
-use schema::{RoomId, UserId};
+use schema::{ClientEvent, RoomId, UserId};
 
 use super::client_state::ClientState;
 use super::run::Run;
@@ -14,6 +14,7 @@ use crate::support::{header, post};
 
 const PROMISED_TIME: Duration = Duration::from_secs(10);
 const DELIVERY_TIME: Duration = Duration::from_millis(200);
+const RECEIPT_TIME: Duration = Duration::from_secs(3);
 /// Longer than every timeout.
 const SETTLE_TIME: Duration = Duration::from_secs(65);
 
@@ -52,7 +53,28 @@ impl Run {
         let rooms = self.true_rooms().await?;
         self.check_users(&rooms).await?;
         self.check_online(&rooms)?;
-        self.check_receipts(&rooms).await
+        self.check_receipts(&rooms).await?;
+        self.check_live_receipts(successor).await
+    }
+
+    /// Every device of an author gets the receipts of a new message, whichever room it displays.
+    async fn check_live_receipts(&mut self, node: u64) -> Result<(), String> {
+        let room = self.rooms[0];
+        // The owner sends a member's first receipt to everyone, because it cannot tell which messages that covers.
+        for author in [0, 1] {
+            let posted = self.cluster.node(node).execute(self.users[author].user, header(room, 1), post("hello")).await;
+            let seq = posted.map_err(|code| format!("the post in {room}: {code:?}"))?.seq;
+            self.run_clients_for(DELIVERY_TIME).await?;
+            self.send_event(2, self.users[2].devices[0], |_| ClientEvent::Delivered(Delivered { room, seq }));
+            self.run_clients_for(RECEIPT_TIME).await?;
+            for device in &self.users[author].devices {
+                let deliveries = &self.synced_client(*device).expect("every device is synced").rooms[&room].deliveries;
+                if deliveries.get(&self.users[2].user) != Some(&seq) {
+                    return Err(format!("{author} as {} lacks the receipt of {seq} in {room}", device.1));
+                }
+            }
+        }
+        Ok(())
     }
 
     async fn true_rooms(&self) -> Result<TrueRooms, String> {
@@ -149,7 +171,7 @@ impl Run {
             let client = self.synced_client(*device).expect("every device is synced");
             for (room, state) in &client.rooms {
                 let online = rooms[room].members.iter().filter(|user| self.status(**user) != Status::Offline).count() as u32;
-                if state.online != online {
+                if client.displays(*room) && state.online != online {
                     return Err(format!("{} counts {} online members in {room}, expected {online}", device.1, state.online));
                 }
                 if let Some(beyond) = state.receipts.iter().find(|(user, seq)| **seq > *self.markers_of(**user, *room).end()) {

@@ -125,7 +125,15 @@ impl Edge {
                 }
             }
             WorkerCommand::Ephemeral { room, event, except } => {
-                let is_recipient = |index: u32, socket: &Connection| socket.rooms.contains(&room) && except != Some(connection_id(index));
+                if !self.connections.values().any(|socket| socket.rooms.contains(&room) && socket.client.displays(room)) {
+                    event.mark_ignored();
+                }
+                let is_recipient = |index: u32, socket: &Connection| match event.event() {
+                    _ if !socket.rooms.contains(&room) => false,
+                    ServerEvent::Online(_) | ServerEvent::Typing(_) => socket.client.displays(room),
+                    ServerEvent::Read(_) => socket.client.shown.is_none(),
+                    _ => except != Some(connection_id(index)),
+                };
                 for (_, socket) in self.connections.iter_mut().filter(|(index, socket)| is_recipient(**index, socket)) {
                     socket.deliver([event.event()].into_iter())?;
                 }
@@ -140,8 +148,14 @@ impl Edge {
                     signals.push(ClientSignal::Closed(*index));
                 }
             }
-            // These clients never send `show` or `subscribe`, and their rooms are small.
-            WorkerCommand::Receipts(_) | WorkerCommand::Viewer(_) => {}
+            WorkerCommand::Receipts(receipts) => {
+                for socket in self.connections.values_mut().filter(|socket| socket.rooms.contains(&receipts.room)) {
+                    let frames = receipts.frames_for(socket.client.user, socket.client.shown.is_some());
+                    socket.deliver(frames.iter().map(EncodedEvent::event))?;
+                }
+            }
+            // These clients never send `subscribe`.
+            WorkerCommand::Viewer(_) => {}
             WorkerCommand::Page { .. } | WorkerCommand::Traced { .. } | WorkerCommand::Slowest { .. } | WorkerCommand::Drain(_) => {}
         }
         Ok(())

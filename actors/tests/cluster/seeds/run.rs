@@ -148,6 +148,9 @@ impl Run {
         let (user_index, room) = (self.rng.below(USERS), self.rooms[self.rng.below(ROOMS)]);
         let nodes: Vec<u64> = self.cluster.nodes.iter().map(|node| node.id.0).collect();
         let [to, other] = [(); 2].map(|()| self.rng.pick(&nodes).expect("a node is left"));
+        if self.rng.chance(400) {
+            self.show(user_index, room);
+        }
         match self.rng.below(200) {
             0..22 => self.post(room, to),
             22..42 => self.read(user_index, room, None),

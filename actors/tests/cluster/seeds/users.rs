@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actors::{Command, ConnectRequest, Reply};
 use cluster::NodeId;
-use schema::client::{Resume, RoomCommand, Status, Typing};
+use schema::client::{Resume, RoomCommand, Show, Status, Typing};
 use schema::{ClientEvent, DeviceId, LoginId, RoomId};
 use tokio::sync::oneshot;
 
@@ -91,6 +91,16 @@ impl Run {
     pub fn type_in(&mut self, user_index: usize, room: RoomId) {
         if let Some((device, _)) = self.free_device(user_index, room) {
             self.send_event(user_index, device, |_| ClientEvent::Typing(Typing { room, on: true }));
+        }
+    }
+
+    pub fn show(&mut self, user_index: usize, room: RoomId) {
+        let Some(((node, index), _)) = self.free_device(user_index, room) else { return };
+        self.record(format!("{user_index} shows {room} at {} as {index}", node.0));
+        let client = &mut self.edges.get_mut(&node).and_then(|edge| edge.connections.get_mut(&index)).expect("an open connection").client;
+        if client.shown.replace(room) != Some(room) {
+            client.rooms.entry(room).and_modify(|state| state.online = 0);
+            self.send_event(user_index, (node, index), |_| ClientEvent::Show(Show { rooms: vec![room] }));
         }
     }
 

@@ -130,8 +130,14 @@ pub struct Limits {
     pub rooms: usize,
 }
 
+/// Handlers mostly wait for the store, so each core runs several.
+const HANDLERS_PER_CORE: usize = 8;
+const HANDLERS_MIN: usize = 16;
+const ROOMS_PER_GIB: usize = 100_000;
+
 impl Default for Limits {
     fn default() -> Self {
-        Self { concurrency: 16, rooms: 100_000 }
+        let cores = std::thread::available_parallelism().map_or(1, usize::from);
+        Self { concurrency: (cores * HANDLERS_PER_CORE).max(HANDLERS_MIN), rooms: store::memory::scaled_limit(ROOMS_PER_GIB) }
     }
 }

@@ -93,7 +93,7 @@ impl Attention {
 }
 
 impl IoWorker {
-    /// Returns the fan-out for an ephemeral event, or `None` if it waits for the room's tick.
+    /// Returns the fan-out for an ephemeral event, or `None` if it has no recipient or waits for the room's tick.
     pub(super) fn accept_ephemeral(&mut self, room: RoomId, event: EncodedEvent, except: Option<ConnectionId>) -> Option<FanOut> {
         let number = self.rooms.number(room)?;
         let includes_viewers = except != Some(ALL_VIEWERS);
@@ -115,10 +115,16 @@ impl IoWorker {
             ServerEvent::Authors(_) => Recipients::Flagged(Subscriber::VIEWER),
             _ => Recipients::Members { except },
         };
-        if matches!(event.event(), ServerEvent::Online(_))
-            && !self.rooms.at(number).members.iter().any(|subscriber| recipients.include(*subscriber, &mut self.slab))
-        {
-            event.mark_ignored();
+        let members = &self.rooms.at(number).members;
+        let mut has_any = |recipients: Recipients| members.iter().any(|subscriber| recipients.include(*subscriber, &mut self.slab));
+        if matches!(recipients, Recipients::Attentive { .. } | Recipients::Unfocused) && !has_any(recipients) {
+            if !has_any(Recipients::Showing) {
+                event.mark_ignored();
+            }
+            // An earlier event that waits for the tick may still gain a recipient, and this one must then follow it.
+            if !self.ticks.is_in_progress(room) && !self.is_in_background(room) {
+                return None;
+            }
         }
         let ephemeral = Ephemeral { batch: FrameBatch::one(event, Kind::Chunk(Class::Ephemeral)), recipients };
         self.must_wait(room, number);

@@ -1,0 +1,153 @@
+//! Collects positions that only rise, such as receipts and read markers, so that many of them share one store call.
+//!
+//! A position stays until the store has accepted it, so a save may fail, be cancelled or overlap with another.
+
+use std::collections::BTreeMap;
+use std::collections::btree_map::Entry;
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::sync::atomic::AtomicUsize;
+use std::sync::atomic::Ordering::SeqCst;
+use std::time::Duration;
+
+use store::locks::Sharded;
+use store::{Records, Write};
+use tokio::sync::Notify;
+
+/// Calls grow beyond this many positions if a save would otherwise need more than `CALLS_MAX`.
+const POSITIONS_PER_CALL: usize = 256;
+const CALLS_MAX: usize = 128;
+const POSITIONS_PER_CALL_MAX: usize = 2_048;
+/// Between the calls of a save, so that appends do not queue behind a burst.
+const PAUSE: Duration = Duration::from_millis(5);
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+/// How long the task may outlive its node.
+const SLEEP_MAX: Duration = Duration::from_secs(60);
+
+pub(crate) trait Position: Copy + PartialEq {
+    /// Ordered by partition first, so that a partition's rows share a call.
+    type Key: Copy + Ord;
+    /// In the plural, for the log.
+    const NAME: &'static str;
+    const SAVE_INTERVAL: Duration;
+
+    fn partition(key: &Self::Key) -> &[u8; 16];
+    fn merge(&mut self, later: Self);
+    fn rows(self, key: Self::Key) -> impl Iterator<Item = Write>;
+}
+
+pub(crate) struct WriteBuffer<P: Position> {
+    shards: Sharded<BTreeMap<P::Key, P>>,
+    /// Changes under the lock of the shard concerned.
+    len: AtomicUsize,
+    first_added: Notify,
+}
+
+impl<P: Position> Default for WriteBuffer<P> {
+    fn default() -> Self {
+        Self { shards: Sharded::default(), len: AtomicUsize::new(0), first_added: Notify::new() }
+    }
+}
+
+impl<P: Position> WriteBuffer<P> {
+    pub fn len(&self) -> usize {
+        self.len.load(SeqCst)
+    }
+
+    pub fn add(&self, key: P::Key, position: P) {
+        match self.shards.lock(P::partition(&key)).entry(key) {
+            Entry::Occupied(entry) => entry.into_mut().merge(position),
+            Entry::Vacant(entry) => {
+                entry.insert(position);
+                if self.len.fetch_add(1, SeqCst) == 0 {
+                    self.first_added.notify_one();
+                }
+            }
+        }
+    }
+
+    /// The keys must be of one partition.
+    pub fn range(&self, keys: RangeInclusive<P::Key>) -> Vec<(P::Key, P)> {
+        let shard = self.shards.lock(P::partition(keys.start()));
+        shard.range(keys).map(|(key, position)| (*key, *position)).collect()
+    }
+
+    /// Makes one attempt to store the selected positions, and returns whether it succeeded. `on_stored` gets those of each successful call,
+    /// and returns false to keep them for the next save.
+    pub async fn save(
+        &self,
+        records: &dyn Records,
+        is_selected: impl Fn(P::Key) -> bool,
+        on_stored: impl Fn(&[(P::Key, P)]) -> bool,
+    ) -> bool {
+        let mut selected = Vec::new();
+        for shard in self.shards.each() {
+            selected.extend(shard.iter().map(|(key, position)| (*key, *position)).filter(|(key, _)| is_selected(*key)));
+        }
+        let per_call = selected.len().div_ceil(CALLS_MAX).clamp(POSITIONS_PER_CALL, POSITIONS_PER_CALL_MAX);
+        let mut is_saved = true;
+        for (call, positions) in selected.chunks(per_call).enumerate() {
+            if call > 0 {
+                tokio::time::sleep(PAUSE).await;
+            }
+            let rows = positions.iter().flat_map(|(key, position)| position.rows(*key)).collect();
+            match records.put_max_many(rows).await {
+                Ok(()) if on_stored(positions) => self.remove_unchanged(positions),
+                Err(error) if std::mem::take(&mut is_saved) => tracing::warn!(%error, "failed to save {}; retrying", P::NAME),
+                Ok(()) | Err(_) => is_saved = false,
+            }
+        }
+        is_saved
+    }
+
+    fn remove_unchanged(&self, stored: &[(P::Key, P)]) {
+        for (key, position) in stored {
+            if let Entry::Occupied(entry) = self.shards.lock(P::partition(key)).entry(*key)
+                && entry.get() == position
+            {
+                entry.remove();
+                self.len.fetch_sub(1, SeqCst);
+            }
+        }
+    }
+
+    /// Calls `save` regularly while anything is unsaved. It returns `None` once the node has been dropped.
+    pub async fn run<F: Future<Output = bool>>(self: Arc<Self>, save: impl Fn() -> Option<F>) {
+        let mut is_saved = true;
+        while Arc::strong_count(&self) > 1 {
+            if self.len() == 0 {
+                let _ = tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), self.first_added.notified()).await;
+                continue;
+            }
+            let delay = if is_saved { crate::tick::sleep(P::SAVE_INTERVAL) } else { tokio::time::sleep(RETRY_DELAY) };
+            delay.await;
+            let Some(save) = save() else { return };
+            is_saved = save.await;
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use schema::{RoomId, UserId};
+    use store::SimStore;
+
+    use super::*;
+    use crate::delivery::stored_receipts::UnsavedReceipt;
+
+    #[tokio::test]
+    async fn position_that_rises_during_a_save_stays_unsaved() {
+        let [ann, bob] = [1, 2].map(|n| (RoomId::default(), UserId::from_bytes([n; 16])));
+        let receipt = |read, delivered| UnsavedReceipt { read, delivered };
+        let (buffer, store) = (WriteBuffer::default(), SimStore::default());
+        [(ann, receipt(0, 5)), (bob, receipt(0, 5)), (ann, receipt(4, 4))].into_iter().for_each(|(key, it)| buffer.add(key, it));
+        assert!(!buffer.save(&store, |_| true, |_| false).await);
+        assert_eq!(buffer.range(ann..=bob), [(ann, receipt(4, 5)), (bob, receipt(0, 5))]);
+        let rise = |_: &[_]| {
+            buffer.add(bob, receipt(0, 6));
+            true
+        };
+        assert!(buffer.save(&store, |_| true, rise).await);
+        assert_eq!((buffer.range(ann..=bob), buffer.len()), (vec![(bob, receipt(0, 6))], 1));
+    }
+}
