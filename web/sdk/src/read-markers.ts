@@ -1,10 +1,10 @@
 // Batches a client's read markers, unread marks and delivery receipts, and sends them again after a reconnect.
 
-import { RequestError } from './codes';
+import type { RequestError } from './codes';
 import type { Link } from './link';
 import { contiguousSeq } from './log';
 import type { Rooms } from './rooms';
-import type { Ready, RoomId, ServerEvent } from './types';
+import type { Ready, Requests, RoomId, ServerEvent } from './types';
 
 const READ_EVERY_MS = 800;
 const READ_RETRY_MS = 1_500;
@@ -24,28 +24,33 @@ export interface ReadMarkers {
 /** A closure instead of a class, because minifiers shorten its names and the browser core has a size limit. */
 export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: RoomId) => boolean): ReadMarkers {
   const readDue = new Map<RoomId, { seq: number; ordinal: number }>();
-  const unreadDue = new Map<RoomId, number>();
+  const unreadDue = new Map<RoomId, { from: number }>();
   const deliveredDue = new Set<RoomId>();
   let readTimer: ReturnType<typeof setTimeout> | undefined;
 
-  const flushAfter = (ms: number): void => void (readTimer ??= setTimeout(flush, ms));
-  const sendUnread = (room: RoomId, from?: number): void => void connection.request('unread', { room, from }).catch(() => undefined);
+  function flushAfter(ms: number): void {
+    readTimer ??= setTimeout(flush, ms);
+  }
+
+  /** After a temporary error, a request is due again unless it would undo a later marker or a change of the unread mark. */
+  function send<Name extends 'read' | 'unread'>(name: Name, due: Map<RoomId, Omit<Requests[Name], 'room'> & { from?: number }>): void {
+    for (const [room, request] of due) {
+      connection.request(name, { room, ...request } as Requests[Name]).catch((error: Partial<RequestError>) => {
+        if (!error.temporary || due.has(room) || rooms.all.get(room)?.state.unread_from !== request.from) return;
+        due.set(room, request);
+        flushAfter(Math.max(error.retryAfterMs ?? 0, READ_RETRY_MS));
+      });
+    }
+    due.clear();
+  }
 
   /** Read markers go first, because a later `read` would clear an unread mark. */
   function flush(): void {
     clearTimeout(readTimer);
     readTimer = undefined;
-    for (const [room, marker] of readDue) {
-      readDue.delete(room);
-      connection.request('read', { room, ...marker }).catch((error: unknown) => {
-        if (!(error instanceof RequestError) || !error.temporary || readDue.has(room)) return;
-        readDue.set(room, marker);
-        if (error.code !== 'offline') flushAfter(Math.max(READ_RETRY_MS, error.retryAfterMs ?? 0));
-      });
-    }
     if (connection.state !== 'open') return;
-    for (const [room, from] of unreadDue) sendUnread(room, from);
-    unreadDue.clear();
+    send('read', readDue);
+    send('unread', unreadDue);
   }
 
   function sendDelivered(): void {
@@ -69,7 +74,8 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
     read(room, seq, ordinal) {
       const state = rooms.all.get(room)?.state;
       if (!state || isConcealed(room) || (seq <= state.read_seq && state.unread_from == null)) return;
-      if (state.unread_from != null) sendUnread(room);
+      // If this fails, the marker clears the mark.
+      if (state.unread_from != null) connection.request('unread', { room }).catch(() => undefined);
       unreadDue.delete(room);
       rooms.raise(room, seq, ordinal);
       readDue.set(room, { seq, ordinal });
@@ -78,7 +84,7 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
     unread(room, from, isUrgent) {
       if (isConcealed(room) || (!isUrgent && rooms.all.get(room)?.state.unread_from === from)) return;
       rooms.setUnreadFrom(room, from);
-      unreadDue.set(room, from);
+      unreadDue.set(room, { from });
       if (isUrgent) flush();
       else flushAfter(READ_EVERY_MS);
     },
@@ -90,7 +96,7 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
           readDue.set(state.room, { seq: ours.read_seq, ordinal: ours.read_ordinal });
         }
       }
-      for (const [room, from] of unreadDue) rooms.setUnreadFrom(room, from);
+      for (const [room, mark] of unreadDue) rooms.setUnreadFrom(room, mark.from);
       flush();
     },
     onFrame(frame) {

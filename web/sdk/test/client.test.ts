@@ -1,6 +1,6 @@
 // The client against a scripted socket: many rooms, unknown event kinds, reaction spellings and offline marks.
 
-import { afterEach, expect, test, vi } from 'vitest';
+import { afterEach, expect, onTestFinished, test, vi } from 'vitest';
 import { Client, contiguousSeq, EMPTY_LOG, LIMITS, marksOf, mergePage, standing, uuidv7, type Event, type RoomState } from '../src';
 import { asKept, foldOf } from '../src/fold';
 import { journal, page, ROOM, user } from './world';
@@ -101,4 +101,22 @@ test('a message marked unread while offline is still unread after connecting', a
   ready();
   expect(client.rooms.all.get(ROOM)!.state.unread_from).toBe(2);
   expect(JSON.parse(sent.at(-1)!)).toMatchObject({ unread: { room: ROOM, from: 2 } });
+});
+
+test.each([
+  ['is sent again', 'unavailable', () => undefined, [2, 2]],
+  ['is not sent again', 'not_found', () => undefined, [2]],
+  ['does not replace a later mark', 'unavailable', () => client.unread(ROOM, 1), [2, 1]],
+  ['does not return once the room is read', 'unavailable', () => client.read(ROOM, 2, 1), [2]],
+])('a refused unread mark %s (%s)', async (_, code, meanwhile, expected) => {
+  const { sent, receive, ready } = await dial();
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const marks = () => sent.flatMap((frame) => (JSON.parse(frame) as { unread?: { id: number; from?: number } }).unread ?? []);
+  ready();
+  client.unread(ROOM, 2);
+  meanwhile();
+  receive({ error: { id: marks()[0]!.id, code, message: code } });
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(marks().flatMap(({ from }) => from ?? [])).toEqual(expected);
 });
