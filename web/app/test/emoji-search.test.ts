@@ -1,11 +1,16 @@
 // The picker and the composer rank emoji alike.
 
 import { expect, test } from 'vitest';
-import { emojiChoices, searchEmoji, type EmojiRow } from '../src/room/choices';
+import { searchEmoji } from '../src/components/searchEmoji';
+import { emojiChoices, type EmojiRow } from '../src/room/choices';
 
 const ROWS: EmojiRow[] = [
   ['😉', 'winking face', 'flirt heartbreaker', 0],
   ['😂', 'face with tears of joy', 'laugh', 0],
+  ['😛', 'face with tongue', 'party', 0],
+  ['🎉', 'party popper', 'party', 6],
+  ['🅰️', 'A button (blood type)', '', 8],
+  ['❤️‍🔥', 'heart on fire', 'love', 0],
   ['❤️', 'red heart', 'love', 0],
   ['👍', 'Daumen hoch', 'gut thumbs up', 1],
   ['🧑‍🚀', 'astronaut', 'rocket space', 1],
@@ -19,6 +24,7 @@ const SHORTCODES = new Map([
 test.each([
   ['heart', '❤️'],
   ['rocket', '🚀'],
+  ['party', '🎉'],
   ['thumbsup', '👍'],
 ])('%s gives the same first match in both', (query, emoji) => {
   expect([searchEmoji(query, ROWS, SHORTCODES)[0]?.key, emojiChoices(query, ROWS, SHORTCODES)[0]?.key]).toEqual([emoji, emoji]);
@@ -29,8 +35,13 @@ test.each([
   ['tears of joy', '😂'],
   ['thumbs up', '👍'],
   ['🚀', '🚀'],
+  ['\u2764', '❤️'],
 ])('the picker finds "%s"', (typed, emoji) => {
   expect(searchEmoji(typed, ROWS, SHORTCODES)[0]?.key).toBe(emoji);
+});
+
+test('an emoticon does not match the punctuation in a name', () => {
+  expect(searchEmoji(':)', ROWS, SHORTCODES)).toEqual([]);
 });
 
 test('the picker lists more matches than the composer', () => {

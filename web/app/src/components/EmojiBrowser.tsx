@@ -2,12 +2,12 @@
 
 import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
 import { useShortcodes } from '../markdown/emoji';
-import { searchEmoji } from '../room/choices';
 import { slot } from '../shell/registry';
 import { spoken } from '../words';
 import { t } from '../words/features/emoji';
 import { loadEmoji, noteEmoji, recentEmoji, type Emoji } from './EmojiPicker';
 import { Icon } from './Icon';
+import { searchEmoji } from './searchEmoji';
 
 /** `group` is Emojibase's number. */
 const CATEGORIES = [

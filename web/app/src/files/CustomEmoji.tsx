@@ -2,7 +2,8 @@
 
 import type { CustomEmoji } from '@hubbub/sdk';
 import { useEffect, type ReactNode } from 'react';
-import { customEmojiRows, searchEmoji } from '../room/choices';
+import { searchEmoji } from '../components/searchEmoji';
+import { customEmojiRows } from '../room/choices';
 import { say } from '../words';
 import { useFileService, useOnline } from './service';
 import { useFiles } from './store';

@@ -2,7 +2,7 @@
 
 import { messageOf, type Profile, type Room, type RoomState, type SlashCommand, type UserId } from '@hubbub/sdk';
 import type { ShortcodeTable } from '../markdown/emoji';
-import { EXACT, SCATTERED, score, WORD_START, type Pick } from '../model/compose';
+import { EXACT, score, WORD_START, type Pick } from '../model/compose';
 import { canMentionEveryone, EVERYONE } from '../model/directory';
 import { roleAmong } from '../model/membership';
 import type { State } from '../model/state';
@@ -21,7 +21,6 @@ export interface Choice {
 export type EmojiRow = readonly [emoji: string, label: string, tags: string, group: number];
 
 const CHOICES_MAX = 7;
-const PICKER_CHOICES_MAX = 120;
 /** How far back a message makes its author a recent speaker. */
 const RECENT_EVENTS = 100;
 
@@ -114,15 +113,13 @@ export function emojiChoices(
   const choices = rows.flatMap(([symbol, label, tags]) => {
     const codes = names.get(symbol) ?? [];
     const tagRank = ` ${tags} `.includes(` ${query} `) ? EXACT - 1 : ` ${tags}`.includes(` ${query}`) ? WORD_START : 0;
-    const rank = Math.max(score(query, symbol, label, ...codes), tagRank);
+    const nameRank = score(query, symbol, label, ...codes);
+    // Among emoji with the same tag, the name decides.
+    const rank = Math.max(nameRank, tagRank + nameRank / 10);
     return rank >= minRank ? { key: symbol, label, hint: codes[0] ? `:${codes[0]}:` : '', rank, symbol } : [];
   });
   return best(choices, limit);
 }
-
-/** For the picker, which has room for more matches than the composer's list, and for those inside a word. */
-export const searchEmoji = (typed: string, rows: readonly EmojiRow[], shortcodes: ShortcodeTable | null): Choice[] =>
-  emojiChoices(typed.toLowerCase().replaceAll(':', '').trim(), rows, shortcodes, { limit: PICKER_CHOICES_MAX, minRank: SCATTERED + 1 });
 
 export function commandChoices(query: string, commands: readonly SlashCommand[]): Choice[] {
   return commands
