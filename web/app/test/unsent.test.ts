@@ -1,6 +1,6 @@
 // Which unsent messages the open room shows, and what returns to the composer.
 
-import type { Act, Entry, Event, RoomLog } from '@hubbub/sdk';
+import { uuidv7, type Act, type Entry, type Event, type RoomLog } from '@hubbub/sdk';
 import { expect, test, vi } from 'vitest';
 import type { Engine } from '../src/model/engine';
 import { useThreads } from '../src/model/threads';
@@ -30,6 +30,12 @@ test('only a refused message is superseded, and only by a later one', () => {
   expect(isSuperseded(entry, { cmid: 'c' } as Event)).toBe(true);
   expect(isSuperseded(entry, { cmid: 'a' } as Event)).toBe(false);
   expect(isSuperseded({ ...entry, state: 'queued' }, { cmid: 'c' } as Event)).toBe(false);
+});
+
+test('a message that was posted with an idempotency key is compared by its time', () => {
+  const entry = { ...refused({ post: { text: 'a' } }), cmid: uuidv7(2_000) };
+  const cmid = 'ffffffff-ffff-8fff-bfff-ffffffffffff';
+  expect([1_000, 3_000].map((at) => isSuperseded(entry, { cmid, at } as Event))).toEqual([false, true]);
 });
 
 test("a revised reply hands its quote and broadcast option to the thread's panel", async () => {

@@ -3,7 +3,7 @@
 import 'fake-indexeddb/auto';
 import { RequestError, type Client, type Entry, type FilesApi, type OutgoingMessage } from '@hubbub/sdk';
 import { IDBFactory } from 'fake-indexeddb';
-import { beforeEach, expect, test, vi } from 'vitest';
+import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import en from '../src/words/en';
 
 let items: Record<string, string>;
@@ -180,4 +180,36 @@ test('a message that is still in the outbox is not added again', async () => {
   page.connect();
   await vi.waitUntil(() => page.stored().length === 0);
   expect(posted).toEqual([]);
+});
+
+test('an upload that keeps failing while connected is shown as not sent, and is still retried', async () => {
+  const page = await openPage();
+  await page.say('Budget', 'figures');
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  page.failOnce('unavailable');
+  page.failOnce('unavailable');
+  page.connect();
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(page.shown()).toEqual([{ text: 'Budget', failed: true }]);
+  await vi.advanceTimersByTimeAsync(30_000);
+  await vi.waitFor(() => expect(posted).toHaveLength(1));
+});
+
+test.each([
+  ['succeeds', ['First', 'Second']],
+  ['fails', ['Second']],
+])('a message with a file waits until the upload of an earlier one %s', async (outcome, expected) => {
+  const page = await openPage();
+  page.upload.mockImplementation(async (_room, { name }) => {
+    if (name === 'fast.txt') return { attachment: { id: 'fast' } };
+    await vi.waitUntil(() => posted.length > 0 || page.uploads()[1]?.attachment);
+    if (outcome === 'fails') throw new Error('too large');
+    return { attachment: { id: 'slow' } };
+  });
+  await page.say('First', 'slow');
+  await page.say('Second', 'fast');
+  page.connect();
+  await vi.waitUntil(() => posted.length === expected.length);
+  expect(posted.map(({ text }) => text)).toEqual(expected);
 });

@@ -26,10 +26,12 @@ async function start() {
   const tab = await Tab.open(browser, node.url);
   onTestFinished(() => tab.close());
   const sockets: WebSocketRoute[] = [];
+  const network = { losesPosts: false };
   let isDown = false;
   await tab.context.routeWebSocket(/./, (socket) => {
     if (isDown) return socket.close();
-    socket.connectToServer();
+    const server = socket.connectToServer();
+    socket.onMessage((frame) => (network.losesPosts && String(frame).startsWith('{"post"')) || server.send(frame));
     sockets.push(socket);
     return undefined;
   });
@@ -51,7 +53,7 @@ async function start() {
     await second.composer.waitFor();
     return second;
   };
-  return { ann, room, other, agenda, tab, disconnect, reconnect, secondTab, texts: () => api.texts(ann, room) };
+  return { ann, room, other, agenda, tab, network, disconnect, reconnect, secondTab, texts: () => api.texts(ann, room) };
 }
 
 async function sendFile(tab: Tab, caption: string): Promise<void> {
@@ -143,4 +145,126 @@ test('refused messages and uploads are reported in other rooms and after a reloa
   await notice.waitFor({ state: 'detached' });
   await button(tab, 'Delete').click();
   await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toBe('[]');
+});
+
+test('every tab shows a waiting upload, and can remove its files', async () => {
+  const { tab, disconnect, reconnect, secondTab, texts } = await start();
+  await disconnect();
+  await sendFile(tab, 'Wrong room');
+  const second = await secondTab();
+  await sees(second, '1 message will be sent');
+  await button(second, 'Remove plan.txt').click();
+  await tab.page.getByRole('list', { name: 'Uploads' }).waitFor({ state: 'detached' });
+  await eventually(() => tab.composer.inputValue()).toBe('Wrong room');
+
+  await tab.page.locator('main input[type=file]').setInputFiles({ name: 'old.txt', mimeType: 'text/plain', buffer: Buffer.from('Old') });
+  await sendFile(tab, 'The plan');
+  await button(second, 'Remove old.txt').click();
+  await button(tab, 'Remove old.txt').waitFor({ state: 'detached' });
+  await reconnect();
+  await second.message('The plan').getByText('plan.txt').waitFor();
+  expect(await second.message('old.txt').count()).toBe(0);
+  await second.page.getByRole('list', { name: 'Uploads' }).waitFor({ state: 'detached' });
+  await eventually(texts).toEqual(['Agenda', 'The plan']);
+});
+
+test('every tab reports a refused upload, and can delete or retry it', async () => {
+  const { ann, room, other, tab, disconnect, reconnect, secondTab, texts } = await start();
+  const setArchived = (archived: boolean) => api.ask('PATCH', `/v1/rooms/${room}`, ann, { name: 'Plans', archived });
+  const second = await secondTab();
+  await second.enter(other);
+  await disconnect();
+  await sendFile(tab, 'The draft');
+  await sendFile(tab, 'The contract');
+  await setArchived(true);
+  await reconnect();
+  const notice = second.page.getByRole('region', { name: 'Unsent messages' });
+  await notice.getByText('2 messages were not sent').waitFor();
+  await notice.getByRole('button', { name: 'Delete' }).click();
+  await sees(tab, '1 message was not sent');
+  await setArchived(false);
+  await notice.getByRole('link', { name: 'Open' }).click();
+  await button(second, 'Try again').click();
+  await eventually(texts).toEqual(['Agenda', 'The contract']);
+  await eventually(() => storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[]');
+});
+
+/** Posts a file from a page that leaves the storage as a crash just after the post would. */
+async function postWithoutCleanUp() {
+  const scene = await start();
+  const { tab, disconnect, reconnect, texts } = scene;
+  await disconnect();
+  await sendFile(tab, 'The plan');
+  await tab.page.evaluate(() => {
+    Storage.prototype.removeItem = (key) => {
+      if (!key.includes('uploads')) delete localStorage[key];
+    };
+    const remove = Reflect.get(IDBObjectStore.prototype, 'delete');
+    IDBObjectStore.prototype.delete = function (key) {
+      return remove.call(this, this.name === 'contents' ? '' : key);
+    };
+  });
+  await reconnect();
+  await eventually(texts).toEqual(['Agenda', 'The plan']);
+  await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toBe('[]');
+  expect(await storedRows(tab, 'hubbub-uploads', 'contents')).toBe('[[{}]]');
+  return scene;
+}
+
+test.each(['kept', 'deleted'])('a file that was posted just before a crash, and %s, is not posted again', async (fate) => {
+  const { tab, secondTab, texts } = await postWithoutCleanUp();
+  if (fate === 'deleted') {
+    await tab.menu('The plan', 'Delete');
+    await tab.page.getByRole('dialog', { name: 'Message' }).locator('.text-danger').click();
+    await eventually(texts).toEqual(['Agenda']);
+  }
+  const expected = [...(await texts()), 'Done'];
+  await tab.page.close();
+  const next = await secondTab();
+  await eventually(() => storedRows(next, 'hubbub-uploads', 'contents')).toBe('[]');
+  await next.say('Done');
+  await eventually(texts).toEqual(expected);
+  await eventually(() => storedRows(next, 'hubbub', 'outbox')).toBe('[]');
+  await eventually(() => next.texts).toEqual(expected);
+});
+
+test('a repeat that is refused before the upload queue has loaded is not reported as unsent', async () => {
+  const { tab, network, secondTab, texts } = await postWithoutCleanUp();
+  await tab.page.close();
+  network.losesPosts = true;
+  const next = await secondTab();
+  await eventually(() => storedRows(next, 'hubbub-uploads', 'contents')).toBe('[]');
+  await next.page.route('**/signed-in-*.js', (route) => route.abort());
+  await next.page.goto(`${node.url}/icon.svg`);
+  network.losesPosts = false;
+  await next.page.goto(node.url);
+  await eventually(() => storedRows(next, 'hubbub', 'outbox')).toContain('id_conflict');
+  await next.page.unrouteAll();
+  await next.page.reload();
+  await eventually(() => storedRows(next, 'hubbub', 'outbox')).toBe('[]');
+  expect(await texts()).toEqual(['Agenda', 'The plan']);
+});
+
+test('arrow up corrects the latest message, whether or not it waits for a file', async () => {
+  const { tab, disconnect } = await start();
+  await disconnect();
+  await sendFile(tab, 'The paln');
+  await tab.say('Any thouhgts?');
+  await tab.message('thouhgts').waitFor();
+  for (const text of ['Any thouhgts?', 'The paln']) {
+    await tab.composer.fill('');
+    await tab.composer.press('ArrowUp');
+    await eventually(() => tab.composer.inputValue()).not.toBe('');
+    expect(await tab.composer.inputValue()).toBe(text);
+  }
+});
+
+test.each(['text', 'file'])('Edit on a waiting %s message moves the focus to the composer', async (kind) => {
+  const { tab, disconnect } = await start();
+  await disconnect();
+  await (kind === 'file' ? sendFile(tab, 'The plann') : tab.say('The plann'));
+  await button(tab, 'Edit').click();
+  await eventually(() => tab.composer.inputValue()).toBe('The plann');
+  await tab.page.keyboard.press('Backspace');
+  expect(await tab.composer.inputValue()).toBe('The plan');
 });

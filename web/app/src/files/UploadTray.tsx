@@ -6,20 +6,22 @@ import { Icon } from '../components/Icon';
 import { usePlain } from '../markdown/usePlain';
 import { useEngine } from '../model/use';
 import { useActions } from '../room/actions';
+import type { SlotProps } from '../room/extensions';
 import { restoreDraft } from '../room/revise';
 import { say } from '../words';
 import { t } from '../words/features/unsent';
 import { formatSize, IMAGE_TYPES } from './format';
 import { useFileService, useOnline } from './service';
 import { byMessage } from './byMessage';
-import { useFiles, type Upload } from './store';
+import type { Upload } from './store';
+import { useArrowUp } from './useArrowUp';
+import { useUploads } from './useUploads';
 
-export function UploadTray({ composer }: { composer: string }): ReactNode {
+export function UploadTray({ composer, field }: SlotProps['composerTray']): ReactNode {
   const engine = useEngine();
   const actions = useActions();
   const { uploads: queue } = useFileService();
-  const uploads = useFiles((state) => state.uploads).filter((upload) => upload.composer === composer);
-  if (uploads.length === 0) return null;
+  const uploads = useUploads().filter((upload) => upload.composer === composer);
   const sent = byMessage(uploads);
   const restore = (message: OutgoingMessage): void => {
     restoreDraft(engine, composer, message);
@@ -28,7 +30,10 @@ export function UploadTray({ composer }: { composer: string }): ReactNode {
   const edit = (message: OutgoingMessage): void => {
     restore(message);
     queue.unsend(message);
+    field.current?.focus();
   };
+  useArrowUp(field, uploads, edit);
+  if (uploads.length === 0) return null;
   const cancel = (upload: Upload): void => {
     if (upload.message?.text && sent.get(upload.message)?.length === 1) restore(upload.message);
     queue.cancel(upload);
@@ -66,7 +71,7 @@ function Caption({ text, onEdit }: { text: string; onEdit?: () => void }): React
 }
 
 function UploadCard({ upload, onRetry, onCancel }: { upload: Upload; onRetry: () => void; onCancel: () => void }): ReactNode {
-  const { file, attachment, message, storedBytes, willRetry, isLost } = upload;
+  const { file, attachment, message, storedBytes, willRetry, isLost, elsewhere } = upload;
   const isOnline = useOnline();
   const error = willRetry && !isOnline ? undefined : upload.error;
   const status = message ? t(isOnline ? 'upload.sendsWhenDone' : 'upload.sendsWhenOnline') : formatSize(file.size);
@@ -76,7 +81,7 @@ function UploadCard({ upload, onRetry, onCancel }: { upload: Upload; onRetry: ()
       <span className="file-text">
         <bdi title={file.name}>{file.name}</bdi>
         {error ? <small role="alert">{error}</small> : <small>{status}</small>}
-        {!attachment && !error && <progress aria-label={file.name} max={file.size} value={storedBytes} />}
+        {!attachment && !error && !elsewhere && <progress aria-label={file.name} max={file.size} value={storedBytes} />}
       </span>
       {error && !isLost && (
         <button type="button" className="icon-btn" aria-label={say('again')} onClick={onRetry}>

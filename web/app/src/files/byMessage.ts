@@ -1,4 +1,4 @@
-// Groups uploads by the message that they were sent with.
+// Groups uploads by the message that they were sent with, and tells which messages have failed.
 
 import type { OutgoingMessage } from '@hubbub/sdk';
 import type { Upload } from './store';
@@ -9,3 +9,6 @@ export function byMessage(uploads: readonly Upload[]): Map<OutgoingMessage, Uplo
   for (const upload of uploads) if (upload.message) groups.set(upload.message, [...(groups.get(upload.message) ?? []), upload]);
   return groups;
 }
+
+export const hasFailed = (group: readonly Upload[]): boolean =>
+  group.some(({ error, willRetry, isStalled }) => isStalled || (error && !willRetry));

@@ -35,7 +35,10 @@ function serviceOf(engine: Engine): FileService {
   };
   watchSignal(client, 'file', ({ data }) => parts.files.changed(data));
   watchSignal(client, 'emoji', ({ room }) => parts.emoji.changed(room));
-  client.outbox.on('failed', (entry) => isRefusedRepeat(entry) && void engine.withdraw(entry.cmid));
+  // The refusal can also come before this code has loaded, or be stored by an earlier page.
+  const dropRepeats = (): void => client.outbox.entries.filter(isRefusedRepeat).forEach(({ cmid }) => void engine.withdraw(cmid));
+  client.outbox.on('failed', dropRepeats);
+  void client.outbox.reload().then(dropRepeats);
   useApp.subscribe((now, before) => {
     if (now.me === before.me) return;
     for (const part of Object.values(parts)) part.clear();

@@ -23,8 +23,12 @@ export interface Upload {
   error?: string;
   /** The error is temporary, and the queue tries again by itself. */
   willRetry?: boolean;
+  /** The upload keeps failing although the client is connected, so the user is told while the retries go on. */
+  isStalled?: boolean;
   /** The page was reloaded before the content was stored. `file` has only the name. */
   isLost?: boolean;
+  /** For another tab's upload, the stored message and the file's index in it. `file` has only the name. */
+  elsewhere?: { id: string; index: number };
 }
 
 interface FilesState {

@@ -4,63 +4,68 @@
 import { uuidv7, type OutgoingMessage, type UserId } from '@hubbub/sdk';
 import { unsentUploads } from '../model/unsent';
 import { byMessage } from './byMessage';
+import { readRecord, writeRecord, type FileRecord } from './messageRecord';
 import type { Attempt } from './postOnce';
 import type { Upload } from './store';
 import { loadContents, removeContents, saveContents } from './storedContents';
+import { showOtherTabs } from './useUploads';
 
 export type RestoredUpload = Pick<Upload, 'composer' | 'room' | 'message' | 'file' | 'details' | 'isLost'>;
 
-interface StoredMessage extends Pick<Upload, 'composer' | 'room'> {
-  message: OutgoingMessage;
-  /** `index` is the file's place in the stored contents, which are written only once. */
-  files: { index: number; name: string; details: Upload['details'] }[];
-  /** The room's head before the first attempt to post the message. */
-  after?: number;
+interface Listeners {
+  onRestore: (uploads: RestoredUpload[]) => void;
+  /** Another tab has changed a message that this one holds. `files` are those that remain. */
+  onChange: (message: OutgoingMessage, files: Map<File, FileRecord>) => void;
 }
 
 interface Owned {
   /** Also the message's cmid. */
   id: string;
   contents: File[];
-  /** How many files the stored message lists. */
-  count: number;
-}
-
-function read(id: string): StoredMessage | undefined {
-  const json = unsentUploads.get(id);
-  return json ? (JSON.parse(json) as StoredMessage) : undefined;
+  /** The JSON of the files as this tab last stored or restored them. */
+  saved?: string;
 }
 
 export class StoredMessages {
   private readonly owned = new Map<OutgoingMessage, Owned>();
   /** By message id, the locks that this tab holds or waits for. */
   private readonly locks = new Map<string, AbortController>();
+  private isOpen = false;
+  private lastCreatedAt = 0;
 
-  constructor(private readonly onRestore: (uploads: RestoredUpload[]) => void) {
+  constructor(private readonly listeners: Listeners) {
     unsentUploads.watch();
-    // Without locks, a message is taken over only when a page loads.
-    unsentUploads.on('changedElsewhere', (id) => navigator.locks && this.takeOver(id));
+    unsentUploads.on('changedElsewhere', (id) => this.isOpen && this.follow(id));
   }
 
   /** Restores the user's messages that no other tab holds. */
   open(user: UserId): void {
     unsentUploads.open(user);
+    this.isOpen = true;
+    this.showOthers();
     // The ids rise with time.
     for (const id of unsentUploads.keys().sort()) this.takeOver(id);
   }
 
   /** Lets go of all messages, and leaves them stored. */
   close(): void {
+    this.isOpen = false;
     this.owned.clear();
+    showOtherTabs([]);
     for (const id of this.locks.keys()) this.unlock(id);
   }
 
-  /** Records an attempt to post. Returns undefined if another tab has sent or removed the message, which is possible only without locks. */
+  /** Empty if this tab does not hold the message. */
+  idOf(message: OutgoingMessage): string {
+    return this.owned.get(message)?.id ?? '';
+  }
+
+  /** Records an attempt to post. Returns undefined if another tab has sent or removed the message. */
   beginPost(message: OutgoingMessage, head: number): Attempt | undefined {
-    const id = this.owned.get(message)?.id ?? '';
-    const stored = read(id);
+    const id = this.idOf(message);
+    const stored = readRecord(id);
     if (!stored) return undefined;
-    unsentUploads.set(id, JSON.stringify({ ...stored, after: stored.after ?? head } satisfies StoredMessage));
+    writeRecord(id, { ...stored, after: stored.after ?? head });
     return { cmid: id, after: stored.after ?? null };
   }
 
@@ -77,17 +82,55 @@ export class StoredMessages {
     }
   }
 
+  /** Changes or removes files of one message that another tab holds. That tab follows the record. */
+  changeElsewhere(uploads: readonly Upload[], change: (file: FileRecord) => FileRecord[]): void {
+    const id = uploads[0]?.elsewhere?.id ?? '';
+    const record = readRecord(id);
+    if (!record) return;
+    const files = record.files.flatMap((file) => (uploads.some(({ elsewhere }) => elsewhere?.index === file.index) ? change(file) : file));
+    writeRecord(id, { ...record, files });
+    this.showOthers();
+    // Without locks, the other tab may have been closed unnoticed.
+    if (files.length > 0) this.takeOver(id);
+    else void removeContents(id);
+  }
+
+  private follow(id: string): void {
+    for (const [message, owned] of this.owned) {
+      if (owned.id !== id) continue;
+      const files = readRecord(id)?.files ?? [];
+      this.listeners.onChange(message, new Map(files.map((file) => [owned.contents[file.index]!, file])));
+    }
+    // Without locks, a message is taken over only when a page loads or the user changes it.
+    if (navigator.locks) this.takeOver(id);
+    this.showOthers();
+  }
+
+  private showOthers(): void {
+    const own = new Set([...this.owned.values()].map(({ id }) => id));
+    const others = unsentUploads.keys().filter((id) => !own.has(id));
+    showOtherTabs(others.sort());
+  }
+
   private save(message: OutgoingMessage, group: Upload[]): void {
     const owned = this.owned.get(message) ?? this.create(message, group);
-    if (owned.count === group.length) return;
-    owned.count = group.length;
+    const files = group.map(({ file, details, error, willRetry, isStalled, isLost }): FileRecord => {
+      return { index: owned.contents.indexOf(file), name: file.name, details, error, willRetry, isStalled, isLost };
+    });
+    const json = JSON.stringify(files);
+    if (owned.saved === json) return;
+    const record = readRecord(owned.id);
+    // A file that another tab has just removed must not return.
+    const kept = owned.saved ? files.filter(({ index }) => record?.files.some((file) => file.index === index)) : files;
     const { composer, room } = group[0]!;
-    const files = group.map(({ file, details }) => ({ index: owned.contents.indexOf(file), name: file.name, details }));
-    unsentUploads.set(owned.id, JSON.stringify({ composer, room, message, files, after: read(owned.id)?.after } satisfies StoredMessage));
+    owned.saved = json;
+    writeRecord(owned.id, { composer, room, message, files: kept, after: record?.after });
   }
 
   private create(message: OutgoingMessage, group: Upload[]): Owned {
-    const owned = { id: uuidv7(), contents: group.map(({ file }) => file), count: 0 };
+    // The ids give the order of sending, also within one millisecond.
+    this.lastCreatedAt = Math.max(Date.now(), this.lastCreatedAt + 1);
+    const owned = { id: uuidv7(this.lastCreatedAt), contents: group.map(({ file }) => file) };
     this.owned.set(message, owned);
     this.lock(owned.id);
     void saveContents(owned.id, owned.contents);
@@ -100,15 +143,16 @@ export class StoredMessages {
 
   private async restore(id: string, signal: AbortSignal): Promise<void> {
     const stored = unsentUploads.get(id) ? await loadContents(id) : undefined;
-    const record = read(id);
+    const record = readRecord(id);
     if (signal.aborted) return;
     if (!record) return this.unlock(id);
     const { composer, room, message, files } = record;
     const contents = stored ?? [];
     const isLost = !stored;
     for (const { index, name } of files) contents[index] ??= new File([], name);
-    this.owned.set(message, { id, contents, count: files.length });
-    this.onRestore(files.map(({ index, details }) => ({ composer, room, message, details, isLost, file: contents[index]! })));
+    this.owned.set(message, { id, contents, saved: JSON.stringify(files) });
+    this.showOthers();
+    this.listeners.onRestore(files.map(({ index, details }) => ({ composer, room, message, details, isLost, file: contents[index]! })));
   }
 
   private lock(id: string, onGranted?: (signal: AbortSignal) => Promise<void>): void {

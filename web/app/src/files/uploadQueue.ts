@@ -6,7 +6,8 @@ import { codeOf, sentence } from '../words/errors';
 import { t } from '../words/features/unsent';
 import { encryptUpload } from './encrypted';
 import { uploadError } from './format';
-import { byMessage } from './byMessage';
+import { byMessage, hasFailed } from './byMessage';
+import type { FileRecord } from './messageRecord';
 import { postOnce } from './postOnce';
 import { isStaged, useFiles, type Upload } from './store';
 import { StoredMessages, type RestoredUpload } from './storedMessages';
@@ -15,6 +16,8 @@ const PARALLEL_MAX = 3;
 const FILES_PER_MESSAGE = 10;
 /** For uploads that fail while the socket stays open. A reconnect retries at once. */
 const RETRY_MS = 30_000;
+
+const RETRYING = { error: undefined, willRetry: false, isStalled: false };
 
 const all = (): readonly Upload[] => useFiles.getState().uploads;
 const set = (uploads: readonly Upload[]): void => useFiles.setState({ uploads });
@@ -27,7 +30,10 @@ export class UploadQueue {
   private readonly client: Client;
   private readonly api: FilesApi;
   private readonly outboxStore: Pick<OutboxStore, 'put'>;
-  private readonly stored = new StoredMessages((uploads) => this.restore(uploads));
+  private readonly stored = new StoredMessages({
+    onRestore: (uploads) => this.restore(uploads),
+    onChange: (message, files) => this.follow(message, files),
+  });
   /** The messages that are being written to the outbox. They stay stored until that is done. */
   private readonly posting = new Set<OutgoingMessage>();
 
@@ -60,14 +66,19 @@ export class UploadQueue {
     toast(t('upload.tooMany', { limit: FILES_PER_MESSAGE }));
   }
 
-  retry({ key }: Upload): void {
-    update(key, { error: undefined, willRetry: false });
+  retry(upload: Upload): void {
+    if (upload.elsewhere) this.stored.changeElsewhere([upload], (file) => [{ ...file, ...RETRYING }]);
+    else update(upload.key, RETRYING);
   }
 
-  /** False if a file is lost, or if its files and those that were staged since would be too many for one message. */
+  cmidOf(message: OutgoingMessage): string {
+    return this.stored.idOf(message);
+  }
+
+  /** False if another tab holds the message, if a file is lost, or if its files and those staged since would be too many. */
   canUnsend(message: OutgoingMessage): boolean {
-    const group = byMessage(all()).get(message) ?? [];
-    return !group.some(({ isLost }) => isLost) && group.length <= this.freePlaces(group[0]?.composer ?? '');
+    const group = byMessage(all()).get(message);
+    return !!group && !group.some(({ isLost }) => isLost) && group.length <= this.freePlaces(group[0]!.composer);
   }
 
   /** Takes a sent message back: its files are staged in their composer again. */
@@ -77,6 +88,7 @@ export class UploadQueue {
 
   /** To delete a message, pass all its uploads in one call. A message is posted as soon as its remaining files are stored. */
   cancel(...uploads: Upload[]): void {
+    if (uploads[0]?.elsewhere) return this.stored.changeElsewhere(uploads, () => []);
     set(all().filter((upload) => !uploads.some(({ key }) => key === upload.key)));
     for (const { id, running } of uploads) {
       running?.abort();
@@ -102,8 +114,23 @@ export class UploadQueue {
     set([...all(), ...restored]);
   }
 
+  /** Applies what the user has done to the message in another tab. */
+  private follow(message: OutgoingMessage, files: Map<File, FileRecord>): void {
+    if (this.posting.has(message)) return;
+    const group = byMessage(all()).get(message) ?? [];
+    this.cancel(...group.filter(({ file }) => !files.has(file)));
+    for (const upload of group) if (upload.error && !upload.isLost && !files.get(upload.file)?.error) this.retry(upload);
+  }
+
+  private retryLater(key: number): void {
+    setTimeout(() => {
+      if (this.client.connection.state !== 'open' || !all().some((upload) => upload.key === key && upload.willRetry)) return;
+      update(key, { ...RETRYING, isStalled: true });
+    }, RETRY_MS);
+  }
+
   private retryTemporary(): void {
-    set(all().map((upload) => (upload.willRetry ? { ...upload, error: undefined, willRetry: false } : upload)));
+    set(all().map((upload) => (upload.willRetry ? { ...upload, ...RETRYING } : upload)));
   }
 
   /** Takes one step. The state change that it makes triggers the next. */
@@ -112,9 +139,7 @@ export class UploadQueue {
     this.stored.update(uploads);
     if (uploads.length > 0) addEventListener('beforeunload', confirmLeaving);
     else removeEventListener('beforeunload', confirmLeaving);
-    const done = [...byMessage(uploads)].find(
-      ([message, group]) => !this.posting.has(message) && group.every(({ attachment, error }) => attachment && !error),
-    );
+    const done = this.nextToPost(uploads);
     const waiting = uploads.find(({ running, attachment, error }) => !running && !attachment && !error);
     const exposed = uploads.find(({ room, id, encrypted }) => id && !encrypted && this.isEncrypted(room));
     if (exposed) {
@@ -124,6 +149,19 @@ export class UploadQueue {
     } else if (waiting && this.client.connection.state === 'open' && uploads.filter(({ running }) => running).length < PARALLEL_MAX) {
       void this.run(waiting);
     }
+  }
+
+  /** A composer's messages are posted in the order of sending, but none waits for one that has failed. */
+  private nextToPost(uploads: readonly Upload[]): [OutgoingMessage, Upload[]] | undefined {
+    const waiting = new Set<string>();
+    const messages = [...byMessage(uploads)].sort(([a], [b]) => this.cmidOf(a).localeCompare(this.cmidOf(b), 'en'));
+    for (const [message, group] of messages) {
+      const { composer } = group[0]!;
+      if (waiting.has(composer) || hasFailed(group)) continue;
+      if (!this.posting.has(message) && group.every(({ attachment }) => attachment)) return [message, group];
+      waiting.add(composer);
+    }
+    return undefined;
   }
 
   private async post(message: OutgoingMessage, group: Upload[]): Promise<void> {
@@ -157,19 +195,20 @@ export class UploadQueue {
     this.cancel(old);
   }
 
-  private async run({ key, room, file, details, encrypted, id: resume }: Upload): Promise<void> {
+  private async run({ key, room, file, details, encrypted, id: resume, storedBytes: resumedAt }: Upload): Promise<void> {
     const running = new AbortController();
     update(key, { running });
     try {
       if (!encrypted && this.isEncrypted(room)) encrypted = await encryptUpload(file);
-      const onProgress = (storedBytes: number, id: string): void => update(key, { storedBytes, id, encrypted });
+      const onProgress = (storedBytes: number, id: string): void =>
+        update(key, { storedBytes, id, encrypted, ...(storedBytes > resumedAt && { isStalled: false }) });
       const { attachment } = await this.api.upload(room, encrypted?.file ?? file, { resume, signal: running.signal, onProgress });
-      update(key, { running: undefined, attachment: { ...attachment, ...encrypted?.details, ...details } });
+      update(key, { running: undefined, isStalled: false, attachment: { ...attachment, ...encrypted?.details, ...details } });
     } catch (error) {
       const isGone = ['not_found', 'too_long'].includes(codeOf(error));
       // A full disk does not pass soon, so the user is told.
       const willRetry = error instanceof RequestError && error.temporary && error.code !== 'read_only';
-      if (willRetry) setTimeout(() => this.retryTemporary(), RETRY_MS);
+      if (willRetry) this.retryLater(key);
       update(key, { running: undefined, error: uploadError(error), willRetry, ...(isGone && { id: undefined, storedBytes: 0 }) });
     }
   }

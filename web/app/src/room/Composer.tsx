@@ -157,7 +157,7 @@ export function Composer({ view, thread, mode, onFinish, onSent, onEditLast }: {
         {commands.notice}
         {mode && <ModeLine room={id} mode={mode} onClose={onFinish} />}
         {!editing && may('upload') && isTooLong(text) && slot('longText', { composer: key, room: id, takeText })}
-        {!editing && slot('composerTray', { composer: key })}
+        {!editing && slot('composerTray', { composer: key, field })}
         <div className="composer-row flex flex-wrap items-end gap-1 p-1">
           {!editing && may('upload') && slot('composerButton', buttonProps)}
           <button type="button" className="icon-btn" aria-label={say('emoji')} onClick={(event) => setEmoji(event.currentTarget.getBoundingClientRect())}><Icon name="smile" /></button>

@@ -63,7 +63,7 @@ export interface SlotProps extends Record<`menu.${MenuGroup}`, MenuItemProps> {
   /** Below a message that is still queued or was refused. */
   unsentFooter: { entry: Entry };
   /** `composer` is the draft's key. */
-  composerTray: { composer: string };
+  composerTray: { composer: string; field: RefObject<HTMLTextAreaElement | null> };
   /** Shown while the draft is too long to send. `takeText` removes the excess from the field and returns it. */
   longText: { composer: string; room: RoomId; takeText: () => string };
   composerButton: {

@@ -1,6 +1,6 @@
 // Corrects an unsent message by moving it from the outbox back to its composer.
 
-import { canWithdraw, type Entry, type Event, type OutgoingMessage } from '@hubbub/sdk';
+import { canWithdraw, uuidv7, type Entry, type Event, type OutgoingMessage } from '@hubbub/sdk';
 import type { Engine } from '../model/engine';
 import { composerKey, useThreads } from '../model/threads';
 
@@ -10,8 +10,13 @@ export function revisablePost(entry: Entry): OutgoingMessage | undefined {
   return post && Object.keys(post).every((field) => ['text', 'reply', 'thread'].includes(field)) ? post : undefined;
 }
 
-/** Whether a refused message is older than `last`, the user's last one in the log. A cmid begins with the time of writing. */
-export const isSuperseded = ({ state, cmid }: Entry, last: Event | undefined): boolean => state === 'failed' && !!last && cmid < last.cmid;
+/** A cmid begins with the time of writing, unless the server derived it from an idempotency key (UUID version 8). */
+export const isWrittenBefore = (cmid: string, other: Event | Entry): boolean =>
+  cmid < (other.cmid[14] === '8' ? uuidv7(other.at) : other.cmid);
+
+/** Whether a refused message is older than `last`, the user's last one in the log. */
+export const isSuperseded = ({ state, cmid }: Entry, last: Event | undefined): boolean =>
+  state === 'failed' && !!last && isWrittenBefore(cmid, last);
 
 /** Outside a thread, the caller must restore the quote. */
 export function restoreDraft({ drafts }: Engine, composer: string, post: OutgoingMessage): void {

@@ -1,7 +1,7 @@
 // Below a message that is still queued or was refused: why, and what its author can do.
 
 import type { Entry } from '@hubbub/sdk';
-import { useEffect, useState, type ReactNode } from 'react';
+import { useEffect, useState, type MouseEvent, type ReactNode } from 'react';
 import { Icon, type IconName } from '../components/Icon';
 import { useCanPublish } from '../model/moderation';
 import { useApp } from '../model/state';
@@ -25,6 +25,10 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
   }, []);
   const failed = entry.state === 'failed';
   if (!failed && !isOffline && !isLate) return null;
+  const edit = ({ currentTarget }: MouseEvent): void => {
+    currentTarget.closest('aside, main')?.querySelector('textarea')?.focus();
+    actions.revise(entry);
+  };
   return (
     <div
       role={failed ? 'alert' : undefined}
@@ -36,14 +40,14 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
       </span>
       <span className="flex flex-wrap gap-2">
         {failed && <Tool icon="retry" label={say('again')} onClick={() => actions.retry(entry.cmid)} />}
-        {canPublish && revisablePost(entry) && <Tool icon="pen" label={say('edit')} onClick={() => actions.revise(entry)} />}
+        {canPublish && revisablePost(entry) && <Tool icon="pen" label={say('edit')} onClick={edit} />}
         <Tool icon="trash" label={say('delete')} onClick={() => actions.discard(entry.cmid)} />
       </span>
     </div>
   );
 }
 
-function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: () => void }): ReactNode {
+function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: (event: MouseEvent) => void }): ReactNode {
   return (
     <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs pointer-coarse:min-h-11" onClick={onClick}>
       <Icon name={icon} size={14} />

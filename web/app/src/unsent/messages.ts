@@ -1,7 +1,7 @@
 // The user's messages that the server has not confirmed, from the outbox and from the upload queue. Pure.
 
 import { eventAt, fallbackText, type Entry, type OutgoingMessage, type RoomId, type RoomLog } from '@hubbub/sdk';
-import { byMessage } from '../files/byMessage';
+import { byMessage, hasFailed } from '../files/byMessage';
 import type { Upload } from '../files/store';
 import { threadOnlyRoot } from '../model/threads';
 
@@ -13,7 +13,7 @@ export interface UnsentMessage {
   target?: number;
   /** The caption, or else the names of the files. */
   text: string;
-  /** It will not be sent unless the user acts. */
+  /** It will not be sent unless the user acts, or its upload keeps failing. */
   failed: boolean;
   source: Entry | Upload[];
 }
@@ -32,7 +32,7 @@ function fromUploads([{ text, thread }, source]: [OutgoingMessage, Upload[]]): U
     room: source[0]!.room,
     root: thread?.root,
     text: text || fallbackText(source.map(({ file }) => file)),
-    failed: source.some(({ error, willRetry }) => error && !willRetry),
+    failed: hasFailed(source),
     source,
   };
 }

@@ -2,16 +2,13 @@
 
 import { useLocation } from 'wouter';
 import { useEncryptionHooks } from '../model/encryption';
-import { useApp } from '../model/state';
-import { unsentUploads } from '../model/unsent';
 import { useEngine } from '../model/use';
-import { unsentMessages } from './messages';
+import { useUnsent } from './useUnsent';
 
-/** `unsentCount` includes the messages whose files another tab is uploading. */
 export function useSignOut(): { unsentCount: number; signOut: () => void } {
   const engine = useEngine();
   const [, go] = useLocation();
-  const outbox = useApp((state) => state.outbox);
+  const unsent = useUnsent();
   const { signOut = (): void => void engine.logOut().then(() => go('/', { replace: true })) } = useEncryptionHooks();
-  return { unsentCount: unsentMessages(outbox, []).length + unsentUploads.keys().length, signOut };
+  return { unsentCount: unsent.length, signOut };
 }

@@ -1,11 +1,11 @@
 // The unsent messages, kept up to date.
 
-import { useFiles } from '../files/store';
+import { useUploads } from '../files/useUploads';
 import { useApp } from '../model/state';
 import { unsentMessages, type UnsentMessage } from './messages';
 
 export function useUnsent(): UnsentMessage[] {
   const outbox = useApp((state) => state.outbox);
-  const uploads = useFiles((state) => state.uploads);
+  const uploads = useUploads();
   return unsentMessages(outbox, uploads);
 }
