@@ -344,8 +344,9 @@ async fn user_rooms(ctx: &Arc<Connector>, user: UserId, attachment: Attachment, 
     let is_owner = || ctx.router.owns_session(user, grant);
     ctx.delivery.update_online_counts(ctx.presence.set_initial_status(&ctx.subscribers, user, attachment.connection, chosen, is_owner));
     ctx.sessions.cache_while_connected(user, grant, generation, &core.snapshot());
-    // A session that activated concurrently overrides the presence and the snapshot that were just set.
-    if attach_if_active(ctx, user, attachment, again).is_some() {
+    // A session that activated concurrently overrides the presence and the snapshot that were just set. If the connection has
+    // closed, a membership change may have passed without activating one.
+    if attach_if_active(ctx, user, attachment, again).is_some() || !ctx.presence.has(user, attachment.connection) {
         ctx.presence.take_snapshot(user);
     }
     Ok(rooms)

@@ -4,6 +4,7 @@
 
 use std::sync::Arc;
 
+use cluster::NodeId;
 use schema::level::Capability;
 use schema::peer::PeerMessage;
 use schema::rest::ReceiptEntry;
@@ -58,16 +59,21 @@ impl Delivery {
     /// Sends a member's receipt to the room's other members.
     pub fn send_receipt(&self, room: RoomId, user: UserId, seq: u64, delivered: u64) {
         let Some(owner) = self.reader.owner(room) else { return self.accept_receipt(room, user, seq, delivered) };
+        let is_sent = self.forward_receipt(owner, room, user, seq, delivered);
+        if seq > 0 && !(is_sent && self.ring.supports(Capability::OwnedReceipts)) {
+            self.save_later(room, user, seq, delivered);
+        }
+    }
+
+    /// Returns false if the room's owner is unreachable. The relay then repeats the call with each tick.
+    pub(super) fn forward_receipt(&self, owner: NodeId, room: RoomId, user: UserId, seq: u64, delivered: u64) -> bool {
         let is_sent = self.peers.send_soon(owner, &PeerMessage::Receipt { room, user, seq, delivered });
         if is_sent {
             self.relay.retain_receipt(room, user, seq, delivered);
         } else {
-            // The relay holds the receipt until the room's owner is reachable.
             self.relay.receipt(room, user, seq, delivered);
         }
-        if seq > 0 && !(is_sent && self.ring.supports(Capability::OwnedReceipts)) {
-            self.save_later(room, user, seq, delivered);
-        }
+        is_sent
     }
 
     /// Handles a receipt as the room's owner. If the room has moved, the relay forwards the receipt on its next tick, because nodes with
@@ -102,10 +108,17 @@ impl Delivery {
     }
 
     fn save_later(&self, room: RoomId, user: UserId, read: u64, delivered: u64) {
-        if self.relay.unsaved_receipts.len() >= scaled_limit(UNSAVED_PER_GIB) {
-            return metrics().markers_evicted.increment(1);
+        if !self.relay.unsaved_receipts.add((room, user), UnsavedReceipt { read, delivered }, scaled_limit(UNSAVED_PER_GIB)) {
+            metrics().markers_evicted.increment(1);
         }
-        self.relay.unsaved_receipts.add((room, user), UnsavedReceipt { read, delivered });
+    }
+
+    /// Adds the recently forwarded read receipts to the next save. This node is stopping, and their owners may be too.
+    pub(crate) fn reclaim_read_receipts(&self) {
+        for room in self.relay.rooms_with_receipts().into_iter().filter(|room| self.reader.owner(*room).is_some()) {
+            let read = self.relay.recent_receipts(room).into_iter().filter(|(_, seq, _)| *seq > 0);
+            read.for_each(|(user, seq, delivered)| self.save_later(room, user, seq, delivered));
+        }
     }
 
     /// Makes one attempt to store each unsaved receipt. Returns whether the store accepted all of them.

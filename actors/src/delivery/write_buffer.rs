@@ -33,6 +33,8 @@ pub(crate) trait Position: Copy + PartialEq {
 
     fn partition(key: &Self::Key) -> &[u8; 16];
     fn merge(&mut self, later: Self);
+    /// The position has risen during a successful save.
+    fn on_earlier_stored(&mut self) {}
     fn rows(self, key: Self::Key) -> impl Iterator<Item = Write>;
 }
 
@@ -54,9 +56,11 @@ impl<P: Position> WriteBuffer<P> {
         self.len.load(SeqCst)
     }
 
-    pub fn add(&self, key: P::Key, position: P) {
+    /// Returns false if the key is new and the buffer already holds `len_max` positions.
+    pub fn add(&self, key: P::Key, position: P, len_max: usize) -> bool {
         match self.shards.lock(P::partition(&key)).entry(key) {
             Entry::Occupied(entry) => entry.into_mut().merge(position),
+            Entry::Vacant(_) if self.len() >= len_max => return false,
             Entry::Vacant(entry) => {
                 entry.insert(position);
                 if self.len.fetch_add(1, SeqCst) == 0 {
@@ -64,6 +68,7 @@ impl<P: Position> WriteBuffer<P> {
                 }
             }
         }
+        true
     }
 
     /// The keys must be of one partition.
@@ -102,11 +107,13 @@ impl<P: Position> WriteBuffer<P> {
 
     fn remove_unchanged(&self, stored: &[(P::Key, P)]) {
         for (key, position) in stored {
-            if let Entry::Occupied(entry) = self.shards.lock(P::partition(key)).entry(*key)
-                && entry.get() == position
-            {
-                entry.remove();
-                self.len.fetch_sub(1, SeqCst);
+            match self.shards.lock(P::partition(key)).entry(*key) {
+                Entry::Occupied(entry) if entry.get() == position => {
+                    entry.remove();
+                    self.len.fetch_sub(1, SeqCst);
+                }
+                Entry::Occupied(entry) => entry.into_mut().on_earlier_stored(),
+                Entry::Vacant(_) => {}
             }
         }
     }
@@ -140,13 +147,13 @@ mod tests {
         let [ann, bob] = [1, 2].map(|n| (RoomId::default(), UserId::from_bytes([n; 16])));
         let receipt = |read, delivered| UnsavedReceipt { read, delivered };
         let (buffer, store) = (WriteBuffer::default(), SimStore::default());
-        [(ann, receipt(0, 5)), (bob, receipt(0, 5)), (ann, receipt(4, 4))].into_iter().for_each(|(key, it)| buffer.add(key, it));
+        [(ann, receipt(0, 5)), (bob, receipt(0, 5)), (ann, receipt(4, 4))]
+            .into_iter()
+            .for_each(|(key, it)| assert!(buffer.add(key, it, 2)));
+        assert!(!buffer.add(Default::default(), receipt(0, 5), 2), "only a new key is refused at the limit");
         assert!(!buffer.save(&store, |_| true, |_| false).await);
         assert_eq!(buffer.range(ann..=bob), [(ann, receipt(4, 5)), (bob, receipt(0, 5))]);
-        let rise = |_: &[_]| {
-            buffer.add(bob, receipt(0, 6));
-            true
-        };
+        let rise = |_: &[_]| buffer.add(bob, receipt(0, 6), 2);
         assert!(buffer.save(&store, |_| true, rise).await);
         assert_eq!((buffer.range(ann..=bob), buffer.len()), (vec![(bob, receipt(0, 6))], 1));
     }

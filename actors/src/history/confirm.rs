@@ -21,7 +21,7 @@ use uuid::Uuid;
 
 use super::Reader;
 use crate::journal::for_each_change;
-use crate::routing::{ChangeId, UnconfirmedChanges};
+use crate::routing::{ChangeId, UnconfirmedChanges, unannounced_change};
 
 /// Short, because a round of projection waits for the response.
 const CONFIRM_TIMEOUT: Duration = Duration::from_secs(1);
@@ -88,10 +88,15 @@ impl Reader {
         self.add_to_outbox(unconfirmed).await
     }
 
-    /// Makes sure that a remote session owner, or its successor, learns of a stored change. Errors: the mark could not be stored.
-    pub(crate) async fn confirm_change(&self, change: ChangeId) -> Result<(), Error> {
+    /// Makes sure that a remote session owner, or its successor, learns of a stored change. Returns false if it will do so only by a
+    /// later reread. Errors: the mark could not be stored.
+    pub(crate) async fn confirm_change(&self, change: ChangeId) -> Result<bool, Error> {
         let unconfirmed = UnconfirmedChanges { changes: vec![change], ..UnconfirmedChanges::default() };
-        self.add_to_outbox(self.send_confirmations(unconfirmed, |_| false).await).await
+        if self.send_confirmations(unconfirmed, |_| false).await.is_empty() {
+            return Ok(true);
+        }
+        self.add_to_outbox(UnconfirmedChanges { changes: vec![unannounced_change(change.0)], ..UnconfirmedChanges::default() }).await?;
+        Ok(false)
     }
 
     /// Concurrent callers share one write of the mark.

@@ -85,6 +85,12 @@ impl Node {
             ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(user, connection, room)),
             event => event,
         };
+        if let ClientEvent::Read(client::Read { id, room, .. }) | ClientEvent::Unread(client::Unread { id, room, .. }) = event
+            && is_beyond_head
+            && self.may_be_ahead(user, connection, room)
+        {
+            return self.refuse(connection, id, ErrorCode::Unavailable);
+        }
         let peers = &self.services.peers;
         // The session refuses a draft for any other room, and recording it would only take memory.
         if !matches!(&event, ClientEvent::Draft(draft) if !self.services.presence.lists_room(user, draft.room)) {
@@ -126,6 +132,13 @@ impl Node {
     fn check_marker(&self, room: RoomId, seq: u64, ordinal: u64) -> Option<(u64, u64)> {
         // Only a room with subscribers has a view. The session checks membership.
         self.services.subscribers.view(room).map_or(Some((seq, ordinal)), |view| validate_marker(&view, seq, ordinal))
+    }
+
+    /// Whether a member's client may have events from another node that this one lacks.
+    fn may_be_ahead(&self, user: UserId, connection: ConnectionId, room: RoomId) -> bool {
+        let subscribers = &self.services.subscribers;
+        let is_deferred = subscribers.deferred.lock().contains(connection, room);
+        self.services.presence.lists_room(user, room) && (is_deferred || subscribers.may_lag(self.reader(), room))
     }
 
     fn refuse(&self, connection: ConnectionId, id: u32, why: impl Into<Refused>) {

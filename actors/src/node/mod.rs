@@ -222,6 +222,7 @@ impl Node {
     pub async fn flush(&self) -> Result<(), Error> {
         boxed(async move {
             self.services.peers.send_all_batches();
+            self.services.delivery.reclaim_read_receipts();
             let saved = async {
                 while !(self.save_sessions(None).await & self.services.delivery.clone().save_receipts().await) {
                     tokio::time::sleep(SAVE_RETRY_DELAY).await;

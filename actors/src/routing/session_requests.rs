@@ -1,4 +1,4 @@
-//! Pure. Tracks local connections' requests to remote session owners until they get a response. They are never resent, because a resend
+//! Pure. Tracks local connections' requests to their sessions until they get a response. They are never resent, because a resend
 //! could overwrite a later update. The client gets `unavailable` and retries if the request still matters.
 
 use std::collections::BTreeMap;

@@ -74,7 +74,7 @@ pub struct State {
     last_saved: Instant,
 }
 
-/// The retry interval after a failed save.
+/// The longest time between ticks, which also retry a failed save.
 const SAVE_INTERVAL: Duration = Duration::from_secs(5);
 /// How long a moving session waits for the store.
 const LEAVE_SAVE_TIMEOUT: Duration = Duration::from_millis(100);

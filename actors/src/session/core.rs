@@ -96,7 +96,7 @@ pub enum Input {
         id: u32,
         status: Status,
     },
-    /// Saves changed markers and recomputes presence.
+    /// Reports changed markers and recomputes presence.
     Tick,
 }
 
@@ -128,7 +128,7 @@ pub enum Effect {
     },
     /// Store the presence status that the user chose.
     SaveChosen(Status),
-    /// Store read markers.
+    /// The markers that have changed since the last tick.
     SaveMarks(Vec<(RoomId, ReadMarker)>),
     /// Store a room's draft and unread flag.
     SaveLeft {
@@ -220,7 +220,7 @@ impl Core {
         marks.into_iter().for_each(|(room, marker)| self.rooms.load_marker(room, marker));
         self.rooms.load_drafts(left);
     }
-    /// Whether the session may passivate: nothing is unsaved and no offline timer is running.
+    /// Whether the session may passivate: every changed marker has been reported, and no offline timer is running.
     pub fn is_idle(&self, elapsed_ms: u64) -> bool {
         let settled = self.presence.connections > 0 || self.presence.status(elapsed_ms, self.offline_after_ms) == Status::Offline;
         settled && !self.rooms.is_dirty()

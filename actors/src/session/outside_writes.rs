@@ -8,9 +8,10 @@ use std::time::Duration;
 use cluster::NodeId;
 use futures_util::{StreamExt, stream};
 use schema::peer::{ExtraMessage, ReadMarker, Topic};
+use schema::record::DraftRow;
 use schema::timing::Backoff;
 use schema::{RoomId, UserId};
-use store::Error;
+use store::{Error, RecordsExt};
 use tokio::sync::Semaphore;
 
 use super::unsaved_markers::{UnsavedMarker, marker_row};
@@ -59,9 +60,16 @@ impl Sessions {
         }
         let grant = self.router.session_grant(user);
         self.send_stored_marker(user, room, marker);
-        match self.router.session_owner(user) {
-            Some(_) => self.reader.confirm_change(marker_change(user, room, marker.seq)).await,
-            None => self.confirm_grant(user, grant).await,
+        if self.router.session_owner(user).is_none() {
+            return self.confirm_grant(user, grant).await;
+        }
+        if self.reader.confirm_change(marker_change(user, room, marker.seq)).await? {
+            return Ok(());
+        }
+        // A reread does not clear the unread flag, because the user may have set it again by then.
+        match self.reader.records.fetch::<DraftRow>(DraftRow::key_of(user, room)).await? {
+            Some((DraftRow { unread_from: Some(_), .. }, _)) => Err(Error::Unknown("the session's owner is unreachable".into())),
+            _ => Ok(()),
         }
     }
 
@@ -95,7 +103,7 @@ impl Sessions {
             return self.confirm_grant(user, grant).await;
         }
         if self.router.session_owner(user).is_some() {
-            return self.reader.confirm_change(unannounced_change(user)).await;
+            return self.reader.confirm_change(unannounced_change(user)).await.map(drop);
         }
         let grant = self.router.session_grant(user);
         self.invalidate_cached_updates(user, true);

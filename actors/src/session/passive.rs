@@ -59,7 +59,8 @@ impl Sessions {
         let Some(SessionSnapshot { personal, told: Some(updates) }) = self.cached_snapshot(user) else { return false };
         let draft_bytes: usize = personal.left.iter().map(|(_, draft)| draft.text.len()).sum();
         // Another node's snapshot may have rooms that this node hides. The presence table has none.
-        if updates.roles.len() > ROOMS_MAX || draft_bytes > DRAFT_BYTES_MAX || !self.presence.lists_room(user, room) {
+        let may_be_hidden = self.reader.has_customers() && !self.presence.lists_room(user, room);
+        if updates.roles.len() > ROOMS_MAX || draft_bytes > DRAFT_BYTES_MAX || may_be_hidden {
             return false;
         }
         let connections = Loaded { attachments: self.presence.attachments(user), ..Loaded::default() };

@@ -97,7 +97,7 @@ impl Sessions {
             Some(input) if self.handle_passively(user, &input) => {}
             Some(input) => {
                 let owed = input.requester().map(|(connection, id)| PendingResponse::new(connection, id, self.subscribers.clone()));
-                let owed = owed.map(|owed| owed.with_precondition(precondition));
+                let owed = owed.map(|owed| owed.with_precondition(precondition).listed(&self.peers, self.ring.node()));
                 self.send_to_session(user, SessionMessage::Said { input, owed });
             }
             None => metrics().unknown_peer_messages.increment(1),

@@ -28,7 +28,7 @@ pub(crate) struct UnsavedMarker {
 impl Position for UnsavedMarker {
     type Key = (UserId, RoomId);
     const NAME: &'static str = "read markers";
-    /// The protocol promises 5 s, which includes the save itself.
+    /// Leaves the save itself one of the 5 s that the protocol guide states.
     const SAVE_INTERVAL: Duration = Duration::from_secs(4);
 
     fn partition((user, _): &Self::Key) -> &[u8; 16] {
@@ -39,6 +39,10 @@ impl Position for UnsavedMarker {
         if later.marker.seq > self.marker.seq {
             self.marker = later.marker;
         }
+    }
+
+    fn on_earlier_stored(&mut self) {
+        self.since = Instant::now();
     }
 
     fn rows(self, (user, room): Self::Key) -> impl Iterator<Item = Write> {
@@ -53,7 +57,8 @@ pub(super) fn marker_row(user: UserId, room: RoomId, ReadMarker { seq, ordinal, 
 impl Sessions {
     /// Schedules the save of a marker that the session has accepted under `grant`, and sends its receipt.
     pub(super) fn publish_marker(&self, user: UserId, grant: u64, room: RoomId, marker: ReadMarker) {
-        self.ended.markers.add((user, room), UnsavedMarker { marker, grant, since: Instant::now() });
+        // The marker is acknowledged, so it must not be dropped. The users' memberships limit the number.
+        self.ended.markers.add((user, room), UnsavedMarker { marker, grant, since: Instant::now() }, usize::MAX);
         self.delivery.send_unless_concealed(room, user, marker.seq, marker.delivered);
         self.reader.commits().notify(|listener| listener.marker_moved(user, room, marker.seq));
     }

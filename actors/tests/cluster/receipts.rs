@@ -310,3 +310,14 @@ async fn receipts_skip_a_node_that_neither_displays_the_room_nor_holds_an_author
         assert_eq!(recipients().await, [1, 2], "the author's new device gets them, also once its node has muted the room again");
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn stopping_node_stores_the_read_receipts_that_it_has_sent() {
+    let fixture = Fixture::new().await;
+    let cluster = &fixture.cluster;
+    let member = (2..=MEMBERS).find(|member| cluster.owner(cluster.session_slot(user(*member))) == NodeId(1)).unwrap();
+    fixture.read(member, HEAD);
+    pass(1).await;
+    cluster.node(1).node.flush().await.unwrap();
+    assert!(fixture.written.lock().iter().any(|key| key.table == Table::Receipts), "the room's owner may have stopped already");
+}

@@ -9,6 +9,8 @@ use schema::level::Capability;
 use schema::peer::{PeerMessage, UserChange};
 use schema::record::ChosenStatus;
 use schema::{ClientEvent, ErrorCode, Role, RoomId, ServerEvent, UserId};
+use store::op::Op;
+use store::sim::Fault;
 
 use crate::support::{TestCluster, connection_id, header};
 
@@ -134,15 +136,16 @@ async fn stored_marker_reaches_the_session_although_its_writer_crashes() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn lost_rest_marker_clears_the_unread_flag() {
+async fn rest_marker_that_cannot_clear_the_unread_flag_must_be_repeated() {
     let fixture = Fixture::new().await;
     let (cluster, room, member) = (&fixture.cluster, fixture.room, fixture.member);
     cluster.node(3).node.handle_client_event(member, connection_id(1), ClientEvent::Unread(Unread { id: 1, room, from: Some(2) }));
     settle().await;
     assert_eq!(cluster.node(2).node.room(member, room).await.unwrap().unread_from, Some(2));
     cluster.net.cut(NodeId(1), NodeId(2));
-    cluster.node(1).node.read(member, room, 3, 2).await.unwrap();
+    assert_eq!(cluster.node(1).node.read(member, room, 3, 2).await.unwrap_err().code, ErrorCode::Unavailable);
     fixture.reset_link(1, 2).await;
+    cluster.node(1).node.read(member, room, 3, 2).await.unwrap();
     let state = cluster.node(2).node.room(member, room).await.unwrap();
     assert_eq!((state.read_seq, state.unread_from), (3, None));
 }
@@ -207,4 +210,59 @@ async fn late_join_from_a_former_owner_does_not_undo_a_forgotten_removal() {
     cluster.node(1).send(2, &PeerMessage::Changed { user: member, room, seq: 1, change: UserChange::Joined { role: Role::Member } });
     settle().await;
     assert_eq!(cluster.node(2).node.rooms(member).await.unwrap(), []);
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_confirmation_of_a_rest_marker_keeps_a_newer_unread_flag() {
+    let fixture = Fixture::new().await;
+    let (cluster, room, member) = (&fixture.cluster, fixture.room, fixture.member);
+    cluster.net.cut(NodeId(1), NodeId(2));
+    cluster.node(1).node.read(member, room, 3, 2).await.unwrap();
+    cluster.node(3).node.handle_client_event(member, connection_id(1), ClientEvent::Unread(Unread { id: 1, room, from: Some(2) }));
+    fixture.reset_link(1, 2).await;
+    let state = cluster.node(2).node.room(member, room).await.unwrap();
+    assert_eq!((state.read_seq, state.unread_from), (3, Some(2)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn marker_that_is_ahead_of_a_lagging_node_may_be_repeated() {
+    let fixture = Fixture::new().await;
+    let (cluster, room) = (&fixture.cluster, fixture.room);
+    let response = async |id, seq| {
+        cluster.node(3).node.handle_client_event(fixture.member, connection_id(1), ClientEvent::Read(Read { id, room, seq, ordinal: 3 }));
+        let code = |event: &ServerEvent| match event {
+            ServerEvent::Ok(done) if done.id == id => Some(None),
+            ServerEvent::Error(refusal) if refusal.id == id => Some(Some(refusal.code)),
+            _ => None,
+        };
+        cluster.node(3).wait_for_event(1, code).await
+    };
+    cluster.net.cut(NodeId(1), NodeId(3));
+    let seq = cluster.node(1).post(fixture.creator, room, 3, "three").await.unwrap().seq;
+    settle().await;
+    assert_eq!(response(1, seq).await, Some(ErrorCode::Unavailable));
+    fixture.reset_link(1, 3).await;
+    assert_eq!([response(2, seq).await, response(3, seq + 1).await], [None, Some(ErrorCode::BadRequest)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn local_draft_that_waits_behind_a_return_follows_the_rooms_state() {
+    let fixture = Fixture::new().await;
+    let (cluster, room, member) = (&fixture.cluster, fixture.room, fixture.member);
+    cluster.move_slots(3, |_, owner| owner == NodeId(2));
+    settle().await;
+    fixture.execute(RoomCommand::Kick { user: member }).await;
+    settle().await;
+    // The status keeps the session waiting for the store, so that the return and the draft queue up.
+    cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Slow } else { Fault::None });
+    let send = |event| cluster.node(3).node.handle_client_event(member, connection_id(1), event);
+    send(ClientEvent::Presence(Presence { id: 1, status: Status::Busy }));
+    let head = fixture.execute(RoomCommand::Invite { user: member }).await;
+    tokio::time::sleep(Duration::from_millis(100)).await; // poll: paused time, until the session has been notified
+    send(ClientEvent::Draft(Draft { id: 2, room, text: "hello".into() }));
+    cluster.store.set_faults(|_| Fault::None);
+    cluster.store.release_all();
+    settle().await;
+    let frames = fixture.frames();
+    assert_eq!((&frames[0], frames.last().unwrap().as_str()), (&format!("room at {head}"), "draft hello"));
 }

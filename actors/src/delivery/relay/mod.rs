@@ -316,8 +316,8 @@ fn send(ctx: &Arc<Delivery>, room: RoomId, event: ServerEvent) {
     match (ctx.reader.owner(room), event) {
         (None, ServerEvent::Read(read)) => ctx.broadcast_receipts(read),
         (None, event) => ctx.subscribers.broadcast_ephemeral(room, event, None),
-        (Some(_), ServerEvent::Read(read)) => {
-            read.marks.iter().for_each(|marker| ctx.send_receipt(room, marker.user, marker.seq, marker.delivered));
+        (Some(owner), ServerEvent::Read(read)) => {
+            read.marks.iter().for_each(|marker| _ = ctx.forward_receipt(owner, room, marker.user, marker.seq, marker.delivered));
         }
         // The room has just moved, and typing state is not handed over.
         (Some(_), _) => {}
