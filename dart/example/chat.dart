@@ -25,7 +25,7 @@ Future<void> main(List<String> arguments) async {
   });
 
   await for (final line in stdin.transform(utf8.decoder).transform(const LineSplitter())) {
-    await client.send(room, line);
+    if (line.trim().isNotEmpty) await client.send(room, line);
   }
   await client.close();
 }

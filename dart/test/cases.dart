@@ -210,6 +210,114 @@ final _cases = <String, Future<void> Function(Fixture)>{
     await client.close();
   },
 
+  'a stored send fails if the client closes while it is read': (fixture) async {
+    final store = await fixture.storedSend(fixture.room, 'kept');
+    final client = fixture.client(outbox: store);
+    final pending = client.pending();
+    await client.close();
+    expect(await failureOf((await pending).single.seq), 'closed');
+    expect(store.value?.contains('kept'), true);
+  },
+
+  'signing out clears the outbox of a revoked login': (fixture) async {
+    final store = MemoryStore();
+    final client = fixture.client(outbox: store);
+    await client.user;
+    client.pause();
+    final sent = failureOf(client.send(fixture.room, 'private'));
+    await client.request('POST', '/v1/auth/logout', body: {});
+    client.resume();
+    await sent;
+    expect(client.state.name, 'closed');
+    await client.signOut();
+    expect(store.value, null);
+  },
+
+  'REST calls of a paused client move to another node': (fixture) async {
+    final Fixture(:url, :transport) = fixture;
+    final urls = [url, url.replace(host: 'localhost')];
+    final client = HubbubClient(urls, Credentials.password(fixture.adaName, password), transport: transport);
+    await client.user;
+    client.pause();
+    transport.deadHost = transport.hosts.last;
+    expect(await failureOf(client.request('GET', '/v1/me')), 'offline');
+    expect(await failureOf(client.request('GET', '/v1/me')), 'none');
+    await client.close();
+  },
+
+  'history fails when the only subscription does': (fixture) async {
+    final viewer = fixture.client(credentials: const Credentials.anonymous());
+    final calls = [viewer.subscribe(room: fixture.room), viewer.history(fixture.room)];
+    expect(await calls.map(failureOf).wait, ['not_found', 'not_found']);
+  },
+
+  'a stored send to an open room waits for its subscription': (fixture) async {
+    final room = await fixture.openRoom();
+    final client = fixture.client(outbox: await fixture.storedSend(room, 'question'), transport: fixture.transport);
+    await client.subscribe(room: room);
+    expect((await client.events.first as Message).text, 'question');
+    // A room with a long history would refuse that with `expired_id`.
+    expect(fixture.transport.frames.any((frame) => frame.contains('"after":0')), false);
+  },
+
+  'a send can be withdrawn until it is transmitted': (fixture) async {
+    final Fixture(:ben, :room) = fixture;
+    final store = MemoryStore();
+    final client = fixture.client(outbox: store);
+    await client.user;
+    client.pause();
+    final results = [
+      for (final text in ['regretted', 'meant']) failureOf(client.send(room, text)),
+    ];
+    final [regretted, meant] = await client.pending();
+    expect([await client.withdraw(regretted.cmid), store.value?.contains('regretted')], [true, false]);
+    expect(await client.withdraw(regretted.cmid), false);
+    client.resume();
+    await client.states.firstWhere((state) => state == ClientState.connected);
+    client.pause();
+    expect(await client.withdraw(meant.cmid), false);
+    client.resume();
+    expect(await results.wait, ['withdrawn', 'none']);
+    expect((await ben.history(room)).messages.texts, ['meant']);
+  },
+
+  'a viewer follows pins, totals and the viewer count, and sends floating reactions': (fixture) async {
+    final Fixture(:ada, :ben) = fixture;
+    final room = await fixture.openRoom();
+    final notices = ada.notices.record();
+    Future<void> pin(String method, int seq) => ben.request(method, '/v1/rooms/$room/messages/$seq/pin');
+    Future<void> pinsAre(String texts) =>
+        until(() => notices.whereType<Pins>().lastOrNull?.messages.texts.join(' ') == texts);
+    final [a, b] = await [ben.send(room, 'a'), ben.send(room, 'b')].wait;
+    await pin('PUT', b);
+    await ada.subscribe(room: room);
+    await pinsAre('b');
+    await pin('PUT', a);
+    await pinsAre('a b');
+    await ben.edit(room, a, 'A');
+    await pinsAre('A b');
+    await pin('DELETE', b);
+    await pinsAre('A');
+    await ben.delete(room, a);
+    await pinsAre('');
+    await fixture.client(credentials: const Credentials.anonymous()).subscribe(room: room);
+    await until(() => notices.whereType<ViewerCount>().last.count == 2);
+
+    expect(await ada.sendFloatingReactions(room, {'🎉': 3}), true);
+    await until(() => notices.whereType<RoomSignal>().any((signal) => signal.data == '{"counts":{"🎉":3}}'));
+    expect(await failureOf(ada.sendFloatingReactions(room, {'🎉' * 20000: 1})), 'ArgumentError');
+
+    await ben.react(room, b, '👍');
+    await until(() => notices.whereType<ReactionTotals>().any((totals) => totals.reactions[b]?['👍'] == 1));
+    ada.pause();
+    expect(await ada.sendFloatingReactions(room, {'🎉': 1}), false);
+    await ben.react(room, b, '👍', on: false);
+    notices.clear();
+    ada.resume();
+    await until(() => notices.whereType<ReactionTotals>().isNotEmpty);
+    expect(notices.whereType<ReactionTotals>().first.completeFrom! <= b, true);
+  },
+
   'invalid input fails its own call only': (fixture) async {
     final Fixture(:ada, :room) = fixture;
     Map<String, Object?> nested(int levels) => {if (levels > 1) 'a': nested(levels - 1)};

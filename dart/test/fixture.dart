@@ -2,6 +2,7 @@
 
 import 'dart:async';
 import 'dart:convert';
+import 'dart:io';
 
 import 'package:hubbub/hubbub.dart';
 
@@ -57,6 +58,29 @@ final class Fixture {
     return _clients.last;
   }
 
+  /// A group of Ben's, whose viewers can post and react.
+  Future<String> openRoom() async {
+    final id = await ben.createGroup(name: 'Keynote');
+    final response = await transport.real.send(
+      'PUT',
+      url.resolve('/v1/server/rooms/$id/access'),
+      headers: {'authorization': 'Bearer ${Platform.environment['API_KEY']}', 'content-type': 'application/json'},
+      body: utf8.encode(jsonEncode({'viewers': 'anyone', 'post': true, 'react': true})),
+      abort: Completer<void>().future,
+    );
+    expect(response.status, 200);
+    return id;
+  }
+
+  /// The outbox of a client that closed before it could send [text].
+  Future<MemoryStore> storedSend(String room, String text) async {
+    final store = MemoryStore();
+    final earlier = client(outbox: store)..pause();
+    earlier.send(room, text).ignore();
+    await earlier.close();
+    return store;
+  }
+
   Future<void> run(Future<void> Function(Fixture) body) async {
     await ada.user;
     room = await ada.openDirect(await ben.user);
@@ -87,6 +111,9 @@ final class FaultyTransport implements Transport {
   final hosts = <String>[];
   bool isDeaf = false;
 
+  /// HTTP requests to this host fail.
+  String? deadHost;
+
   /// Upgrades that are refused with a long `Retry-After`.
   int refusals = 0;
 
@@ -102,6 +129,7 @@ final class FaultyTransport implements Transport {
     required Future<void> abort,
   }) async {
     methods.add(method);
+    if (url.host == deadHost) throw StateError('the connection was refused');
     final isCut = method == 'PATCH' && cuts-- > 0;
     final response = await real.send(
       method,

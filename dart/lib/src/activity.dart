@@ -3,6 +3,7 @@
 import 'dart:async';
 
 import 'events.dart';
+import 'exception.dart';
 import 'scope.dart';
 import 'socket.dart';
 import 'wire.dart';
@@ -61,6 +62,15 @@ final class Activity {
 
   void signal(String room, String kind, String data) =>
       _socket?.send('signal', {'room': room, 'kind': kind, 'data': data});
+
+  Future<bool> floatingReactions(String room, String data) async {
+    try {
+      return await _socket?.call('rpc', {'room': room, 'service': 'floating_reactions', 'data': data}) != null;
+    } on HubbubException catch (error) {
+      if (!error.temporary) rethrow;
+      return false;
+    }
+  }
 
   void markedRead(Json marker) {
     if (marker.seq > (_markers[marker.room]?.seq ?? 0)) _markers[marker.room] = marker;

@@ -15,6 +15,8 @@ final class Addresses {
   final _notBefore = <Uri, Duration>{};
   final _clock = Stopwatch()..start();
 
+  Uri get current => _order.first;
+
   /// The URL of [path] on the current node, below any path prefix.
   Uri resolve(String path, [Map<String, String>? query]) =>
       _order.first.replace(path: _order.first.path.replaceFirst(RegExp(r'/+$'), '') + path, queryParameters: query);

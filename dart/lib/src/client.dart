@@ -40,7 +40,11 @@ final class HubbubClient {
   }) : _addresses = Addresses(urls) {
     final isAnonymous = credentials is AnonymousCredentials;
     transport ??= _ownTransport = IoTransport();
-    _authenticator = Authenticator(credentials, Http(transport, _addresses), _scope);
+    _authenticator = Authenticator(
+      credentials,
+      Http(transport, _addresses, (node) => _connection.requestFailed(node)),
+      _scope,
+    );
     _session = Session(_scope, isAnonymous ? null : resumeFrom, outbox, isAnonymous: isAnonymous);
     _connection = Connection(transport, _addresses, _authenticator, _session, _scope);
     unawaited(_run());
@@ -80,6 +84,9 @@ final class HubbubClient {
 
   /// The unconfirmed sends, oldest first, including those that an earlier client stored.
   Future<List<PendingSend>> pending() => _session.outbox.pending();
+
+  /// Removes a [pending] send, which then fails with `withdrawn`. Returns false if it may have reached the server.
+  Future<bool> withdraw(String cmid) => _session.outbox.withdraw(cmid);
 
   /// Posts Markdown [text], and returns its `seq` once the server has stored it.
   ///
@@ -236,6 +243,17 @@ final class HubbubClient {
 
   void unsubscribe(String room) => _session.subscriptions.remove(checkedId(room));
 
+  /// Shows up to 10 taps, counted by emoji, without storing them. Call it at most every 500 ms.
+  ///
+  /// It makes one attempt, and returns false if the client is offline, or the server is busy or limits the rate.
+  Future<bool> sendFloatingReactions(String room, Map<String, int> counts) async {
+    _requireUser();
+    _scope.check();
+    final data = encode({'counts': counts});
+    if (data.length > 1024) throw ArgumentError('must hold at most 10 emoji', 'counts');
+    return _session.activity.floatingReactions(checkedId(room), data);
+  }
+
   /// Sends the user's pushes to this device until [signOut], and returns the subscription's ID.
   ///
   /// Call it after each sign-in and whenever [token] changes. With [dataOnly], the app displays its FCM pushes itself.
@@ -294,7 +312,8 @@ final class HubbubClient {
       if (!wasPaused) resume();
       rethrow;
     }
-    await (_closing ??= _close(discardOutbox: true));
+    await close();
+    await _session.outbox.discard();
   }
 
   /// Disconnects permanently, and waits for the stores. Unfinished calls fail with `closed`. The login stays valid.
@@ -308,10 +327,10 @@ final class HubbubClient {
     }
   }
 
-  Future<void> _close({HubbubException? failure, bool discardOutbox = false}) async {
+  Future<void> _close({HubbubException? failure}) async {
     _scope.end(failure ?? clientClosed);
     _connection.close();
-    await _session.outbox.close(failure ?? clientClosed, discard: discardOutbox);
+    await _session.outbox.close(failure ?? clientClosed);
     await _authenticator.settled;
     _ownTransport?.close();
     _session.close(failure);

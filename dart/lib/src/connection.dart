@@ -71,6 +71,11 @@ final class Connection {
     if ((_isMoving || state == ClientState.idle) && !_wake.isCompleted) _wake.complete();
   }
 
+  /// REST calls follow the socket from node to node, but a paused client has none.
+  void requestFailed(Uri node) {
+    if (state == ClientState.paused && node == _addresses.current) _addresses.advance();
+  }
+
   void _interrupt(ClientState next) {
     _enter(next);
     _failures = 0;

@@ -126,6 +126,8 @@ final class Delivery {
 
   bool isMember(String id) => _rooms[id]?.isMember ?? false;
 
+  bool isViewer(String id) => _rooms[id]?.isViewer ?? false;
+
   int? cursor(String id) => _rooms[id]?.next == null ? null : _rooms[id]?.cursor;
 
   /// The known head, or null while the room's requests must wait for its subscription to be restored.

@@ -12,7 +12,7 @@ final class HubbubException implements Exception {
   });
 
   /// The server's error code, or one of the client's: `offline`, `timeout`, `bad_response`, `callback_failed`,
-  /// `user_changed`, `protocol_error` and `closed`.
+  /// `user_changed`, `protocol_error`, `withdrawn` and `closed`.
   final String code;
 
   /// An explanation for developers.

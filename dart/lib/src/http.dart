@@ -34,21 +34,28 @@ final class Request {
 }
 
 final class Http {
-  Http(this._transport, this._addresses);
+  Http(this._transport, this._addresses, this._onTemporaryError);
 
   final Transport _transport;
   final Addresses _addresses;
+  final void Function(Uri node) _onTemporaryError;
 
   Future<TransportResponse> send(Scope scope, Request request, {String? token}) async {
     scope.check();
+    final node = _addresses.current;
     final url = _addresses.resolve(request.path, request.query);
     final headers = {...request.headers, if (token != null) 'authorization': 'Bearer $token'};
     final abort = Completer<void>();
     final sent = network(
       () => _transport.send(request.method, url, headers: headers, body: request.body, abort: abort.future),
     );
-    final response = await scope.wait(sent, request.timeout).whenComplete(abort.complete);
-    return response.status ~/ 100 == 2 ? response : throw _refusal(request, response);
+    try {
+      final response = await scope.wait(sent, request.timeout).whenComplete(abort.complete);
+      return response.status ~/ 100 == 2 ? response : throw _refusal(request, response);
+    } on HubbubException catch (error) {
+      if (error.temporary) _onTemporaryError(node);
+      rethrow;
+    }
   }
 }
 

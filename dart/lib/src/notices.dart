@@ -1,5 +1,6 @@
 // What the client reports besides a room's history.
 
+import 'events.dart';
 import 'exception.dart';
 import 'model.dart';
 import 'wire.dart';
@@ -76,12 +77,33 @@ final class Authors implements Notice {
 
 /// Replaces the reactions of some messages in a subscribed room.
 final class ReactionTotals implements Notice {
-  const ReactionTotals(this.room, this.reactions);
+  const ReactionTotals(this.room, this.reactions, {this.completeFrom});
 
   final String room;
 
   /// By a message's `seq`, the number of users for each emoji.
   final Map<int, Map<String, int>> reactions;
+
+  /// If set, as after a reconnect, a message from this `seq` on that [reactions] omits has none.
+  final int? completeFrom;
+}
+
+/// Replaces the pinned messages of a subscribed room.
+final class Pins implements Notice {
+  const Pins(this.room, this.messages);
+
+  final String room;
+
+  /// Up to 50, oldest first, with edits applied.
+  final List<Message> messages;
+}
+
+/// The number of connections that subscribe to an open room.
+final class ViewerCount implements Notice {
+  const ViewerCount(this.room, this.count);
+
+  final String room;
+  final int count;
 }
 
 /// The server ended a subscription, or refused to restore it.
@@ -128,6 +150,18 @@ List<Notice> readNotices(String type, Json body, String? me) => switch (type) {
   ],
   'authors' => [Authors(body.room, body.authors)],
   'reaction_totals' => [ReactionTotals(body.room, body.totals)],
-  'snapshot' => [Authors(body.room, body.authors), ReactionTotals(body.room, body.totals)],
+  'viewers' => [ViewerCount(body.room, body.get('count'))],
+  'pinned' => [
+    Authors(body.room, body.authors),
+    ReactionTotals(body.room, readTotals([body.get('totals')])),
+  ],
+  'snapshot' => [
+    Authors(body.room, body.authors),
+    ReactionTotals(body.room, {
+      for (final pin in body.list<Json>('pins')) pin.get<Json>('event').seq: {},
+      ...body.totals,
+    }, completeFrom: body.get('totals_from')),
+    ViewerCount(body.room, body.get('viewers')),
+  ],
   _ => const [],
 };

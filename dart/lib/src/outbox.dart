@@ -92,6 +92,17 @@ final class Outbox {
     return send.result.future;
   }
 
+  /// A send that may have been transmitted can still be stored, and must stay ahead of its successors.
+  Future<bool> withdraw(String cmid) async {
+    await _loaded;
+    _scope.check();
+    final send = _sends.where((send) => send.cmid == cmid && send.after == null).firstOrNull;
+    if (send == null) return false;
+    _remove(send).completeError(const HubbubException('withdrawn', 'withdraw was called'));
+    await _scope.wait(_saved);
+    return true;
+  }
+
   void connected(Socket socket, String user) {
     _socket = socket;
     _user = user;
@@ -121,7 +132,7 @@ final class Outbox {
   /// Starts every send that is due.
   void pump() {
     final socket = _socket;
-    if (socket == null || !_isLoaded) return;
+    if (socket == null || socket.scope.hasEnded || !_isLoaded) return;
     for (final send in _sends) {
       if (_inFlight.length >= _inFlightMax) return;
       final head = _headOf(send.room);
@@ -129,14 +140,25 @@ final class Outbox {
     }
   }
 
-  /// Fails the waiting calls, and makes a last attempt to store their requests or, with [discard], to remove them.
-  Future<void> close(HubbubException reason, {required bool discard}) async {
-    for (final send in _sends) {
-      send.result.completeError(reason);
-    }
+  /// Makes a last attempt to store the waiting calls' requests, and fails the calls.
+  Future<void> close(HubbubException reason) async {
+    _failAll(reason);
     await _saved.onError<HubbubException>((_, _) => _isDirty = true);
-    if (discard) _sends.clear();
-    if (discard || (_isLoaded && _isDirty)) await _write().onError<HubbubException>((_, _) {});
+    // The stored sends may have been read only now.
+    _failAll(reason);
+    if (_isLoaded && _isDirty) await _write().onError<HubbubException>((_, _) {});
+  }
+
+  /// Empties the store, after [close].
+  Future<void> discard() {
+    _sends.clear();
+    return _write();
+  }
+
+  void _failAll(HubbubException reason) {
+    for (final _Send(:result) in _sends) {
+      if (!result.isCompleted) result.completeError(reason);
+    }
   }
 
   Future<void> _transmit(Socket socket, _Send send, int head) async {

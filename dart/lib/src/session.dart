@@ -10,6 +10,7 @@ import 'exception.dart';
 import 'model.dart';
 import 'notices.dart';
 import 'outbox.dart';
+import 'pin_lists.dart';
 import 'scope.dart';
 import 'socket.dart';
 import 'subscriptions.dart';
@@ -23,7 +24,7 @@ const _joinMargin = Duration(minutes: 1);
 final class Session {
   Session(this._scope, Positions? saved, ValueStore? store, {required this.isAnonymous}) {
     delivery = Delivery(saved, _reset);
-    outbox = Outbox(store, _scope, delivery.head, retrying);
+    outbox = Outbox(store, _scope, _headForSend, retrying);
     subscriptions = Subscriptions(
       delivery,
       _report,
@@ -41,6 +42,7 @@ final class Session {
   late final Outbox outbox;
   late final Subscriptions subscriptions;
   final activity = Activity();
+  late final _pins = PinLists(_report);
 
   /// Synchronous, so that an event leaves the bounded queue only when the listener takes it.
   final events = StreamController<RoomEvent>(sync: true);
@@ -49,7 +51,9 @@ final class Session {
 
   /// Called when a socket's handshake is complete.
   void Function(Socket)? onEstablished;
-  Completer<Socket> _nextSocket = Completer();
+
+  /// Wakes the requests that wait for a socket.
+  Completer<void> _changed = Completer();
   Socket? _socket;
   String? _user;
   int _fetches = 0;
@@ -71,12 +75,14 @@ final class Session {
   /// Repeats an idempotent request, across connections, until it succeeds or fails permanently.
   Future<Json> request(String type, Json body) {
     Future<Json> attempt() async {
+      while (_socket == null && !isIdle) {
+        await _scope.wait(_changed.future);
+      }
       if (isIdle) throw const HubbubException('not_found', 'subscribe to the room first');
-      final socket = _socket ?? await _scope.wait<Socket>(_nextSocket.future);
       if (body['room'] != null && delivery.head(body.room) == null) {
         throw offline('the subscription is not restored yet');
       }
-      return _scope.wait(socket.call(type, body));
+      return _scope.wait(_socket!.call(type, body));
     }
 
     _requests++;
@@ -90,13 +96,17 @@ final class Session {
         _ready(socket, body);
       case 'snapshot':
         _establish(socket, body);
+        _pins.snapshot(body);
         outbox.pump();
+      case 'pinned':
+        _pins.pinned(body);
       case 'event':
         _event(body);
       case 'events':
         body.list<Json>('events').forEach(_event);
       case 'room':
         delivery.joined(body.room, body.head, _joinsSince);
+        outbox.pump();
       case 'gap':
         delivery.gap(body.room, body.get('to'));
       case 'behind':
@@ -133,6 +143,12 @@ final class Session {
     unawaited(notices.close());
   }
 
+  /// Waits for a first subscription to tell the head, because a room with a long history refuses an `after` of 0.
+  int? _headForSend(String room) {
+    final isKnown = delivery.isMember(room) || delivery.isViewer(room);
+    return !isKnown && subscriptions.mayInclude(room) ? null : delivery.head(room);
+  }
+
   void _report(Notice notice) {
     if (!notices.isClosed) notices.add(notice);
   }
@@ -162,19 +178,26 @@ final class Session {
     if (socket.isEstablished) return;
     socket.establish(frame.milliseconds('heartbeat_ms'));
     _socket = socket;
-    _nextSocket.complete(socket);
-    _nextSocket = Completer();
+    _wakeRequests();
     onEstablished?.call(socket);
   }
 
   void _unsubscribed(Socket? socket) {
     if (isIdle) socket?.close(offline('no subscription is left'));
+    _pins.retain(delivery.isViewer);
+    _wakeRequests();
     outbox.pump();
+  }
+
+  void _wakeRequests() {
+    _changed.complete();
+    _changed = Completer();
   }
 
   void _event(Json frame) {
     final event = readEvent(frame);
     delivery.event(event);
+    _pins.event(event);
     outbox.confirm(event);
   }
 

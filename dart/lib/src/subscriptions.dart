@@ -46,6 +46,9 @@ final class Subscriptions {
 
   bool get isEmpty => _all.isEmpty;
 
+  /// Until its first snapshot, a subscription by name can be for any room.
+  bool mayInclude(String room) => _all.any((each) => (each.room ?? room) == room);
+
   void connected(Socket socket) {
     _socket = socket;
     _all.forEach(_start);

@@ -35,12 +35,14 @@ extension Fields on Json {
     for (final author in list<Json>('authors')) author.get('user'): author.get('name'),
   };
 
-  /// The reaction counts by a message's `seq` and by emoji.
-  Map<int, Map<String, int>> get totals => {
-    for (final message in list<Json>('totals'))
-      message.seq: {for (final total in message.list<Json>('counts')) total.get('emoji'): total.get('count')},
-  };
+  Map<int, Map<String, int>> get totals => readTotals(list('totals'));
 }
+
+/// The reaction counts by a message's `seq` and by emoji.
+Map<int, Map<String, int>> readTotals(List<Json> messages) => {
+  for (final message in messages)
+    message.seq: {for (final total in message.list<Json>('counts')) total.get('emoji'): total.get('count')},
+};
 
 Json decode(String text) {
   try {

@@ -92,6 +92,8 @@ test("two users chat through a kill with the guide's program, installed from a p
   const type = (from: number, to: number): void => {
     for (const { user, input } of chats) input.write(`${texts(user.name, MESSAGES).slice(from, to).join('\n')}\n`);
   };
+  // The server would refuse a blank line.
+  chats[0]!.input.write('\n');
   type(0, MESSAGES - 5);
   await expect.poll(() => chats[0]!.lines.length, { interval: 1 }).toBeGreaterThan(5);
   await cluster.kill(proxy.sockets.find(({ open }) => open)!.node);
@@ -123,6 +125,7 @@ describe('on one node', () => {
     const users = ['ada', 'ben'].map((user) => `${user}-${randomUUID().slice(0, 8)}`);
     for (const user of users) await backend.server.upsertUser({ external_id: user, name: user, password_hash: hash });
     const args = [DART[1], 'run', join(compiled, 'cases.dill'), name, backend.node.url, ...users];
-    await expect(run(DART[0], args, { timeout: 2 * WAIT_MS, env: { no_proxy: '127.0.0.1' } })).resolves.toBe('');
+    const env = { API_KEY: backend.apiKey, no_proxy: '127.0.0.1' };
+    await expect(run(DART[0], args, { timeout: 2 * WAIT_MS, env })).resolves.toBe('');
   });
 });
