@@ -127,7 +127,7 @@ async function chat({ rooms }: Tenant, devices: Device[]): Promise<void> {
       await device.post(room, text);
     }
   }
-  for (const device of devices) await expect.poll(() => device.texts.filter((text) => texts.includes(text)).length).toBe(texts.length);
+  for (const device of devices) await expect.poll(() => device.texts.filter((text) => texts.includes(text)).sort()).toEqual(texts.sort());
 }
 
 /** Returns each tenant's nodes, and the peer messages that all tenants' posts take. */
