@@ -5,7 +5,7 @@
 
 use anyhow::Result;
 
-use super::{CheckResult, Options};
+use super::{CheckResult, Options, signals};
 use crate::peers::counts::{self, Count, Report, Workload};
 use crate::report::table::number;
 
@@ -21,7 +21,9 @@ const IDLE_CONTEXT_SWITCHES_PER_SECOND_MAX: f64 = 20.0;
 
 pub fn check(options: &Options) -> Result<CheckResult> {
     let counts = counts::Options::in_bursts(&[Count::Allocations, Count::SystemCalls, Count::ContextSwitches], &[]);
-    Ok(judge(&counts.run(&options.server, options.processors)?))
+    let node = judge(&counts.run(&options.server, options.processors)?);
+    let cluster = signals::check(options)?;
+    Ok(CheckResult { kept: node.kept && cluster.kept, said: format!("{}\none node: {}", cluster.said, node.said) })
 }
 
 pub fn check_instructions(options: &Options) -> Result<CheckResult> {

@@ -7,6 +7,7 @@ mod counts;
 mod delivery;
 mod idle;
 mod jitter;
+mod signals;
 mod storm;
 
 use std::fmt;
@@ -60,7 +61,7 @@ pub const CHECKS: [RegressionCheck; 4] = [
 const COUNT_CHECKS: [RegressionCheck; 2] = [
     RegressionCheck {
         name: "counts",
-        promise: "allocations, system calls and context switches per post and per connection, and idle wake-ups, are within their limits",
+        promise: "the work per post and per connection, on a node and in a cluster, and idle wake-ups are within their limits",
         check: counts::check,
     },
     RegressionCheck {

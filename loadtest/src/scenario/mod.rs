@@ -123,6 +123,7 @@ pub struct Persona {
     pub think: Think,
     /// Weights of `post`, `edit`, `react`, `read`, `typing`, `page`, `ping`, `thread`, `upload`, `search`, `inbox`, `server_post` and `view`.
     /// `sdk = 1` is not a weight: it makes the users send receipts, read markers and typing as the TypeScript SDK does.
+    /// With `drafts = 1` they also save a draft after typing, and clear it with a post.
     #[serde(default)]
     pub actions: BTreeMap<String, f64>,
     /// Post size including its tracking marker; at least 64.
@@ -133,17 +134,23 @@ pub struct Persona {
     pub flaps: Option<Flaps>,
 }
 
-/// The switch in `Persona::actions`. `Persona` is released and cannot gain a field.
+/// The switches in `Persona::actions`. `Persona` is released and cannot gain a field.
 const SDK_KEY: &str = "sdk";
+const DRAFTS_KEY: &str = "drafts";
+const SWITCHES: [&str; 2] = [SDK_KEY, DRAFTS_KEY];
 
 impl Persona {
     pub(crate) fn is_sdk(&self) -> bool {
         self.actions.get(SDK_KEY) == Some(&1.0)
     }
 
+    pub(crate) fn saves_drafts(&self) -> bool {
+        self.actions.get(DRAFTS_KEY) == Some(&1.0)
+    }
+
     /// Each action's name and weight.
     pub(crate) fn weights(&self) -> impl Iterator<Item = (&str, f64)> {
-        self.actions.iter().map(|(name, weight)| (name.as_str(), *weight)).filter(|(name, _)| *name != SDK_KEY)
+        self.actions.iter().map(|(name, weight)| (name.as_str(), *weight)).filter(|(name, _)| !SWITCHES.contains(name))
     }
 
     pub(crate) fn total_weight(&self) -> f64 {

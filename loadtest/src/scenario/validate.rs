@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::position::locate;
-use super::{Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, SDK_KEY, Scenario, Threshold};
+use super::{DRAFTS_KEY, Fault, PERSONA_ACTIONS, Persona, Phase, Rooms, SWITCHES, Scenario, Threshold};
 use crate::measure::ActionKind;
 use crate::report::judge;
 use crate::run::text::MARKER_BYTES_MAX;
@@ -97,8 +97,13 @@ impl Persona {
         if !is_weight(self.per_minute) || self.per_minute > PER_MINUTE_MAX {
             errors.push((format!("{path}.per_minute"), format!("the rate must be between 0 and {PER_MINUTE_MAX} per minute")));
         }
-        if self.actions.get(SDK_KEY).is_some_and(|value| ![0.0, 1.0].contains(value)) {
-            errors.push((format!("{path}.actions.{SDK_KEY}"), "this is a switch, not a weight; use 1 or 0".into()));
+        for key in SWITCHES {
+            if self.actions.get(key).is_some_and(|value| ![0.0, 1.0].contains(value)) {
+                errors.push((format!("{path}.actions.{key}"), "this is a switch, not a weight; use 1 or 0".into()));
+            }
+        }
+        if self.saves_drafts() && !(self.is_sdk() && self.actions.get(ActionKind::Typing.text()).is_some_and(|weight| *weight > 0.0)) {
+            errors.push((format!("{path}.actions.{DRAFTS_KEY}"), "drafts follow the SDK's typing; also set `sdk = 1` and `typing`".into()));
         }
         for (name, weight) in self.weights() {
             let is_known = ActionKind::of(name).is_some_and(|kind| PERSONA_ACTIONS.contains(&kind));
@@ -202,6 +207,7 @@ mod tests {
 
     #[test]
     fn sdk_is_a_switch_and_no_action() {
+        assert!(errors_for("post = 1", "post = 1, drafts = 1").contains("`persona.a.actions.drafts`: drafts follow"));
         assert!(errors_for("post = 1", "post = 1, sdk = 2").contains("`persona.a.actions.sdk`: this is a switch"));
         assert!(errors_for("post = 1", "sdk = 1").contains("has a rate but no actions"));
     }

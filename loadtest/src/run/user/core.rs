@@ -237,12 +237,19 @@ impl Core {
         }
     }
 
-    /// Sends the read markers and receipts that are due. A marker counts as an action that was scheduled for that time.
+    /// Sends the read markers, receipts and drafts that are due. A marker or draft counts as an action that was scheduled for that time.
     pub fn send_markers(&mut self, now_us: u64, accounting: &mut Accounting, fx: &mut Effects) {
         let can_send = self.can_send();
         let Some(sdk) = self.sdk.as_mut().filter(|_| can_send) else { return };
         let reads = sdk.take_reads(now_us);
         let receipts = sdk.take_receipts(now_us, |room| self.rooms[room].cursor.received());
+        for (room, due_us, has_text) in sdk.take_drafts(now_us) {
+            // `ActionKind` is released, so drafts have no row of their own.
+            accounting.tally.record_start(ActionKind::Typing);
+            let id = self.register_query(Query::Action(ActionKind::Typing, Timing { intended_us: due_us, actual_us: now_us }));
+            let text = if has_text { format!("The beginning of a message, in its version {id}") } else { String::new() };
+            fx.send.push(ClientEvent::Draft(client::Draft { id, room: self.rooms[room].id, text }));
+        }
         for ReadMarker { room, seq, ordinal, due_us } in reads {
             accounting.tally.record_start(ActionKind::Read);
             self.read(room, seq, ordinal, Timing { intended_us: due_us, actual_us: now_us }, fx);
