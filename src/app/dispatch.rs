@@ -10,7 +10,6 @@ mod viewers;
 
 use std::collections::VecDeque;
 use std::future::Future;
-use std::ops::Range;
 use std::pin::pin;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -45,9 +44,9 @@ const READ_RETRY_MS: u32 = 1_000;
 /// Per user. Keystrokes and ICE candidates are far more frequent than posts.
 const RPCS_PER_MINUTE: u32 = 3_000;
 const RPC_BURST: u32 = 200;
-/// Batches of these sizes are dispatched from inside the runtime, which is then woken once instead of once per request. A single event is
-/// dispatched on the I/O worker. So is a larger batch, so that admission control sees it even when the runtime is overloaded.
-const DEFERRED_BATCH: Range<usize> = 2..64;
+/// A batch with several requests is dispatched from inside the runtime, which is then woken once instead of once per request. Any other is
+/// dispatched on the I/O worker. So is a batch of this size, so that admission control sees it even when the runtime is overloaded.
+const LARGE_BATCH: usize = 64;
 
 struct Dispatcher {
     node: Node,
@@ -111,13 +110,19 @@ pub fn event_sink(
     (sink, hellos)
 }
 
+/// Signals are normally handled from memory, without an actor or a task.
+fn needs_runtime(event: &WorkerEvent) -> bool {
+    use ClientEvent::{Delivered, Read, Show, Typing};
+    !matches!(event, WorkerEvent::Event { event: Typing(_) | Delivered(_) | Read(_) | Show(_), .. })
+}
+
 impl Dispatcher {
     fn enqueue(self: &Arc<Self>, events: &mut VecDeque<WorkerEvent>) {
         let Some(worker) = events.front().map(|event| usize::from(event.worker())) else { return };
         let mut pending = self.pending[worker].lock();
         let is_scheduled = !pending.is_empty();
         pending.append(events);
-        if !DEFERRED_BATCH.contains(&pending.len()) {
+        if pending.len() >= LARGE_BATCH || pending.iter().filter(|event| needs_runtime(event)).count() <= 1 {
             self.dispatch_batch(&mut pending);
         } else if !is_scheduled {
             drop(pending);
