@@ -53,8 +53,14 @@ impl Delay {
     /// Neither a moderate delay nor a single pause that has ended counts. The median would follow too late, because a starved runtime
     /// takes many seconds for each sample.
     pub fn is_overloaded(&self, now_ms: u64) -> bool {
-        let long_delays = self.samples_ms.iter().filter(|ms| **ms >= STALL_MS / 2).count();
-        long_delays >= 2 || self.is_stalled(now_ms)
+        self.repeated_ms() > 0 || self.is_stalled(now_ms)
+    }
+
+    /// The delay that two recent samples have reached if it is long, and otherwise 0.
+    pub fn repeated_ms(&self) -> u64 {
+        let mut sorted = self.samples_ms;
+        sorted.sort_unstable();
+        Some(sorted[SAMPLES - 2]).filter(|ms| *ms >= STALL_MS / 2).unwrap_or(0)
     }
 
     fn is_stalled(&self, now_ms: u64) -> bool {

@@ -28,6 +28,8 @@ pub struct Recovery {
     state: Mutex<State>,
     /// A copy of `Delay::standing_ms`.
     standing_ms: AtomicU64,
+    /// A copy of `Delay::repeated_ms`.
+    repeated_ms: AtomicU64,
     work_queued: Notify,
     started: Instant,
 }
@@ -59,7 +61,13 @@ pub struct Permit<'a> {
 
 impl Default for Recovery {
     fn default() -> Self {
-        Self { state: Mutex::default(), standing_ms: AtomicU64::new(0), work_queued: Notify::new(), started: Instant::now() }
+        Self {
+            state: Mutex::default(),
+            standing_ms: AtomicU64::new(0),
+            repeated_ms: AtomicU64::new(0),
+            work_queued: Notify::new(),
+            started: Instant::now(),
+        }
     }
 }
 
@@ -93,6 +101,7 @@ impl Recovery {
         self.update(|state, now_ms| {
             state.record_sample(now_ms);
             self.standing_ms.store(state.delay.standing_ms(), Relaxed);
+            self.repeated_ms.store(state.delay.repeated_ms(), Relaxed);
             let is_report_due = self.delay_ms() >= LATE_MS && now_ms >= state.next_report_ms;
             if is_report_due {
                 state.next_report_ms = now_ms + REPORT_INTERVAL_MS;
@@ -108,6 +117,12 @@ impl Recovery {
     /// How long runnable tasks have lately been waiting for the runtime.
     pub fn delay_ms(&self) -> u64 {
         self.standing_ms.load(Relaxed)
+    }
+
+    /// Like [`Self::delay_ms`], but also follows two long delays. A starved runtime takes many seconds for each sample.
+    #[doc(hidden)]
+    pub fn starved_delay_ms(&self) -> u64 {
+        self.delay_ms().max(self.repeated_ms.load(Relaxed))
     }
 
     pub fn headroom(&self) -> Headroom {
@@ -178,6 +193,15 @@ impl Drop for Permit<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn starvation_shows_after_two_samples() {
+        let recovery = Recovery::default();
+        for is_starved in [false, true] {
+            tokio::join!(biased; recovery.sample(Instant::now() + SAMPLE_INTERVAL), tokio::time::advance(Duration::from_secs(3)));
+            assert_eq!((recovery.delay_ms(), recovery.starved_delay_ms() >= 2_000), (0, is_starved));
+        }
+    }
 
     #[tokio::test(start_paused = true)]
     async fn headroom_follows_waiting_work_late_peers_and_this_nodes_delay() {

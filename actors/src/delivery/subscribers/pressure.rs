@@ -62,7 +62,8 @@ impl Subscribers {
     }
 
     pub(crate) fn is_overloaded(&self) -> bool {
-        self.peers.uptime.elapsed_ms() < self.pressure.overloaded_until_ms.load(Relaxed) || self.runtime_pressure() >= PRESSURE_EXTREME
+        self.peers.uptime.elapsed_ms() < self.pressure.overloaded_until_ms.load(Relaxed)
+            || pressure_of(self.peers.recovery.delay_ms() as u32) >= PRESSURE_EXTREME
     }
 
     pub(crate) fn local_pressure(&self) -> f32 {
@@ -77,7 +78,7 @@ impl Subscribers {
 
     /// By itself it refuses no post, because recovery work may be its cause, and that gives way instead.
     fn runtime_pressure(&self) -> f32 {
-        pressure_of(self.peers.recovery.delay_ms() as u32)
+        pressure_of(self.peers.recovery.starved_delay_ms() as u32)
     }
 
     /// The rooms' backlog while the runtime is late. Its unit is a second, because each of a post's many turns then waits for the CPU, and
