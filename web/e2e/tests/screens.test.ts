@@ -148,7 +148,7 @@ async function tourChannel(tab: Tab, check: Check) {
   await tab.page.getByTitle(say('header.about')).click();
   await sees(tab, roomText('archive.channel'));
   await check('channel-details');
-  await button(tab, say('invite.people')).click();
+  await confirm(tab, say('invite.people'));
   await check('add-people');
   await close(tab);
   await tab.page.getByTitle(say('members'), { exact: true }).click();
