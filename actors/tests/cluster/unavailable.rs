@@ -251,6 +251,22 @@ async fn member_who_is_removed_from_a_deferred_room_reconnects_without_its_event
     assert!(received(cluster.node(1), 1, room).is_empty());
 }
 
+#[tokio::test(start_paused = true)]
+async fn member_who_returns_to_a_deferred_room_catches_up_from_the_listed_head() {
+    let (cluster, ada, _, room) = two_rooms().await;
+    let bob = cluster.user_owned_by(1);
+    cluster.node(3).execute(ada, header(room, 3), RoomCommand::Invite { user: bob }).await.unwrap();
+    cluster.node(3).node.flush().await.unwrap();
+    cut_both_ways(&cluster, 1, 3);
+    assert_eq!(head_in(&hello(&cluster, bob, 1, Vec::new()).await.0, room), Some(4));
+    cluster.node(3).execute(ada, header(room, 4), RoomCommand::Kick { user: bob }).await.unwrap();
+    cluster.node(3).post(ada, room, 5, "history, which every member may read").await.unwrap();
+    cluster.node(3).execute(ada, header(room, 6), RoomCommand::Invite { user: bob }).await.unwrap();
+    cluster.reassign_slots(2, 3);
+    wait_for_room(cluster.node(1), 1, room).await;
+    assert_eq!(received(cluster.node(1), 1, room)[..4], ["room 7", "5", "6", "7"]);
+}
+
 async fn wait_for_close(node: &ClusterNode, index: u32) {
     let is_close =
         |command: &WorkerCommand| matches!(command, WorkerCommand::Close { connection, .. } if *connection == connection_id(index));

@@ -84,6 +84,9 @@ fn an_event_between_a_removal_and_a_return_is_a_breach() {
     expected.room(room()).set_member(8, true);
     assert_eq!(removals(&expected, &connection([removal(6), message(8), message(9)])), []);
     assert_eq!(removals(&expected, &connection([removal(6), message(7)]))[0].fact, Fact::Removal);
+    assert_eq!(removals(&expected, &connection([ServerEvent::Room(state(8)), message(7)])).len(), 1);
+    let catch_up = |head| connection([ServerEvent::Behind(Behind { room: room(), head: 5 }), ServerEvent::Room(state(head)), message(7)]);
+    assert_eq!([7, 8].map(|head| removals(&expected, &catch_up(head)).len()), [1, 0], "only a member may catch up");
 }
 
 #[test]

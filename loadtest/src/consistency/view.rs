@@ -17,6 +17,8 @@ pub struct RoomView {
     pub draft: String,
     /// Only REST responses have it.
     pub unread: Option<u64>,
+    /// The head at which the room was served again after `behind`. The events up to it are history, which any member may read.
+    catch_up_head: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -28,7 +30,7 @@ pub struct View {
     /// The rooms for which `behind` has arrived, and nothing since.
     pub behind: BTreeSet<RoomId>,
     gaps: Vec<(RoomId, RangeInclusive<u64>)>,
-    /// The room and seq of each event received, until a check takes them.
+    /// The room of each event received and the seq at which the user had to be a member, until a check takes them.
     pub received: Vec<(RoomId, u64)>,
 }
 
@@ -78,8 +80,10 @@ impl View {
     }
 
     fn apply_state(&mut self, state: RoomState) {
-        self.behind.remove(&state.room);
         let room = self.rooms.entry(state.room).or_default();
+        if self.behind.remove(&state.room) {
+            room.catch_up_head = state.head;
+        }
         room.head = room.head.max(Position { seq: state.head, ordinal: state.ordinal });
         room.marker = room.marker.max(Position { seq: state.read_seq, ordinal: state.read_ordinal });
         room.draft = state.draft;
@@ -87,7 +91,8 @@ impl View {
     }
 
     fn apply_event(&mut self, event: &Event) {
-        self.received.push((event.room, event.seq));
+        let catch_up_head = self.rooms.get(&event.room).map_or(0, |room| room.catch_up_head);
+        self.received.push((event.room, event.seq.max(catch_up_head)));
         self.behind.remove(&event.room);
         let Some(room) = self.rooms.get_mut(&event.room) else { return };
         let is_removal = matches!(event.body, EventBody::Member { user, role: None, .. } if user == self.user);
