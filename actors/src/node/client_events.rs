@@ -9,8 +9,9 @@ use schema::{ClientEvent, ConnectionId, ErrorCode, RoomId, ServerEvent, UserId, 
 
 use super::Node;
 use crate::delivery::subscribers::Subscribers;
+use crate::delivery::unavailable;
 use crate::error::{Refused, code_of};
-use crate::history::View;
+use crate::history::{Confirmation, View};
 use crate::limits::shed::Class;
 use crate::limits::{OVERLOADED, RETRY_NODE_MS};
 use crate::session::core::BEYOND_HEAD;
@@ -51,9 +52,16 @@ impl Node {
     }
 
     fn route_client_event(&self, user: UserId, connection: ConnectionId, event: ClientEvent, precondition: Option<Precondition>) {
+        // Only a room with subscribers has a view. The session checks membership.
+        let view = match event {
+            ClientEvent::Read(client::Read { room, .. }) | ClientEvent::Unread(client::Unread { room, .. }) => {
+                self.services.subscribers.view(room)
+            }
+            _ => None,
+        };
         let mut is_beyond_head = false;
         let event = match event {
-            ClientEvent::Read(e) => match self.check_marker(e.room, e.seq, e.ordinal) {
+            ClientEvent::Read(e) => match view.as_ref().map_or(Some((e.seq, e.ordinal)), |view| validate_marker(view, e.seq, e.ordinal)) {
                 Some((seq, ordinal)) => ClientEvent::Read(client::Read { seq, ordinal, ..e }),
                 None => {
                     is_beyond_head = true;
@@ -61,8 +69,7 @@ impl Node {
                 }
             },
             ClientEvent::Unread(e) => {
-                is_beyond_head =
-                    e.from.is_some_and(|from| self.services.subscribers.view(e.room).is_some_and(|view| from == 0 || from > view.head));
+                is_beyond_head = e.from.is_some_and(|from| view.as_ref().is_some_and(|view| from == 0 || from > view.head));
                 ClientEvent::Unread(e)
             }
             ClientEvent::Delivered(e) => return self.services.delivery.handle_delivered(e.room, user, e.seq),
@@ -85,13 +92,15 @@ impl Node {
             ClientEvent::Show(e) => return e.rooms.into_iter().for_each(|room| self.services.delivery.send_counts(user, connection, room)),
             event => event,
         };
-        if let ClientEvent::Read(client::Read { id, room, .. }) | ClientEvent::Unread(client::Unread { id, room, .. }) = event
-            && is_beyond_head
-            && self.may_be_ahead(user, connection, room)
-        {
-            return self.refuse(connection, id, ErrorCode::Unavailable);
-        }
         let peers = &self.services.peers;
+        if let ClientEvent::Read(client::Read { id, room, seq, .. }) | ClientEvent::Unread(client::Unread { id, room, from: Some(seq) }) =
+            event
+            && view.as_ref().is_some_and(|view| seq > view.head)
+            && peers.is_clustered()
+            && self.services.presence.lists_room(user, room)
+        {
+            return self.refuse_beyond_view(connection, id, room, seq);
+        }
         // The session refuses a draft for any other room, and recording it would only take memory.
         if !matches!(&event, ClientEvent::Draft(draft) if !self.services.presence.lists_room(user, draft.room)) {
             self.services.subscribers.record_request(connection, &event);
@@ -129,16 +138,16 @@ impl Node {
         self.services.shed.check(Class::Presence)
     }
 
-    fn check_marker(&self, room: RoomId, seq: u64, ordinal: u64) -> Option<(u64, u64)> {
-        // Only a room with subscribers has a view. The session checks membership.
-        self.services.subscribers.view(room).map_or(Some((seq, ordinal)), |view| validate_marker(&view, seq, ordinal))
-    }
-
-    /// Whether a member's client may have events from another node that this one lacks.
-    fn may_be_ahead(&self, user: UserId, connection: ConnectionId, room: RoomId) -> bool {
-        let subscribers = &self.services.subscribers;
-        let is_deferred = subscribers.deferred.lock().contains(connection, room);
-        self.services.presence.lists_room(user, room) && (is_deferred || subscribers.may_lag(self.reader(), room))
+    /// The client may have events from another node that this one lacks, so only the room's owner can make the refusal final.
+    fn refuse_beyond_view(&self, connection: ConnectionId, id: u32, room: RoomId, seq: u64) {
+        let services = self.services.clone();
+        tokio::spawn(async move {
+            let response = match services.reader.head(room, Confirmation::Now).await {
+                Ok(head) if head < seq => ServerEvent::Error(BEYOND_HEAD.refusal(id)),
+                _ => unavailable(id),
+            };
+            services.subscribers.send(connection, response);
+        });
     }
 
     fn refuse(&self, connection: ConnectionId, id: u32, why: impl Into<Refused>) {

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::recovery::Work;
+use schema::level::Capability;
 use schema::peer::{Forwarded, Outcome, PeerMessage, ReadMarker, UserChange};
 use schema::server::UserStatus;
 use schema::timing::Backoff;
@@ -70,7 +71,8 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
                 ctx.sessions.send_marker(user, room, marker, true);
             } else {
                 record_received(ctx, marker_change(user, room, seq));
-                ctx.sessions.send_stored_marker(user, room, marker);
+                // A peer of release 0.5.0 does not ask separately for the unread flag to be cleared.
+                ctx.sessions.send_stored_marker(user, room, marker, !ctx.ring.supports(Capability::OwnedReceipts));
             }
         }
         PeerMessage::Detached { user, connection } => {
@@ -92,6 +94,13 @@ pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: Pee
         PeerMessage::Send { connection, event: ServerEvent::Read(_) | ServerEvent::Draft(_) }
             if subscribers.session_slot(connection).is_some_and(|slot| ctx.ring.placement(slot).owner != from) => {}
         PeerMessage::Enter { user, .. } | PeerMessage::Exit { user, .. } if ctx.router.session_owner(user) != Some(from) => {}
+        // A client never lowers its marker, so one that it has seen must survive a crash of the session's owner.
+        PeerMessage::Send { connection, event: ServerEvent::Read(read) } => {
+            for mark in read.marks.iter().filter(|mark| mark.ordinal > 0) {
+                ctx.peers.record_marker(mark.user, read.room, ReadMarker { seq: mark.seq, ordinal: mark.ordinal, delivered: mark.seq });
+            }
+            subscribers.send(connection, ServerEvent::Read(read));
+        }
         PeerMessage::Send { connection, event } if ctx.peers.should_deliver(connection, &event) => subscribers.send(connection, event),
         PeerMessage::Send { .. } => {}
         PeerMessage::Enter { user, room, connections } => drop(tokio::spawn(ctx.delivery.enter_room(user, room, connections))),

@@ -14,7 +14,7 @@ use tokio::time::Instant;
 
 use crate::history::Mark;
 use crate::remote::Inbound;
-use crate::routing::{UnconfirmedChanges, is_marker_change};
+use crate::routing::{UnconfirmedChanges, unread_flag_removal};
 
 /// Requests that arrive within one delay share one pass. The delay grows while the store is unavailable.
 const BACKOFF: Backoff = Backoff::new(Duration::from_secs(1), Duration::from_secs(4));
@@ -65,9 +65,8 @@ pub(super) fn confirm(ctx: &Arc<Inbound>, unconfirmed: &UnconfirmedChanges) -> b
     if !is_local {
         return false;
     }
-    let missed = ctx.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
-    for (user, room, _) in missed.iter().copied().filter(is_marker_change) {
-        // The marker itself is read from the store, but only its message clears the room's unread flag.
+    let mut missed = ctx.peers.received_changes.lock().confirm(changes, Instant::now().into_std());
+    for (user, room, _) in missed.extract_if(.., |change| *change == unread_flag_removal(change.0, change.1)) {
         ctx.sessions.send_marker(user, room, ReadMarker::default(), false);
     }
     schedule_users(ctx, missed.into_iter().map(|(user, ..)| user));

@@ -1,5 +1,5 @@
-//! Pure. The read markers that this node recently passed to sessions. A session saves them a few seconds later, so they are resent to its
-//! successor in case it fails or is replaced first.
+//! Pure. The read markers that this node recently passed to or from sessions. A session saves them a few seconds later, so they are
+//! resent to its successor in case it fails or is replaced first.
 
 use std::collections::HashMap;
 

@@ -17,8 +17,9 @@ pub fn marker_change(user: UserId, room: RoomId, seq: u64) -> ChangeId {
     (user, room, seq | MARKER_FLAG)
 }
 
-pub fn is_marker_change((.., seq): &ChangeId) -> bool {
-    seq & MARKER_FLAG != 0
+/// Asks the session owner to clear the room's unread flag. No message announces it.
+pub fn unread_flag_removal(user: UserId, room: RoomId) -> ChangeId {
+    (user, room, u64::MAX)
 }
 
 /// Stands for a write that no message announced, so that the session owner always rereads the user's rows.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use cluster::NodeId;
+use futures_util::future::try_join;
 use futures_util::{StreamExt, stream};
 use schema::peer::{ExtraMessage, ReadMarker, Topic};
 use schema::record::DraftRow;
@@ -20,7 +21,7 @@ use crate::delivery::stored_receipts::UnsavedReceipt;
 use crate::delivery::write_buffer::{Position, WriteBuffer};
 use crate::history::Confirmation;
 use crate::routing::reconciler::CHANGES_MAX;
-use crate::routing::{marker_change, unannounced_change};
+use crate::routing::{marker_change, unannounced_change, unread_flag_removal};
 use crate::telemetry::metrics::metrics;
 
 const BACKGROUND_TASKS_MAX: usize = 10_000;
@@ -59,18 +60,21 @@ impl Sessions {
             self.peers.record_marker(user, room, marker);
         }
         let grant = self.router.session_grant(user);
-        self.send_stored_marker(user, room, marker);
+        self.send_stored_marker(user, room, marker, true);
         if self.router.session_owner(user).is_none() {
             return self.confirm_grant(user, grant).await;
         }
-        if self.reader.confirm_change(marker_change(user, room, marker.seq)).await? {
-            return Ok(());
-        }
-        // A reread does not clear the unread flag, because the user may have set it again by then.
-        match self.reader.records.fetch::<DraftRow>(DraftRow::key_of(user, room)).await? {
-            Some((DraftRow { unread_from: Some(_), .. }, _)) => Err(Error::Unknown("the session's owner is unreachable".into())),
+        // The marker is acknowledged even if its message is still on its way, so that message must not clear a later unread flag.
+        let confirmed = self.reader.confirm_change(marker_change(user, room, marker.seq));
+        match try_join(confirmed, self.reader.records.fetch::<DraftRow>(DraftRow::key_of(user, room))).await? {
+            (_, Some((DraftRow { unread_from: Some(_), .. }, _))) => self.clear_unread_flag(user, room).await,
             _ => Ok(()),
         }
+    }
+
+    async fn clear_unread_flag(&self, user: UserId, room: RoomId) -> Result<(), Error> {
+        let is_confirmed = self.reader.confirm_change(unread_flag_removal(user, room)).await?;
+        is_confirmed.then_some(()).ok_or_else(|| Error::Unknown("the session's owner is unreachable".into()))
     }
 
     /// Must follow any other write that another owner of these sessions may not have read. Each comes with the grant under which the

@@ -70,9 +70,9 @@ impl Sessions {
         true
     }
     /// Like `send_marker` for a marker that came over REST, but leaves the session passive if it can.
-    pub(crate) fn send_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker) {
+    pub(crate) fn send_stored_marker(self: &Arc<Self>, user: UserId, room: RoomId, marker: ReadMarker, clears_flag: bool) {
         if !self.handle_passively(user, &Input::Read { connection: None, id: 0, room, seq: marker.seq, ordinal: marker.ordinal }) {
-            self.send_marker(user, room, marker, false);
+            self.send_marker(user, room, marker, !clears_flag);
         }
     }
     /// Drops the message if the session is remote. The sender resends it to the owner once it has the new table.

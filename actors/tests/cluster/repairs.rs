@@ -213,15 +213,21 @@ async fn late_join_from_a_former_owner_does_not_undo_a_forgotten_removal() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn late_confirmation_of_a_rest_marker_keeps_a_newer_unread_flag() {
-    let fixture = Fixture::new().await;
-    let (cluster, room, member) = (&fixture.cluster, fixture.room, fixture.member);
-    cluster.net.cut(NodeId(1), NodeId(2));
-    cluster.node(1).node.read(member, room, 3, 2).await.unwrap();
-    cluster.node(3).node.handle_client_event(member, connection_id(1), ClientEvent::Unread(Unread { id: 1, room, from: Some(2) }));
-    fixture.reset_link(1, 2).await;
-    let state = cluster.node(2).node.room(member, room).await.unwrap();
-    assert_eq!((state.read_seq, state.unread_from), (3, Some(2)));
+async fn late_or_lost_rest_marker_keeps_a_newer_unread_flag() {
+    for is_lost in [false, true] {
+        let Fixture { cluster, room, member, .. } = Fixture::new().await;
+        cluster.net.cut(NodeId(1), NodeId(2));
+        cluster.node(1).node.read(member, room, 3, 2).await.unwrap();
+        cluster.node(3).node.handle_client_event(member, connection_id(1), ClientEvent::Unread(Unread { id: 1, room, from: Some(2) }));
+        cluster.node(3).wait_for_event(1, |event| matches!(event, ServerEvent::Ok(_)).then_some(())).await;
+        if is_lost {
+            cluster.net.break_between(NodeId(1), NodeId(2));
+        }
+        cluster.net.heal(NodeId(1), NodeId(2));
+        settle().await;
+        let state = cluster.node(2).node.room(member, room).await.unwrap();
+        assert_eq!((state.read_seq, state.unread_from), (3, Some(2)));
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -243,6 +249,31 @@ async fn marker_that_is_ahead_of_a_lagging_node_may_be_repeated() {
     assert_eq!(response(1, seq).await, Some(ErrorCode::Unavailable));
     fixture.reset_link(1, 3).await;
     assert_eq!([response(2, seq).await, response(3, seq + 1).await], [None, Some(ErrorCode::BadRequest)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn marker_that_overtakes_its_message_may_be_repeated() {
+    let Fixture { cluster, room, creator, member } = Fixture::new().await;
+    cluster.net.cut(NodeId(1), NodeId(3));
+    let seq = cluster.node(1).post(creator, room, 3, "three").await.unwrap().seq;
+    cluster.node(3).node.handle_client_event(member, connection_id(1), ClientEvent::Read(Read { id: 1, room, seq, ordinal: 3 }));
+    cluster.net.heal(NodeId(1), NodeId(3));
+    let code = |event: &ServerEvent| if let ServerEvent::Error(refusal) = event { Some(refusal.code) } else { None };
+    assert_eq!(cluster.node(3).wait_for_event(1, code).await, ErrorCode::Unavailable);
+}
+
+#[tokio::test(start_paused = true)]
+async fn marker_that_another_device_has_received_survives_a_crash() {
+    let mut fixture = Fixture::new().await;
+    let (room, member) = (fixture.room, fixture.member);
+    fixture.cluster.node(2).attach(member, 2, Vec::new()).await;
+    fixture.cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Never } else { Fault::None });
+    fixture.cluster.node(2).node.handle_client_event(member, connection_id(2), ClientEvent::Read(Read { id: 1, room, seq: 3, ordinal: 2 }));
+    fixture.cluster.node(3).wait_for_event(1, |event| matches!(event, ServerEvent::Read(_)).then_some(())).await;
+    fixture.cluster.fail_over(2, 1);
+    fixture.cluster.store.set_faults(|_| Fault::None);
+    settle().await;
+    assert_eq!(fixture.cluster.node(1).node.room(member, room).await.unwrap().read_seq, 3);
 }
 
 #[tokio::test(start_paused = true)]

@@ -191,8 +191,10 @@ impl SimNet {
             }
         };
         tokio::select! {
-            () = copy => {}
+            // A break that is followed at once by a heal must still discard the held bytes.
+            biased;
             _ = broken.wait_for(|faults| faults.breaks(from, to) != breaks) => {}
+            () = copy => {}
         }
         let _ = write.shutdown().await;
     }

@@ -25,13 +25,6 @@ impl Subscribers {
         self.deadlines[self.shard_index(room)].lock().on_request(owner);
     }
 
-    /// Whether the room may have events that are neither in this node's view nor on their way to it.
-    pub(crate) fn may_lag(&self, reader: &Reader, room: RoomId) -> bool {
-        let Some(owner) = reader.owner(room) else { return !reader.is_room_caught_up(room) };
-        let is_pending = |entry: &Entry| entry.remote.as_ref().is_some_and(|remote| remote.subscriptions.pending_subscription().is_some());
-        !self.peers.linked_nodes().contains(&owner) || self.shard(room).lock().get(&room).is_some_and(is_pending)
-    }
-
     /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped. For a room that
     /// is now local, the slot actor broadcasts the missed events instead (`catch_up_subscribers`).
     pub fn resubscribe(&self, reader: &Reader, is_affected: &impl Fn(RoomId) -> bool) {
