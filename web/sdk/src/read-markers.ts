@@ -25,6 +25,8 @@ export interface ReadMarkers {
 export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: RoomId) => boolean): ReadMarkers {
   const readDue = new Map<RoomId, { seq: number; ordinal: number }>();
   const unreadDue = new Map<RoomId, { from: number }>();
+  /** Each room's last request, unless a change has followed it. */
+  const lastSent = new Map<RoomId, object>();
   const deliveredDue = new Set<RoomId>();
   let readTimer: ReturnType<typeof setTimeout> | undefined;
 
@@ -33,15 +35,16 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
   }
 
   /** After a temporary error, a request is due again unless it would undo a later marker or a change of the unread mark. */
-  function send<Name extends 'read' | 'unread'>(name: Name, due: Map<RoomId, Omit<Requests[Name], 'room'> & { from?: number }>): void {
+  function send<Name extends 'read' | 'unread'>(name: Name, due: Map<RoomId, Omit<Requests[Name], 'room'>>): void {
     for (const [room, request] of due) {
+      due.delete(room);
+      lastSent.set(room, request);
       connection.request(name, { room, ...request } as Requests[Name]).catch((error: Partial<RequestError>) => {
-        if (!error.temporary || due.has(room) || rooms.all.get(room)?.state.unread_from !== request.from) return;
+        if (!error.temporary || lastSent.get(room) !== request) return;
         due.set(room, request);
         flushAfter(Math.max(error.retryAfterMs ?? 0, READ_RETRY_MS));
       });
     }
-    due.clear();
   }
 
   /** Read markers go first, because a later `read` would clear an unread mark. */
@@ -70,29 +73,31 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
   });
 
   return {
-    flush,
     read(room, seq, ordinal) {
       const state = rooms.all.get(room)?.state;
-      if (!state || isConcealed(room) || (seq <= state.read_seq && state.unread_from == null)) return;
+      if (isConcealed(room) || !state || (seq <= state.read_seq && !state.unread_from)) return;
       // If this fails, the marker clears the mark.
-      if (state.unread_from != null) connection.request('unread', { room }).catch(() => undefined);
+      if (state.unread_from) connection.request('unread', { room }).catch(() => undefined);
       unreadDue.delete(room);
       rooms.raise(room, seq, ordinal);
+      lastSent.delete(room);
       readDue.set(room, { seq, ordinal });
       flushAfter(READ_EVERY_MS);
     },
     unread(room, from, isUrgent) {
       if (isConcealed(room) || (!isUrgent && rooms.all.get(room)?.state.unread_from === from)) return;
       rooms.setUnreadFrom(room, from);
+      lastSent.delete(room);
       unreadDue.set(room, { from });
       if (isUrgent) flush();
       else flushAfter(READ_EVERY_MS);
     },
+    flush,
     onReady(ready) {
       for (const state of ready.rooms) {
         const ours = rooms.all.get(state.room)?.state;
         // A node that was killed may have lost the marker. Sending it again must not clear an unread mark that was set since.
-        if (ours && ours.read_seq > state.read_seq && state.unread_from == null) {
+        if (ours && ours.read_seq > state.read_seq && !state.unread_from) {
           readDue.set(state.room, { seq: ours.read_seq, ordinal: ours.read_ordinal });
         }
       }
@@ -101,8 +106,9 @@ export function readMarkers(connection: Link, rooms: Rooms, isConcealed: (room: 
     },
     onFrame(frame) {
       // Another device set an unread mark, which an older marker from this one must not clear.
-      if ('read' in frame && frame.read.marks.some((mark) => mark.user === rooms.me && mark.unread_from != null)) {
+      if ('read' in frame && frame.read.marks.some((mark) => mark.user === rooms.me && mark.unread_from)) {
         readDue.delete(frame.read.room);
+        lastSent.delete(frame.read.room);
       }
     },
   };

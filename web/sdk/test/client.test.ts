@@ -120,3 +120,23 @@ test.each([
   await vi.advanceTimersByTimeAsync(2_000);
   expect(marks().flatMap(({ from }) => from ?? [])).toEqual(expected);
 });
+
+test.each([
+  ['the newer of two is sent again', undefined, [3, 4], [3, 4, 4]],
+  ['one that was to clear an older unread mark is sent again', 1, [3], [3, 3]],
+])('of refused read markers, %s', async (_, unreadFrom, seqs, expected) => {
+  const { sent, receive, ready } = await dial();
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const markers = () => sent.flatMap((frame) => (JSON.parse(frame) as { read?: { id: number; seq: number } }).read ?? []);
+  ready();
+  for (const seq of seqs) {
+    client.read(ROOM, seq, seq);
+    // As `ready` does after a read without a connection.
+    if (unreadFrom) client.rooms.setUnreadFrom(ROOM, unreadFrom);
+    await vi.advanceTimersByTimeAsync(1_000);
+  }
+  for (const { id } of markers()) receive({ error: { id, code: 'unavailable', message: 'unavailable' } });
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect(markers().map(({ seq }) => seq)).toEqual(expected);
+});
