@@ -362,8 +362,10 @@ impl State {
         let mut effects = Vec::new();
         let elapsed_ms = self.ctx.router.elapsed_ms();
         let is_request = input.requester().is_some();
-        // The repetition of a status changes nothing in the core, but the first attempt may still be unsaved.
+        // The repetition of a status changes nothing in the core, but the first attempt may still be unsaved, or a successor may
+        // have stored another status.
         let mut must_be_stored = matches!(input, Input::Presence { .. });
+        self.unsaved.is_unconfirmed |= must_be_stored;
         self.core_mut().handle(input, elapsed_ms, &mut effects);
         for mut effect in effects {
             must_be_stored |= matches!(effect, Effect::SaveLeft { .. });

@@ -14,7 +14,7 @@ use super::core::DraftState;
 pub struct Unsaved {
     drafts: HashMap<RoomId, (DraftState, u64)>,
     chosen: Option<(Status, u64)>,
-    /// Rows were written that another owner of the session may not have read.
+    /// Rows were written that another owner of the session may not have read, or a request relies on rows that it may have changed.
     pub(super) is_unconfirmed: bool,
 }
 

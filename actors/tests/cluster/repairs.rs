@@ -297,3 +297,24 @@ async fn local_draft_that_waits_behind_a_return_follows_the_rooms_state() {
     let frames = fixture.frames();
     assert_eq!((&frames[0], frames.last().unwrap().as_str()), (&format!("room at {head}"), "draft hello"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn replaced_session_does_not_acknowledge_the_status_that_it_already_has() {
+    let Fixture { cluster, member, .. } = Fixture::new().await;
+    cluster.node(2).attach(member, 1, Vec::new()).await;
+    let is_acknowledged = async |node, id, status| {
+        cluster.node(node).node.handle_client_event(member, connection_id(1), ClientEvent::Presence(Presence { id, status }));
+        let outcome = |event: &ServerEvent| match event {
+            ServerEvent::Ok(done) if done.id == id => Some(true),
+            ServerEvent::Error(refusal) if refusal.id == id => Some(false),
+            _ => None,
+        };
+        cluster.node(node).wait_for_event(1, outcome).await
+    };
+    assert!(is_acknowledged(2, 1, Status::Online).await);
+    [1, 3].into_iter().for_each(|node| cluster.net.cut(NodeId(node), NodeId(2)));
+    cluster.move_slots_without_telling(1, |_, owner| owner == NodeId(2), 2);
+    tokio::time::sleep(Duration::from_millis(500)).await; // poll: paused time, until the successor serves the session
+    assert!(is_acknowledged(3, 2, Status::Invisible).await);
+    assert!(!is_acknowledged(2, 3, Status::Online).await);
+}

@@ -61,8 +61,8 @@ pub fn check_all_decode<T: DeserializeOwned>(kind: &str, samples: &[&str]) {
             false => from_msgpack::<T>(&from_hex(&text)).map(drop),
         };
         assert!(decoded.is_ok(), "{kind}/{name} no longer decodes: {}", decoded.unwrap_err());
-        let stem = name.split('.').next().unwrap_or(name);
-        assert!(samples.contains(&stem), "{kind}/{name} has no sample: golden files must never be retired");
+        let has_sample = samples.iter().any(|sample| sample.split('.').next() == name.split('.').next());
+        assert!(has_sample, "{kind}/{name} has no sample: golden files must never be retired");
     }
 }
 

@@ -220,7 +220,7 @@ fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
     let room = room();
     samples!(ExtraMessage {
         Batch "batch" => ExtraMessage::Batch { messages: vec![PeerMessage::Unfollow { room }, PeerMessage::Online { room, count: 3 }] },
-        MuteCounts "mute_counts" => ExtraMessage::MuteCounts { rooms: vec![room] },
+        MuteCounts "mute_counts.4" => ExtraMessage::MuteCounts { rooms: vec![room], members: vec![schema::peer::UserFilter::EVERYONE] },
         UnmuteCounts "unmute_counts" => ExtraMessage::UnmuteCounts { room },
         Received "received" => ExtraMessage::Received { process: 77, through: 512 },
         Renew "renew" => ExtraMessage::Renew { topics: topics() },
