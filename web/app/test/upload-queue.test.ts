@@ -1,7 +1,7 @@
 // A sent message with files is posted once, or stays visible, through outages and reloads.
 
 import 'fake-indexeddb/auto';
-import { RequestError, type Client, type Entry, type FilesApi, type OutgoingMessage } from '@hubbub/sdk';
+import { RequestError, type Client, type Entry, type FilesApi, type OutgoingMessage, type UploadOptions } from '@hubbub/sdk';
 import { IDBFactory } from 'fake-indexeddb';
 import { beforeEach, expect, onTestFinished, test, vi } from 'vitest';
 import en from '../src/words/en';
@@ -36,7 +36,7 @@ async function openPage(user: string = 'ann') {
   const send = vi.fn(async ({ act }: Entry) => {
     if ('post' in act) posted.push(act.post);
   });
-  const upload = vi.fn(async (_room: string, file: File) => ({ attachment: { id: await file.text() } }));
+  const upload = vi.fn(async (_room: string, file: File, _options: UploadOptions) => ({ attachment: { id: await file.text() } }));
   const outbox = { entries: [] as Entry[], reload: vi.fn() };
   const room = { log: { head: 0 }, state: { head: 7 } };
   const client = { connection, on, outbox, rooms: { on: vi.fn(), encrypted: new Map(), all: new Map([['room', room]]) } };
@@ -54,6 +54,7 @@ async function openPage(user: string = 'ann') {
     unsent,
     stored: () => unsentUploads.keys(),
     shown: () => unsentMessages([], uploads()).map(({ text, failed }) => ({ text, failed })),
+    errorOf: (code: string) => new PageError(code, code),
     failOnce: (code: string) => upload.mockRejectedValueOnce(new PageError(code, code)),
     connect(): void {
       connection.state = 'open';
@@ -213,3 +214,27 @@ test.each([
   await vi.waitUntil(() => posted.length === expected.length);
   expect(posted.map(({ text }) => text)).toEqual(expected);
 });
+
+test.each(['kept', 'removed'])(
+  'a file that was attached days ago, and that the server has %s, is posted with its content',
+  async (fate) => {
+    const page = await openPage();
+    const resumed: (string | undefined)[] = [];
+    page.upload.mockImplementation(async (_room, _file, { resume, onProgress }) => {
+      resumed.push(resume);
+      if (resume && fate === 'removed') throw page.errorOf('not_found');
+      const id = resume ?? `upload ${resumed.length}`;
+      onProgress?.(1, id);
+      return { attachment: { id } };
+    });
+    page.connect();
+    page.queue.add([new File(['figures'], 'figures.txt')], { composer: 'room', room: 'room' });
+    await vi.waitUntil(() => page.uploads()[0]?.attachment);
+    vi.setSystemTime(Date.now() + 3 * 86_400_000);
+    onTestFinished(() => void vi.useRealTimers());
+    await page.say('Budget');
+    await vi.waitUntil(() => posted.length > 0);
+    expect(resumed).toEqual(fate === 'kept' ? [undefined, 'upload 1'] : [undefined, 'upload 1', undefined]);
+    expect(posted).toEqual([{ text: 'Budget', attachments: [{ id: fate === 'kept' ? 'upload 1' : 'upload 3' }] }]);
+  },
+);

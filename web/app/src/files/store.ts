@@ -20,6 +20,8 @@ export interface Upload {
   storedBytes: number;
   running?: AbortController;
   attachment?: Attachment;
+  /** When the server last confirmed `attachment`. */
+  confirmedAt?: number;
   error?: string;
   /** The error is temporary, and the queue tries again by itself. */
   willRetry?: boolean;

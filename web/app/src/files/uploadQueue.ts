@@ -16,6 +16,8 @@ const PARALLEL_MAX = 3;
 const FILES_PER_MESSAGE = 10;
 /** For uploads that fail while the socket stays open. A reconnect retries at once. */
 const RETRY_MS = 30_000;
+/** The server removes an upload that is not posted, by default after a day. One that is older than this is checked before its post. */
+const CONFIRMED_MS = 3_600_000;
 
 const RETRYING = { error: undefined, willRetry: false, isStalled: false };
 
@@ -142,8 +144,12 @@ export class UploadQueue {
     const done = this.nextToPost(uploads);
     const waiting = uploads.find(({ running, attachment, error }) => !running && !attachment && !error);
     const exposed = uploads.find(({ room, id, encrypted }) => id && !encrypted && this.isEncrypted(room));
+    const doubtful = done?.[1].find(({ confirmedAt = 0 }) => Date.now() - confirmedAt > CONFIRMED_MS);
     if (exposed) {
       this.restart(exposed);
+    } else if (doubtful) {
+      // Resuming a complete upload only asks for its state.
+      update(doubtful.key, { attachment: undefined });
     } else if (done) {
       void this.post(...done);
     } else if (waiting && this.client.connection.state === 'open' && uploads.filter(({ running }) => running).length < PARALLEL_MAX) {
@@ -203,8 +209,11 @@ export class UploadQueue {
       const onProgress = (storedBytes: number, id: string): void =>
         update(key, { storedBytes, id, encrypted, ...(storedBytes > resumedAt && { isStalled: false }) });
       const { attachment } = await this.api.upload(room, encrypted?.file ?? file, { resume, signal: running.signal, onProgress });
-      update(key, { running: undefined, isStalled: false, attachment: { ...attachment, ...encrypted?.details, ...details } });
+      const complete = { ...attachment, ...encrypted?.details, ...details };
+      update(key, { running: undefined, isStalled: false, attachment: complete, confirmedAt: Date.now() });
     } catch (error) {
+      // The upload has expired, and starts again.
+      if (resume && codeOf(error) === 'not_found') return update(key, { running: undefined, id: undefined, storedBytes: 0 });
       const isGone = ['not_found', 'too_long'].includes(codeOf(error));
       // A full disk does not pass soon, so the user is told.
       const willRetry = error instanceof RequestError && error.temporary && error.code !== 'read_only';
