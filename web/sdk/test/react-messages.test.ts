@@ -175,6 +175,16 @@ test('a refused message can be retried or discarded, and one that awaits its ans
   expect(list.current.messages).toEqual([]);
 });
 
+test('a refused message that another tab has retried is not sent again', async () => {
+  const { server, list } = await openRoom(0);
+  await step(() => list.current.send('hello'));
+  await step(() => server.refuse(server.requests('post')[0]!, 'forbidden'));
+  const { key } = list.current.messages[0]!;
+  await server.client.defaultOutbox!.store.remove(key);
+  await step(() => list.current.retry(key));
+  expect([server.requests('post').length, list.current.messages]).toEqual([1, []]);
+});
+
 test('an edit, a reaction and a deletion show at once, and a refusal undoes each', async () => {
   const { server, list } = await openRoom(1);
   const { edit, react, remove } = list.current;

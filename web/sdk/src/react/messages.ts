@@ -66,7 +66,11 @@ function actionsOf(client: Client, room: RoomId, { loadOlder, markRead }: Timeli
       client.typing(room, false);
       await client.send(room, typeof message === 'string' ? { text: message } : message);
     },
-    retry: (key) => outbox.retry(key),
+    // Unlike `outbox.retry`, a withdrawal notices that another tab has dealt with the message, and tells the other tabs.
+    retry: async (key) => {
+      const failed = outbox.entries.find(({ cmid, state }) => cmid === key && state === 'failed');
+      if (failed && (await withdraw(outbox, key))) await outbox.add(failed.room, failed.act);
+    },
     discard: async (key) => {
       await withdraw(outbox, key);
     },
