@@ -1,15 +1,18 @@
 """Sends JSON requests with an API key, and retries temporary errors."""
 
 import json
+import os
 import random
 import threading
 import time
+from copy import copy
 from http.client import HTTPException, HTTPResponse
 from typing import Any
 from urllib.error import HTTPError
 from urllib.parse import quote, urlencode
-from urllib.request import Request, urlopen
+from urllib.request import Request
 
+from ._pool import Response, process_pool
 from .models import Json
 
 DELAY_MAX_S = 10
@@ -29,14 +32,19 @@ class ApiError(Exception):
         self.retry_after = retry_after
 
 
-class _RequestLimit(threading.Semaphore):
-    """Unlike its base class it can be pickled, so that a client can be passed to another process."""
+class _RequestLimit:
+    """Has a semaphore for each process, because a child of `fork` lacks the threads that would release its parent's."""
 
     def __init__(self, size: int) -> None:
-        super().__init__(size)
         self._size = size
+        self._semaphores: dict[int, threading.Semaphore] = {}
+
+    def semaphore(self) -> threading.Semaphore:
+        process = os.getpid()
+        return self._semaphores.get(process) or self._semaphores.setdefault(process, threading.Semaphore(self._size))
 
     def __reduce__(self) -> tuple[type, tuple[int]]:
+        """A semaphore cannot be pickled, but a client can be passed to another process."""
         return type(self), (self._size,)
 
 
@@ -79,7 +87,7 @@ class Transport:
         if file is not None:
             request = Request(self._base_url + path, file, {"Content-Type": "application/octet-stream"}, method=method)
         else:
-            data = None if body is None else json.dumps({name: value for name, value in body.items() if value is not None}).encode()
+            data = None if body is None else encode_json({name: value for name, value in body.items() if value is not None})
             request = Request(self._base_url + path, data, {"Content-Type": "application/json"}, method=method)
         if user is not None:
             request.add_header("Hubbub-User", user)
@@ -98,8 +106,14 @@ class Transport:
         return self._send(request)
 
     def _send(self, request: Request) -> Any:
-        with self._limit:
-            return send_request(request, self._timeout)
+        with self._limit.semaphore():
+            # urllib rewrites a request for its proxy. Rewritten again for a retry, an HTTPS request would lose its TLS.
+            return send_request(copy(request), self._timeout)
+
+
+def encode_json(value: Json) -> bytes:
+    """UTF-8 cannot hold a surrogate. Python's escape for one is also JSON's."""
+    return json.dumps(value, ensure_ascii=False).encode(errors="backslashreplace")
 
 
 def with_query(path: str, **parameters: str | int | None) -> str:
@@ -112,7 +126,7 @@ def send_request(request: Request, timeout: float) -> Any:
     """Make one attempt. Return the JSON body, or None if the response is complete and has no body."""
     try:
         try:
-            with urlopen(request, timeout=timeout) as response:
+            with process_pool().open(request, timeout) as response:
                 return _json_body(response)
         except HTTPError as error:
             with error:
@@ -121,7 +135,7 @@ def send_request(request: Request, timeout: float) -> Any:
         raise ApiError(f"no response from {request.type}://{request.host}: {error}") from error
 
 
-def _json_body(response: HTTPResponse) -> Any:
+def _json_body(response: Response | HTTPResponse) -> Any:
     # Without a length or chunks, a response that was cut in its headers reads as an empty body.
     is_delimited = response.length is not None or response.chunked
     body = response.read()

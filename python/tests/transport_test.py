@@ -15,7 +15,7 @@ PROBLEM = b'{"code": "not_found", "detail": "no such user", "temporary": false}'
 
 def response(status, body, headers=None):
     headers = f"Content-Length: {len(body)}\r\n" if headers is None else headers
-    return f"HTTP/1.1 {status} Reason\r\n{headers}\r\n".encode() + body
+    return f"HTTP/1.1 {status} Reason\r\nConnection: close\r\n{headers}\r\n".encode() + body
 
 
 def chunked(status, body):

@@ -7,6 +7,7 @@ from typing import Self, TypeVar, cast
 from urllib.parse import urlencode, urlsplit
 
 from ..models import Json
+from ..transport import encode_json
 from .credentials import Authenticator, Credentials, TokenCallback, checked_id
 from .delivery import PAGE_EVENTS
 from .errors import RealtimeError
@@ -219,7 +220,7 @@ class RealtimeClient:
         It makes one attempt, and returns False if the client is offline or the server is busy or limits the rate.
         """
         self._require_user()
-        body = {"room": checked_id(room, "room"), "service": "floating_reactions", "data": json.dumps({"counts": dict(counts)})}
+        body = {"room": checked_id(room, "room"), "service": "floating_reactions", "data": encode_json({"counts": dict(counts)}).decode()}
         _checked_frame("rpc", body)
         if not ((link := self._connection.link) and link.is_ready):
             return False

@@ -15,7 +15,7 @@ from urllib.request import Request
 from uuid import UUID, uuid4
 
 from ..models import Json
-from ..transport import ApiError, send_request
+from ..transport import ApiError, encode_json, send_request
 from .errors import RealtimeError
 from .resume_token import ResumeTokens
 
@@ -157,7 +157,7 @@ class Authenticator:
             raise
 
     async def _post(self, url: str, body: Json, bearer: str | None = None, timeout: float = HTTP_TIMEOUT_S) -> Json:
-        request = Request(url, json.dumps(body).encode(), {"Content-Type": "application/json", "Hubbub-Client": "native"})
+        request = Request(url, encode_json(body), {"Content-Type": "application/json", "Hubbub-Client": "native"})
         if bearer:
             request.add_unredirected_header("Authorization", f"Bearer {bearer}")
         try:

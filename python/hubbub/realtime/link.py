@@ -5,11 +5,14 @@ import json
 import logging
 import math
 import random
+import ssl
 import time
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
+from functools import cache
 from itertools import count
+from typing import Any
 
 from websockets.asyncio.client import ClientConnection, connect
 from websockets.exceptions import ConnectionClosed
@@ -48,8 +51,16 @@ def encode(kind: str, body: Json) -> bytes:
     return json.dumps({kind: fields}, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode()
 
 
+@cache
+def _tls_context() -> ssl.SSLContext:
+    """Loading the system's certificates blocks the event loop, so reconnects share one context."""
+    return ssl.create_default_context()
+
+
 async def open_socket(url: str) -> ClientConnection:
     """Connect to the node at an HTTP base URL."""
+    # `ssl=None` would refuse a redirect to TLS.
+    tls: dict[str, Any] = {"ssl": _tls_context()} if url.startswith("https:") else {}
     return await connect(
         f"ws{url.removeprefix('http')}/v1/ws?level=5",
         subprotocols=[Subprotocol("hubbub.v1.json")],
@@ -58,6 +69,7 @@ async def open_socket(url: str) -> ClientConnection:
         close_timeout=1,
         max_size=INCOMING_BYTES_MAX,
         logger=SOCKET_LOGGER,
+        **tls,
     )
 
 
