@@ -19,9 +19,15 @@ const CONNECTION_ATTRIBUTES = ['url', 'view', 'name', 'room', 'workspace', 'wait
 const styles = new CSSStyleSheet();
 styles.replaceSync(HOST_CSS);
 
+/** The keys that went down in the focused field. The page saw any other go down, and must see its release. */
+const typedKeys = new Set<string>();
+
 /** A page's shortcuts exempt text fields, but see only the element as the target. Its dialogs still need Escape and Tab. */
 function shieldTyping(event: Event): void {
-  if (event.target instanceof HTMLTextAreaElement && !['Escape', 'Tab'].includes((event as KeyboardEvent).key)) event.stopPropagation();
+  const { type, target, key, code, repeat } = event as KeyboardEvent;
+  if (!(target instanceof HTMLTextAreaElement) || ['Escape', 'Tab'].includes(key)) return;
+  if (type === 'keydown' && !repeat) typedKeys.add(code);
+  if (type !== 'keyup' || typedKeys.delete(code)) event.stopPropagation();
 }
 
 class HubbubChat extends HTMLElement {
@@ -36,6 +42,7 @@ class HubbubChat extends HTMLElement {
   constructor() {
     super();
     for (const type of ['keydown', 'keypress', 'keyup', 'paste']) this.#shadow.addEventListener(type, shieldTyping);
+    this.#shadow.addEventListener('focusout', () => typedKeys.clear());
     // A page can set the property before this script has loaded, which would hide the accessor.
     if (Object.hasOwn(this, 'labels')) {
       this.#labels = this.labels;

@@ -66,6 +66,34 @@ test("a stranger cannot post without the site's login", async () => {
   expect(await (await fetchLoggedIn(site.url, { name: 'Morgan', password: 'a guess' }, '/chat-token')).text()).toBe('');
 });
 
+test('the page sees the release of a key only if it saw the press', async () => {
+  await startEvent('keys');
+  const { tab } = await site.visit(browser, 'Ada');
+  const { page, composer } = tab;
+  const { keyboard } = page;
+  await composer.waitFor();
+  const seen = await page.evaluateHandle(() => {
+    const events: string[] = [];
+    for (const type of ['keydown', 'keyup'] as const) addEventListener(type, ({ code }) => events.push(`${type} ${code}`));
+    return events;
+  });
+  // An earlier press in the field, which ends outside it.
+  await composer.focus();
+  await keyboard.down('w');
+  await composer.blur();
+  await keyboard.up('w');
+  await seen.evaluate((events) => events.splice(0));
+
+  await keyboard.down('w');
+  await composer.click();
+  // The held key repeats in the field.
+  await keyboard.down('w');
+  await keyboard.up('w');
+  await keyboard.type('was');
+  expect(await seen.jsonValue()).toEqual(['keydown KeyW', 'keyup KeyW']);
+  await tab.close();
+});
+
 test('a second visitor can post, but cannot find, contact, moderate or rename to another', async () => {
   const { room } = await startEvent('second');
   const [ada, silent, ben] = [await visitor('Ada'), await visitor('Silent'), await visitor('Ben')];

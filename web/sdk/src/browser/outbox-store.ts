@@ -71,8 +71,13 @@ export class BrowserOutbox extends Emitter<{ written: undefined; error: unknown 
 /** Erases the unsent messages and drafts that the provider and the components keep in this browser. It needs no client. */
 export async function eraseUnsent(): Promise<void> {
   const storage = new UserStorage();
-  const outbox = new BrowserOutbox(storage);
   storage.erase();
-  // Transactions run in order, so this waits for the erasure.
-  await outbox.load();
+  // Without `BrowserOutbox`, which would add to the element's first script.
+  try {
+    const transaction = (await openDatabase(storage.name)).transaction('outbox', 'readwrite');
+    transaction.objectStore('outbox').clear();
+    await committed(transaction);
+  } catch {
+    // A sign-out must also finish where the browser has no working database.
+  }
 }
