@@ -156,6 +156,15 @@ test('pictures, custom emoji and stickers reach the other member', async () => {
   await ann.page.getByRole('option', { name: 'team_logo' }).click();
   await ann.composer.press('Enter');
   await eventually(() => pixels(ben.list.getByAltText(':team_logo:'))).toEqual([200, 200]);
+  await button(ann, 'Emoji').click();
+  await ann.page.getByPlaceholder('Search emoji').fill('rocket');
+  await ann.page.getByRole('region', { name: 'Search results' }).waitFor();
+  await ann.page.getByPlaceholder('Search emoji').fill('team_logo');
+  await ann.page.getByTitle(':team_logo:').and(ann.page.getByRole('button')).waitFor();
+  expect(await ann.page.getByText('No emoji found').count()).toBe(0);
+  await ann.page.keyboard.press('Enter');
+  await eventually(() => ann.composer.inputValue()).toBe(':team_logo:');
+  await ann.composer.fill('');
   for (const [sticker, name, side] of [
     ['team_logo', 'team_logo.jpeg', 200],
     ['Party', 'Party.png', 320],

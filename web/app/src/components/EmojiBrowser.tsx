@@ -2,7 +2,8 @@
 
 import { useEffect, useMemo, useRef, useState, type KeyboardEvent, type ReactNode } from 'react';
 import { useShortcodes } from '../markdown/emoji';
-import { slot } from '../shell/registry';
+import { customEmojiRows } from '../room/choices';
+import { composerHooks, slot } from '../shell/registry';
 import { spoken } from '../words';
 import { t } from '../words/features/emoji';
 import { loadEmoji, noteEmoji, recentEmoji, type Emoji } from './EmojiPicker';
@@ -30,11 +31,13 @@ export function EmojiBrowser({ onPick }: { onPick: (emoji: string) => void }): R
   const list = useRef<HTMLDivElement>(null);
   useEffect(() => void loadEmoji().then(setAll, () => undefined), []);
   const shortcodes = useShortcodes(true);
+  const custom = composerHooks.useCustomEmoji();
   const found = useMemo(
     () =>
       query.trim() && all.length > 0 ? searchEmoji(query, all, shortcodes).map(({ key, label }): Emoji => [key, label, '', -1]) : null,
     [all, query, shortcodes],
   );
+  const isEmpty = found?.length === 0 && searchEmoji(query, customEmojiRows(custom), null).length === 0;
   const grids = useMemo(() => <Categories all={all} onPick={onPick} />, [all, onPick]);
   const tops = (): number[] => [...(list.current?.querySelectorAll<HTMLElement>('[data-grid]') ?? [])].map((grid) => grid.offsetTop);
   const jump = (index: number): void => list.current?.scrollTo({ top: tops()[index] });
@@ -55,10 +58,13 @@ export function EmojiBrowser({ onPick }: { onPick: (emoji: string) => void }): R
           }}
           onKeyDown={(event) => {
             // Until the shortcodes have loaded, the first match may be the wrong one.
-            if (event.key !== 'Enter' || event.nativeEvent.isComposing || !shortcodes || !found?.[0]) return;
+            if (event.key !== 'Enter' || event.nativeEvent.isComposing || !shortcodes || !found) return;
             // Otherwise the same key press would activate the control that gets the focus back.
             event.preventDefault();
-            pick(found[0][0], onPick);
+            const [best] = searchEmoji(query, [...all, ...customEmojiRows(custom)], shortcodes);
+            // The recent emoji are drawn as text, so a custom one is not added to them.
+            if (best?.key.startsWith(':')) onPick(best.key);
+            else if (best) pick(best.key, onPick);
           }}
         />
       </label>
@@ -78,7 +84,8 @@ export function EmojiBrowser({ onPick }: { onPick: (emoji: string) => void }): R
         }
       >
         {found && slot('emojiPicker', { query, onPick })}
-        {found ? <Grid title={t(found.length > 0 ? 'found' : 'none')} rows={found} onPick={onPick} /> : grids}
+        {!found && grids}
+        {found && (found.length > 0 || isEmpty) && <Grid title={t(isEmpty ? 'none' : 'found')} rows={found} onPick={onPick} />}
       </div>
     </div>
   );
