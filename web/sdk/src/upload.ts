@@ -43,7 +43,10 @@ export async function binaryRequest<T = Response>(
     const headers = { ...init.headers, authorization: `Bearer ${await auth.access(stale)}` };
     const result = await sendAbortable(auth.base + path, { ...init, headers }, init.timeoutMs ?? REQUEST_MS, async (response) => {
       if (response.ok) return { value: await read(response) };
-      const error = await readError(response, CODES_BY_STATUS[response.status]);
+      const code = CODES_BY_STATUS[response.status];
+      // `readError` would take the missing body for a truncated one, which is a temporary error.
+      const isBodiless = code && init.method === 'HEAD';
+      const error = isBodiless ? new RequestError(code, `the server returned status ${response.status}`) : await readError(response, code);
       if (response.status !== 401 || stale) throw error;
       return null;
     });

@@ -59,6 +59,15 @@ test("an aborted upload rejects with the signal's reason", async () => {
   await expect(upload).rejects.toBe('cancelled');
 });
 
+test('resuming an upload that has expired rejects with `not_found`', async () => {
+  // The response to HEAD has the headers of a problem, and no body.
+  vi.stubGlobal('fetch', async () => new Response(null, { status: 404, headers: { 'content-type': 'application/problem+json' } }));
+  const upload = new FilesApi(newClient(new FakeServer()).auth).upload('a', new Blob(['x']), { resume: 'expired' });
+  const error = upload.catch((reason: unknown) => reason);
+  await advance(120_000);
+  expect(await error).toMatchObject({ code: 'not_found' });
+});
+
 test('a blob without `arrayBuffer`, as in React Native, is uploaded as it is', async () => {
   const fetch = vi.fn(async (_url: string, _init: RequestInit) =>
     Response.json({}, { headers: { location: '/id', 'upload-offset': '1' } }),
