@@ -50,7 +50,7 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
 function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: (event: MouseEvent) => void }): ReactNode {
   return (
     <button type="button" className="btn btn-quiet min-h-8 px-2.5 text-xs pointer-coarse:min-h-11" onClick={onClick}>
-      <Icon name={icon} size={14} />
+      <Icon name={icon} size={14} className="max-sm:hidden" />
       {label}
     </button>
   );
