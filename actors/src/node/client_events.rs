@@ -140,6 +140,9 @@ impl Node {
 
     /// The client may have events from another node that this one lacks, so only the room's owner can make the refusal final.
     fn refuse_beyond_view(&self, connection: ConnectionId, id: u32, room: RoomId, seq: u64) {
+        if self.admit_ephemeral().is_err() {
+            return self.services.subscribers.send(connection, unavailable(id));
+        }
         let services = self.services.clone();
         tokio::spawn(async move {
             let response = match services.reader.head(room, Confirmation::Now).await {

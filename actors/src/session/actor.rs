@@ -366,6 +366,8 @@ impl State {
         // have stored another status.
         let mut must_be_stored = matches!(input, Input::Presence { .. });
         self.unsaved.is_unconfirmed |= must_be_stored;
+        // Likewise, a marker's first attempt may have cleared the unread flag only in memory.
+        must_be_stored |= matches!(input, Input::Read { connection: Some(_), room, .. } if self.unsaved.has_draft_state(room));
         self.core_mut().handle(input, elapsed_ms, &mut effects);
         for mut effect in effects {
             must_be_stored |= matches!(effect, Effect::SaveLeft { .. });

@@ -22,7 +22,6 @@ use crate::delivery::write_buffer::{Position, WriteBuffer};
 use crate::history::Confirmation;
 use crate::routing::reconciler::CHANGES_MAX;
 use crate::routing::{marker_change, unannounced_change, unread_flag_removal};
-use crate::telemetry::metrics::metrics;
 
 const BACKGROUND_TASKS_MAX: usize = 10_000;
 const CONFIRMATIONS_PER_TASK: usize = 64;
@@ -82,7 +81,6 @@ impl Sessions {
     pub(super) fn confirm_later(self: &Arc<Self>, sessions: Vec<(UserId, u64)>) -> bool {
         let Ok(permit) = self.ended.confirmations.clone().try_acquire_owned() else { return false };
         let ctx = Arc::downgrade(self);
-        metrics().sessions_unsaved.increment(sessions.len() as f64);
         tokio::spawn(async move {
             let _permit = permit;
             let ctx = &ctx;
@@ -94,7 +92,6 @@ impl Sessions {
                     drop(ctx);
                     tokio::time::sleep(backoff.next_delay()).await;
                 }
-                metrics().sessions_unsaved.decrement(1.0);
             };
             stream::iter(sessions).for_each_concurrent(CONFIRMATIONS_PER_TASK, confirm).await;
         });

@@ -29,6 +29,9 @@ impl Unsaved {
     pub(super) fn has_changes(&self) -> bool {
         self.has_stamped_rows() || self.is_unconfirmed
     }
+    pub(super) fn has_draft_state(&self, room: RoomId) -> bool {
+        self.drafts.contains_key(&room)
+    }
     pub(super) fn has_stamped_rows(&self) -> bool {
         !self.drafts.is_empty() || self.chosen.is_some()
     }

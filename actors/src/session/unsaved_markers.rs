@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use super::Sessions;
 use crate::delivery::write_buffer::Position;
+use crate::telemetry::metrics::metrics;
 
 /// Entry nodes resend only recent markers to a session's next owner. One that is stored later needs a confirmation like any other write.
 const OVERDUE: Duration = Duration::from_secs(8);
@@ -41,8 +42,8 @@ impl Position for UnsavedMarker {
         }
     }
 
-    fn on_earlier_stored(&mut self) {
-        self.since = Instant::now();
+    fn on_earlier_stored(&mut self, selected_at: Instant) {
+        self.since = self.since.max(selected_at);
     }
 
     fn rows(self, (user, room): Self::Key) -> impl Iterator<Item = Write> {
@@ -71,7 +72,11 @@ impl Sessions {
     /// Makes one attempt to store the markers of a slot's sessions, or of all. Returns whether it succeeded.
     pub(crate) async fn save_markers(self: Arc<Self>, slot: Option<SlotId>) -> bool {
         let is_selected = |(user, _)| slot.is_none_or(|slot| self.router.session_slot(user) == slot);
-        self.ended.markers.save(&*self.reader.records, is_selected, |stored| self.confirm_late_markers(stored)).await
+        let is_saved = self.ended.markers.save(&*self.reader.records, is_selected, |stored| self.confirm_late_markers(stored)).await;
+        if slot.is_none() {
+            metrics().sessions_unsaved.set(if is_saved { 0.0 } else { self.ended.markers.count_partitions() as f64 });
+        }
+        is_saved
     }
 
     pub(crate) fn start_saving_markers(self: &Arc<Self>) {

@@ -225,7 +225,7 @@ pub fn metrics() -> &'static Metrics {
         ),
         session_cache_bytes: gauge!(description: "Size of the cache of recently unloaded sessions.", "hubbub_actors_sessions_kept_bytes"),
         sessions_unsaved: gauge!(
-            description: "Sessions with a late write that their owner has not confirmed yet. Their devices may show older state meanwhile.",
+            description: "Sessions whose read markers await a retried save. A crash may lose those markers.",
             "hubbub_actors_sessions_unsaved"
         ),
         markers_evicted: counter!(

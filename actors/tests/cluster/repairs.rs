@@ -62,6 +62,22 @@ impl Fixture {
     }
 }
 
+/// Sends a marker, an unread flag or a status from the user's connection 1 on that node.
+async fn is_acknowledged(cluster: &TestCluster, node: u64, user: UserId, request: ClientEvent) -> bool {
+    let (ClientEvent::Read(Read { id, .. }) | ClientEvent::Unread(Unread { id, .. }) | ClientEvent::Presence(Presence { id, .. })) =
+        request
+    else {
+        panic!("unexpected request")
+    };
+    cluster.node(node).node.handle_client_event(user, connection_id(1), request);
+    let outcome = |event: &ServerEvent| match event {
+        ServerEvent::Ok(done) if done.id == id => Some(true),
+        ServerEvent::Error(refusal) if refusal.id == id => Some(false),
+        _ => None,
+    };
+    cluster.node(node).wait_for_event(1, outcome).await
+}
+
 async fn settle() {
     tokio::time::sleep(Duration::from_secs(10)).await; // poll: paused time, as long as the promise allows
 }
@@ -302,19 +318,24 @@ async fn local_draft_that_waits_behind_a_return_follows_the_rooms_state() {
 async fn replaced_session_does_not_acknowledge_the_status_that_it_already_has() {
     let Fixture { cluster, member, .. } = Fixture::new().await;
     cluster.node(2).attach(member, 1, Vec::new()).await;
-    let is_acknowledged = async |node, id, status| {
-        cluster.node(node).node.handle_client_event(member, connection_id(1), ClientEvent::Presence(Presence { id, status }));
-        let outcome = |event: &ServerEvent| match event {
-            ServerEvent::Ok(done) if done.id == id => Some(true),
-            ServerEvent::Error(refusal) if refusal.id == id => Some(false),
-            _ => None,
-        };
-        cluster.node(node).wait_for_event(1, outcome).await
-    };
-    assert!(is_acknowledged(2, 1, Status::Online).await);
+    let choose = async |node, id, status| is_acknowledged(&cluster, node, member, ClientEvent::Presence(Presence { id, status })).await;
+    assert!(choose(2, 1, Status::Online).await);
     [1, 3].into_iter().for_each(|node| cluster.net.cut(NodeId(node), NodeId(2)));
     cluster.move_slots_without_telling(1, |_, owner| owner == NodeId(2), 2);
     tokio::time::sleep(Duration::from_millis(500)).await; // poll: paused time, until the successor serves the session
-    assert!(is_acknowledged(3, 2, Status::Invisible).await);
-    assert!(!is_acknowledged(2, 3, Status::Online).await);
+    assert!(choose(3, 2, Status::Invisible).await);
+    assert!(!choose(2, 3, Status::Online).await);
+}
+
+#[tokio::test(start_paused = true)]
+async fn repeated_marker_is_not_acknowledged_while_its_unread_flag_is_still_stored() {
+    let Fixture { cluster, room, member, .. } = Fixture::new().await;
+    let read = |id| ClientEvent::Read(Read { id, room, seq: 3, ordinal: 2 });
+    assert!(is_acknowledged(&cluster, 3, member, ClientEvent::Unread(Unread { id: 1, room, from: Some(2) })).await);
+    cluster.store.set_faults(|op| if matches!(op, Op::PutMany(_)) { Fault::Never } else { Fault::None });
+    for id in [2, 3] {
+        assert!(!is_acknowledged(&cluster, 3, member, read(id)).await);
+    }
+    cluster.store.set_faults(|_| Fault::None);
+    assert!(is_acknowledged(&cluster, 3, member, read(4)).await);
 }
