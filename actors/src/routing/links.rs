@@ -13,12 +13,13 @@ use schema::peer::{ExtraMessage, PeerMessage, Topic, TopicChange};
 use schema::wire::to_msgpack;
 use schema::{ConnectionId, RoomId, ServerEvent};
 use tokio::sync::Notify;
+use tokio::time::Instant;
 
 use super::Peers;
 use super::batch::Batch;
 use super::reconciler::{Ledger, changes_of};
 
-/// The longest that a batch waits. It divides the relay's tick, so that the two share wake-ups.
+/// The longest that a batch waits. The relay sends all batches on its own tick, which is twice as long.
 const BATCH_INTERVAL: Duration = Duration::from_millis(125);
 /// How long the task that sends batches may outlive its node.
 const SLEEP_MAX: Duration = Duration::from_secs(60);
@@ -28,6 +29,7 @@ pub(super) struct Links {
     /// A link stays locked while its message is queued, so that both sides count in the same order.
     by_node: RwLock<BTreeMap<NodeId, Mutex<Link>>>,
     batch_started: Arc<Notify>,
+    all_sent_at: Arc<Mutex<Option<Instant>>>,
 }
 
 struct Link {
@@ -50,17 +52,24 @@ impl Link {
 
 impl Default for Links {
     fn default() -> Self {
-        Self { process: rand::random(), by_node: RwLock::default(), batch_started: Arc::default() }
+        Self { process: rand::random(), by_node: RwLock::default(), batch_started: Arc::default(), all_sent_at: Arc::default() }
     }
 }
 
 /// Sends the batches that no other message has taken along, until the node is dropped.
 pub(crate) async fn send_batches(peers: Weak<Peers>) {
-    while let Some(started) = peers.upgrade().map(|peers| peers.links.batch_started.clone()) {
-        if tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), started.notified()).await.is_ok() {
-            crate::tick::sleep(BATCH_INTERVAL).await;
-            peers.upgrade().inspect(|peers| peers.send_all_batches());
+    let signals = |peers: Arc<Peers>| (peers.links.batch_started.clone(), peers.links.all_sent_at.clone());
+    while let Some((started, all_sent_at)) = peers.upgrade().map(signals) {
+        if tokio::time::timeout_at(crate::tick::next(SLEEP_MAX), started.notified()).await.is_err() {
+            continue;
         }
+        let mut waiting_since = Some(Instant::now());
+        while let Some(since) = waiting_since {
+            tokio::time::sleep_until(since + BATCH_INTERVAL).await;
+            // No batch is older than that, and sending again so soon would only make the frames smaller.
+            waiting_since = all_sent_at.lock().filter(|sent_at| *sent_at > since);
+        }
+        peers.upgrade().inspect(|peers| peers.send_all_batches());
     }
 }
 
@@ -158,7 +167,20 @@ impl Peers {
         }
     }
 
+    /// Like [`Self::send_soon`], but starts no timer. The caller must follow it with [`Self::send_batch`].
+    pub(crate) fn send_with_next(&self, to: NodeId, message: &PeerMessage) {
+        let bytes = to_msgpack(message);
+        self.with_link(to, |link| self.append_to_batch(to, link, message, bytes));
+    }
+
     fn add_to_batch(&self, to: NodeId, link: &mut Link, message: &PeerMessage, bytes: Bytes) -> bool {
+        if link.batch.is_empty() {
+            self.links.batch_started.notify_one();
+        }
+        self.append_to_batch(to, link, message, bytes)
+    }
+
+    fn append_to_batch(&self, to: NodeId, link: &mut Link, message: &PeerMessage, bytes: Bytes) -> bool {
         if !link.ledger.is_sending() {
             return self.send_on(to, link, bytes, |log| changes_of(message, log));
         }
@@ -167,7 +189,6 @@ impl Peers {
         }
         if link.batch.is_empty() {
             link.ledger.count_sent();
-            self.links.batch_started.notify_one();
         }
         changes_of(message, &mut |change| link.ledger.log(change));
         link.batch.push(bytes);
@@ -180,6 +201,7 @@ impl Peers {
     }
 
     pub(crate) fn send_all_batches(&self) {
+        *self.links.all_sent_at.lock() = Some(Instant::now());
         self.links.by_node.read().iter().for_each(|(node, link)| _ = self.say_batch(*node, &mut link.lock()));
     }
 

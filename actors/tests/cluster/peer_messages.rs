@@ -25,6 +25,18 @@ async fn post_costs_one_message_per_subscribed_node() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn response_shares_the_frame_of_its_event() {
+    let cluster = TestCluster::new(2).await;
+    let users = [user(0), user(1)];
+    let room = room_with_connections(&cluster, &users, &[1, 2]).await;
+    tokio::time::sleep(std::time::Duration::from_secs(20)).await; // poll: paused time, until the online counts have been sent
+    let before = cluster.node(1).link_message_count();
+    let seq = cluster.node(2).post(users[1], room, 1, "hello").await.unwrap().seq;
+    cluster.node(2).wait_for_broadcast(room, seq).await;
+    assert_eq!(cluster.node(1).link_message_count() - before, 1);
+}
+
+#[tokio::test(start_paused = true)]
 async fn node_without_members_receives_no_room_events() {
     let cluster = TestCluster::new(3).await;
     let users: Vec<_> = (0..30).map(user).collect();

@@ -46,7 +46,7 @@ pub fn metrics() -> &'static Metrics {
             "hubbub_cluster_link_refused_total"
         ),
         messages: ["group", "chat"].map(|lane| counter!(
-            description: "Peer messages sent. `group`: heartbeats and Raft; `chat`: one per post and remote node, plus two if forwarded.",
+            description: "Peer messages sent. `group`: heartbeats and Raft; `chat`: one per post and remote node, plus one if forwarded.",
             "hubbub_cluster_link_words_total", "lane" => lane
         )),
     }

@@ -57,7 +57,10 @@ impl Subscribers {
     /// Like `broadcast`, but queues the responses first. A worker is woken only when it has both, so the requester gets one write.
     pub fn broadcast_with_responses(&self, room: RoomId, events: &[Arc<Event>], responses: Vec<AddressedResponse>) {
         let mut outgoing = Outgoing::from_responses(responses);
-        self.respond_to_nodes(&mut outgoing);
+        // A node that has forwarded a request usually follows the room too, and then gets its response and the events in one frame.
+        for (node, outcomes) in &mut outgoing.nodes {
+            self.peers.send_with_next(*node, &PeerMessage::Answered { outcomes: std::mem::take(outcomes) });
+        }
         let mut shard = self.shard(room).lock();
         if let Some(entry) = shard.get_mut(&room) {
             entry.broadcasts += 1;
@@ -93,6 +96,7 @@ impl Subscribers {
                 entry.wake_joins();
             }
         }
+        outgoing.nodes.iter().for_each(|(node, _)| self.peers.send_batch(*node));
         // Pushed under the lock, so that a concurrent join is queued after these events.
         self.push(outgoing);
     }
@@ -109,13 +113,10 @@ impl Subscribers {
 
     pub fn respond(&self, responses: Vec<AddressedResponse>) {
         let mut outgoing = Outgoing::from_responses(responses);
-        self.respond_to_nodes(&mut outgoing);
-        self.push(outgoing);
-    }
-    fn respond_to_nodes(&self, outgoing: &mut Outgoing) {
         for (node, outcomes) in std::mem::take(&mut outgoing.nodes) {
             self.peers.send(node, &PeerMessage::Answered { outcomes });
         }
+        self.push(outgoing);
     }
     pub(super) fn push(&self, outgoing: Outgoing) {
         outgoing.workers.into_iter().for_each(|(worker, commands)| self.queues[usize::from(worker)].push_all(commands));
