@@ -9,6 +9,8 @@ use futures_util::stream::{self, StreamExt, TryStreamExt};
 use tokio::sync::RwLock;
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
+use super::device::Outcome;
+use super::expected::Change;
 use super::findings::Findings;
 use super::judge::{self, Breach, Observation, Probes};
 use super::population::{PERMANENT_DEVICES, Population, USERS};
@@ -41,7 +43,32 @@ impl Check<'_> {
         self.findings.borrow_mut().checks += 1;
         population.users.iter().for_each(|user| user.expected.borrow_mut().settle());
         let users = stream::iter(0..USERS).map(|user| self.check_routes(user, &probes));
-        users.buffer_unordered(CONCURRENT_USERS).try_collect().await
+        users.buffer_unordered(CONCURRENT_USERS).try_collect::<()>().await?;
+        // Last, because it changes the state that the other checks compare.
+        stream::iter(0..USERS).for_each_concurrent(CONCURRENT_USERS, |user| self.check_requests(user, &probes)).await;
+        Ok(())
+    }
+
+    /// During a fault a member's request may be refused, but now the session must know every room.
+    async fn check_requests(&self, index: usize, probes: &Probes) {
+        let user = &self.population.users[index];
+        let device = &user.devices[0];
+        for (room, probe) in probes {
+            let has_probe = device.observation.borrow().view.rooms.get(room).is_some_and(|view| view.head >= *probe);
+            if !has_probe {
+                continue;
+            }
+            let marker = Change::Marker(*room, *probe);
+            user.expected.borrow_mut().add_uncertain(marker.clone());
+            match device.send(marker.clone()).await {
+                Outcome::Acknowledged => user.expected.borrow_mut().acknowledge(marker),
+                Outcome::Refused => {
+                    let breach = Breach::unavailable(&device.observation.borrow().source, "a read marker refused for good".into());
+                    self.record(index, vec![Breach { room: Some(*room), ..breach }]);
+                }
+                Outcome::Unknown => {}
+            }
+        }
     }
 
     fn record(&self, user: usize, breaches: Vec<Breach>) {
@@ -73,10 +100,15 @@ impl Check<'_> {
         }
         for (index, user) in users.iter().enumerate() {
             self.record(index, self.judge_connections(index, probes));
+            if !is_connected(index) {
+                self.record(index, vec![Breach::unavailable("a device that stays connected", "no open connection".into())]);
+            }
             for device in &user.devices {
                 let mut observation = device.observation.borrow_mut();
                 self.record(index, judge::removals(&user.expected.borrow(), &observation));
+                self.record(index, judge::continuity(&observation));
                 observation.view.received.clear();
+                observation.view.skipped.clear();
                 if device.is_open.get() {
                     let mut findings = self.findings.borrow_mut();
                     findings.connections += 1;

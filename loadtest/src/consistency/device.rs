@@ -13,7 +13,7 @@ use super::expected::{Change, Position};
 use super::judge::Observation;
 use super::population::{ATTEMPT_TIMEOUT, PERMANENT_DEVICES, Population, RETRY_DELAY};
 use super::view::View;
-use crate::client::{Received, Socket, Target};
+use crate::client::{Error, Received, Socket, Target};
 
 /// The protocol guide's minimum for the response to `hello`.
 const HELLO_TIMEOUT: Duration = Duration::from_secs(20);
@@ -133,9 +133,7 @@ impl Driver<'_> {
         let credentials = login.credentials(target).await;
         let (socket, ready) = timeout(HELLO_TIMEOUT, Socket::sign_in(target, &credentials)).await.ok()?.ok()?;
         let mut observation = self.device.observation.borrow_mut();
-        let received = std::mem::take(&mut observation.view.received);
-        observation.view = View::new(login.id, ready.rooms);
-        observation.view.received = received;
+        observation.view.restart(login.id, ready.rooms);
         observation.source = format!("connection {number} of {} to {}", login.name, target.node);
         self.device.is_open.set(true);
         if !self.restores.contains(&Restore::Watch) {
@@ -160,7 +158,8 @@ impl Driver<'_> {
                         frame => self.device.observation.borrow_mut().view.apply(frame),
                     },
                     Ok(Some(Received::Closed(_))) => return Disconnect::Asked(RETRY_DELAY),
-                    Ok(None) => {}
+                    // A reconnect would repair whatever an undecodable frame should have changed.
+                    Ok(None) | Err(Error::Event(_)) => {}
                     Err(_) => return Disconnect::Lost,
                 },
                 Some(command) = inbox.recv() => match command {

@@ -31,6 +31,13 @@ pub struct Breach {
     pub found: String,
 }
 
+impl Breach {
+    pub fn unavailable(source: &str, found: String) -> Self {
+        let expected = "a healthy cluster to serve every request".to_owned();
+        Self { fact: Fact::Availability, room: None, source: source.to_owned(), expected, found }
+    }
+}
+
 /// The view of one connection or route.
 #[derive(Clone, Debug)]
 pub struct Observation {
@@ -147,6 +154,17 @@ pub fn removals(expected: &Expected, observation: &Observation) -> Vec<Breach> {
             let mut recorder = Recorder { observation, room: Some(*id), breaches: &mut breaches };
             recorder.add(Fact::Removal, "no event while not a member".into(), format!("the event at seq {seq}"));
         }
+    }
+    breaches
+}
+
+/// Checks that a connection has missed no event without being told.
+pub fn continuity(observation: &Observation) -> Vec<Breach> {
+    let mut breaches = Vec::new();
+    for (room, seqs) in &observation.view.skipped {
+        let mut recorder = Recorder { observation, room: Some(*room), breaches: &mut breaches };
+        let found = format!("seq {} next, and no `behind` or `gap`", seqs.end() + 1);
+        recorder.add(Fact::Delivery, format!("the event at seq {}", seqs.start()), found);
     }
     breaches
 }

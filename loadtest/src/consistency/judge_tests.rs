@@ -65,6 +65,19 @@ fn a_connection_must_hear_the_probe_or_be_told_that_it_is_behind() {
 }
 
 #[test]
+fn a_connection_may_skip_only_the_events_that_it_was_told_to_fetch() {
+    let gap = |to| ServerEvent::Gap(Gap { room: room(), from: 6, to });
+    let notices = [gap(8), ServerEvent::Room(state(8)), ServerEvent::Behind(Behind { room: room(), head: 5 })];
+    notices.into_iter().for_each(|notice| assert_eq!(continuity(&connection([notice, message(9)])), []));
+    assert_eq!(continuity(&connection((6..=9).map(message))), []);
+    for notice in [gap(7), message(6)] {
+        let mut silent = connection([notice, message(9)]);
+        silent.view.restart(user(1), vec![state(9)]);
+        assert_eq!(continuity(&silent)[0].fact, Fact::Delivery);
+    }
+}
+
+#[test]
 fn the_room_list_follows_removals_and_returns() {
     let mut expected = member();
     expected.room(room()).set_member(6, false);

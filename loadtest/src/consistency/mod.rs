@@ -27,7 +27,7 @@ use crate::run::{self, RunEvent, RunEventSink};
 use crate::scenario::Scenario;
 use check::Check;
 use findings::Findings;
-use judge::{Breach, Fact};
+use judge::Breach;
 use population::{DEVICES, Population, USERS};
 
 /// The time after a fault's end in which the server promises to have repaired every connection.
@@ -161,8 +161,6 @@ impl<'a> Checker<'a> {
     }
 
     fn add_failure(&self, occasion: &str, error: &anyhow::Error) {
-        let expected = "a healthy cluster to serve every request".to_owned();
-        let breach = Breach { fact: Fact::Availability, room: None, source: "any node".into(), expected, found: format!("that {error:#}") };
-        self.findings.borrow_mut().add(occasion, "check-*", breach);
+        self.findings.borrow_mut().add(occasion, "check-*", Breach::unavailable("any node", format!("that {error:#}")));
     }
 }

@@ -32,6 +32,8 @@ pub struct View {
     gaps: Vec<(RoomId, RangeInclusive<u64>)>,
     /// The room of each event received and the seq at which the user had to be a member, until a check takes them.
     pub received: Vec<(RoomId, u64)>,
+    /// The events that a later one has passed without any notice, until a check takes them.
+    pub skipped: Vec<(RoomId, RangeInclusive<u64>)>,
 }
 
 impl View {
@@ -39,6 +41,12 @@ impl View {
         let mut view = Self { user, ..Self::default() };
         rooms.into_iter().for_each(|state| view.apply_state(state));
         view
+    }
+
+    /// Replaces the view after a reconnect, and keeps what no check has taken yet.
+    pub fn restart(&mut self, user: UserId, rooms: Vec<RoomState>) {
+        let Self { received, skipped, .. } = std::mem::take(self);
+        *self = Self { received, skipped, ..Self::new(user, rooms) };
     }
 
     /// Whether the server has told the client to fetch this event.
@@ -93,7 +101,12 @@ impl View {
     fn apply_event(&mut self, event: &Event) {
         let catch_up_head = self.rooms.get(&event.room).map_or(0, |room| room.catch_up_head);
         self.received.push((event.room, event.seq.max(catch_up_head)));
-        self.behind.remove(&event.room);
+        let was_behind = self.behind.remove(&event.room);
+        if let Some(room) = self.rooms.get(&event.room).filter(|_| !was_behind)
+            && let Some(first) = (room.head.seq + 1..event.seq).find(|seq| !self.is_in_gap(event.room, *seq))
+        {
+            self.skipped.push((event.room, first..=event.seq - 1));
+        }
         let Some(room) = self.rooms.get_mut(&event.room) else { return };
         let is_removal = matches!(event.body, EventBody::Member { user, role: None, .. } if user == self.user);
         // A removal below the head that the server reported to this member has been undone since.

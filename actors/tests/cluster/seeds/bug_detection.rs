@@ -1,8 +1,9 @@
 //! The checks must notice a planted bug in each fact.
 
-use schema::ServerEvent;
 use schema::peer::{PeerMessage, UserChange};
+use schema::{EventBody, ServerEvent};
 
+use super::convergence::FINAL_TEXT;
 use super::run_seed;
 use crate::support::ClusterNode;
 
@@ -33,6 +34,27 @@ fn session_that_misses_a_stored_marker() {
 fn device_that_misses_a_draft() {
     assert_detected("has the draft", |node| {
         node.swallow(|message| matches!(message, PeerMessage::Send { event: ServerEvent::Draft(_), .. }))
+    });
+}
+
+#[test]
+fn device_that_misses_an_unread_flag() {
+    assert_detected("has the unread flag", |node| {
+        node.swallow(|message| match message {
+            PeerMessage::Send { event: ServerEvent::Read(read), .. } => read.marks.iter().any(|mark| mark.unread_from.is_some()),
+            _ => false,
+        })
+    });
+}
+
+#[test]
+fn node_that_misses_a_rooms_events() {
+    assert_detected("has stopped hearing", |node| {
+        node.swallow(|message| match message {
+            // Only the final posts, so that no later event reveals the loss.
+            PeerMessage::Shown { events, .. } => matches!(&events[0].body, EventBody::Message(message) if message.text == FINAL_TEXT),
+            _ => false,
+        })
     });
 }
 

@@ -12,6 +12,7 @@ use super::run::Run;
 use super::updates::Update;
 use crate::support::{header, post};
 
+pub const FINAL_TEXT: &str = "after the faults";
 const PROMISED_TIME: Duration = Duration::from_secs(10);
 const DELIVERY_TIME: Duration = Duration::from_millis(200);
 const RECEIPT_TIME: Duration = Duration::from_secs(3);
@@ -36,7 +37,7 @@ impl Run {
         self.cluster.nodes.iter().for_each(|node| node.limit_cpu(Duration::ZERO));
         self.run_clients_for(PROMISED_TIME).await?;
         for room in self.rooms.clone() {
-            let posted = self.cluster.node(successor).execute(self.users[0].user, header(room, 1), post("hello")).await;
+            let posted = self.cluster.node(successor).execute(self.users[0].user, header(room, 1), post(FINAL_TEXT)).await;
             posted.map_err(|code| format!("the post in {room}: {code:?}"))?;
         }
         self.run_clients_for(DELIVERY_TIME).await?;
@@ -50,6 +51,11 @@ impl Run {
         }
         self.run_clients_for(SETTLE_TIME).await?;
         self.record("every timeout has passed".into());
+        for user_index in (0..self.users.len()).filter(|index| !self.users[*index].devices.is_empty()) {
+            if let Some(update) = self.open_updates(user_index).next() {
+                return Err(format!("{user_index} still waits for the acknowledgement of {update:?}"));
+            }
+        }
         let rooms = self.true_rooms().await?;
         self.check_users(&rooms).await?;
         self.check_online(&rooms)?;
@@ -148,6 +154,9 @@ impl Run {
         let markers = expected.lowest_marker(room)..=expected.sent_markers.get(&room).copied().unwrap_or(0);
         if !markers.contains(&state.read_seq) {
             return Err(format!("has the marker {} in {room}, expected {markers:?}", state.read_seq));
+        }
+        if let Some(flag) = expected.flags.get(&room).filter(|flag| **flag != state.unread_from) {
+            return Err(format!("has the unread flag {:?} in {room}, expected {flag:?}", state.unread_from));
         }
         let is_open = self.open_updates(user_index).any(|update| matches!(update, Update::Draft { .. }) && update.room() == Some(room));
         match expected.drafts.get(&room).cloned().unwrap_or(Some(String::new())) {

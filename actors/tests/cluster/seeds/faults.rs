@@ -10,6 +10,8 @@ use super::run::Run;
 use crate::support::SLOTS;
 
 const PAUSE_TIME: Duration = Duration::from_secs(3);
+/// Twice the time in which a healthy store normally gets a marker.
+const SAVE_TIME: Duration = Duration::from_secs(10);
 
 impl Run {
     pub fn move_slots(&mut self, to: u64, uninformed: u64) {
@@ -73,6 +75,7 @@ impl Run {
 
     pub fn fail_store(&mut self) {
         self.record("the store fails".into());
+        self.store_healthy_since = None;
         self.cluster.store.set_faults(|_| Fault::Never);
         self.cluster.store.fail_reads(usize::MAX);
     }
@@ -81,6 +84,7 @@ impl Run {
         self.record("the store and all links heal, and all nodes get the table".into());
         self.cluster.store.set_faults(|_| Fault::None);
         self.cluster.store.fail_reads(0);
+        self.store_healthy_since.get_or_insert_with(Instant::now);
         let ids: Vec<NodeId> = self.cluster.nodes.iter().map(|node| node.id).collect();
         ids.iter().for_each(|from| ids.iter().for_each(|to| self.cluster.net.heal(*from, *to)));
         self.distribute_table();
@@ -99,9 +103,12 @@ impl Run {
             self.connects.retain(|(at, ..)| at.0 != node);
             self.rest_calls.extract_if(.., |(at, ..)| at.0 == node).for_each(|(.., call)| call.abort());
             self.membership_changes.extract_if(.., |(at, _)| at.0 == node).for_each(|(_, task)| task.abort());
+            let has_saved = self.store_healthy_since.is_some_and(|since| since.elapsed() > SAVE_TIME);
+            let stored = self.crash_noticed_at..if has_saved { Instant::now() - SAVE_TIME } else { self.crash_noticed_at };
+            self.crash_noticed_at = Instant::now() + Duration::from_secs(1);
             for sim_user in &mut self.users {
                 sim_user.devices.retain(|(at, _)| at.0 != node);
-                sim_user.expected.on_crash(NodeId(node));
+                sim_user.expected.on_crash(NodeId(node), stored.clone());
             }
             self.requeue_pending(|(at, _)| at.0 == node);
             self.orphaned = Some(node);

@@ -45,6 +45,10 @@ pub struct Run {
     /// A crashed node whose slots have no new owner yet.
     pub orphaned: Option<u64>,
     pub paused_until: Instant,
+    /// `None` during an outage.
+    pub store_healthy_since: Option<Instant>,
+    /// Until this time, the acknowledgements that clients see may come from a node that has crashed.
+    pub crash_noticed_at: Instant,
     started: Instant,
     pub log: Vec<String>,
 }
@@ -99,6 +103,8 @@ impl Run {
             stale_table_since: None,
             orphaned: None,
             paused_until: Instant::now(),
+            store_healthy_since: Some(Instant::now()),
+            crash_noticed_at: Instant::now(),
             started: Instant::now(),
             log: Vec::new(),
         };

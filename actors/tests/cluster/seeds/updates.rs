@@ -1,10 +1,12 @@
 //! Changes of a user's own state, and what the user may expect of those that were acknowledged.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use cluster::NodeId;
 use schema::client::{Draft, Presence, Read, Status, Unread};
 use schema::{ClientEvent, RoomId};
+use tokio::time::Instant;
 
 use super::client_state::ClientState;
 
@@ -59,21 +61,42 @@ impl Update {
 pub struct Expected {
     /// The highest marker that was sent.
     pub sent_markers: BTreeMap<RoomId, u64>,
-    /// Each with the node of its socket, or `None` for REST.
-    acknowledged_markers: Vec<(RoomId, u64, Option<NodeId>)>,
+    /// Each with its time and the node of its socket, or `None` if it must have been stored.
+    acknowledged_markers: Vec<(RoomId, u64, Instant, Option<NodeId>)>,
+    /// The unread flags that are certain.
+    pub flags: BTreeMap<RoomId, Option<u64>>,
+    /// By room, the unacknowledged markers and flags. Each may still change the flag.
+    open_flag_changes: BTreeMap<RoomId, usize>,
     /// `None`: the last draft was given up, with an unknown outcome.
     pub drafts: BTreeMap<RoomId, Option<String>>,
     pub chosen: Status,
 }
 
 impl Expected {
+    pub fn on_started(&mut self, update: &Update) {
+        if let Update::Read { room, .. } | Update::Unread { room, .. } = update {
+            self.flags.remove(room);
+            *self.open_flag_changes.entry(*room).or_default() += 1;
+        }
+    }
+
     pub fn on_acknowledged(&mut self, update: Update, socket: Option<NodeId>) {
         match update {
-            Update::Read { room, seq, .. } => self.acknowledged_markers.push((room, seq, socket)),
+            Update::Read { room, seq, .. } => {
+                self.acknowledged_markers.push((room, seq, Instant::now(), socket));
+                // A REST marker clears the flag only after its response.
+                self.end_flag_change(room, socket.map(|_| None));
+            }
             Update::Draft { room, text } => _ = self.drafts.insert(room, Some(text)),
             Update::Status(status) => self.chosen = status,
-            Update::Unread { .. } => {}
+            Update::Unread { room, from } => self.end_flag_change(room, Some(Some(from))),
         }
+    }
+
+    fn end_flag_change(&mut self, room: RoomId, certain_flag: Option<Option<u64>>) {
+        let open = self.open_flag_changes.get_mut(&room).expect("the update has started");
+        *open -= 1;
+        self.flags.extend(certain_flag.filter(|_| *open == 0).map(|flag| (room, flag)));
     }
 
     pub fn on_given_up(&mut self, update: &Update) {
@@ -83,11 +106,13 @@ impl Expected {
     }
 
     /// The one exception to the promise: a marker is acknowledged before it is stored, and only its socket's node would resend it.
-    pub fn on_crash(&mut self, node: NodeId) {
+    /// `stored` is the time of the acknowledgements that no longer have this excuse.
+    pub fn on_crash(&mut self, node: NodeId, stored: Range<Instant>) {
+        self.acknowledged_markers.iter_mut().filter(|(.., at, _)| stored.contains(at)).for_each(|(.., socket)| *socket = None);
         self.acknowledged_markers.retain(|(.., socket)| *socket != Some(node));
     }
 
     pub fn lowest_marker(&self, room: RoomId) -> u64 {
-        self.acknowledged_markers.iter().filter(|(other, ..)| *other == room).map(|(_, seq, _)| *seq).max().unwrap_or(0)
+        self.acknowledged_markers.iter().filter(|(other, ..)| *other == room).map(|(_, seq, ..)| *seq).max().unwrap_or(0)
     }
 }

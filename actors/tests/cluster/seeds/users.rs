@@ -52,6 +52,7 @@ impl Run {
         self.record(format!("{user_index} sends {update:?} at {} as {}", device.0.0, device.1));
         // The later of two drafts or statuses wins, by the wall clock.
         std::thread::sleep(Duration::from_millis(2)); // poll: that clock is not simulated
+        self.users[user_index].expected.on_started(&update);
         self.send_update(user_index, device, update);
     }
 
@@ -63,6 +64,8 @@ impl Run {
         let update = Update::Read { room, seq, ordinal };
         let Some(node) = rest_node else { return self.start_update(user_index, device, update) };
         self.record(format!("{user_index} sends {update:?} over REST at {node}"));
+        std::thread::sleep(Duration::from_millis(2)); // poll: as for a socket's update
+        self.users[user_index].expected.on_started(&update);
         let (user, entry_node) = (self.users[user_index].user, self.cluster.node(node).node.clone());
         let call = tokio::spawn(async move { entry_node.read(user, room, seq, ordinal).await.is_ok() });
         self.rest_calls.push((NodeId(node), user_index, update, call));
