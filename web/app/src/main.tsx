@@ -5,6 +5,7 @@ import { createRoot } from 'react-dom/client';
 import { App } from './App';
 import './app.css';
 import { FEATURES } from './features';
+import { guardPosts } from './files/guardPosts';
 import { applyAppearance } from './model/appearance';
 import { Engine } from './model/engine';
 import { applyTheme } from './model/theme';
@@ -18,6 +19,7 @@ applyTheme();
 applyAppearance();
 const root = document.getElementById('root')!;
 const engine = new Engine();
+guardPosts(engine.client);
 words.then(() => {
   createRoot(root).render(<App engine={engine} />);
   void engine.boot();

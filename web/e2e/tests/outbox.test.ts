@@ -53,7 +53,7 @@ async function start() {
     await second.composer.waitFor();
     return second;
   };
-  return { ann, room, other, agenda, tab, network, disconnect, reconnect, secondTab, texts: () => api.texts(ann, room) };
+  return { ann, ben, room, other, agenda, tab, network, disconnect, reconnect, secondTab, texts: () => api.texts(ann, room) };
 }
 
 async function sendFile(tab: Tab, caption: string): Promise<void> {
@@ -147,6 +147,32 @@ test('refused messages and uploads are reported in other rooms and after a reloa
   await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toBe('[]');
 });
 
+test('a message whose upload was removed while it waited in the outbox is reported, and later messages are sent', async () => {
+  const { ben, other, tab, network, disconnect, reconnect, texts } = await start();
+  await disconnect();
+  await sendFile(tab, 'The plan');
+  network.losesPosts = true;
+  await reconnect();
+  await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toContain('"sent"');
+  await disconnect();
+  await tab.say('Any comments?');
+  await eventually(() => storedRows(tab, 'hubbub', 'outbox')).toContain('Any comments?');
+  const [, file] = /"id":"([^"]+)"/.exec(await storedRows(tab, 'hubbub', 'outbox'))!;
+  await api.ask('DELETE', `/v1/uploads/${file}`, ben);
+  network.losesPosts = false;
+  await reconnect();
+  await tab.page.reload();
+  await eventually(texts).toContain('Any comments?');
+  expect(await texts()).toEqual(['Agenda', 'Any comments?']);
+  await sees(tab, 'Not sent. The server no longer has one of its files.');
+  const checked = tab.page.waitForResponse(`**/v1/files/${file}`);
+  await button(tab, 'Try again').click();
+  await checked;
+  await tab.enter(other);
+  await sees(tab, '1 message was not sent');
+  expect(await texts()).toEqual(['Agenda', 'Any comments?']);
+});
+
 test('every tab shows a waiting upload, and can remove its files', async () => {
   const { tab, disconnect, reconnect, secondTab, texts } = await start();
   await disconnect();
@@ -228,19 +254,28 @@ test.each(['kept', 'deleted'])('a file that was posted just before a crash, and 
   await eventually(() => next.texts).toEqual(expected);
 });
 
-test('a repeat that is refused before the upload queue has loaded is not reported as unsent', async () => {
+test('a refused repeat that an earlier page has stored is not reported as unsent', async () => {
   const { tab, network, secondTab, texts } = await postWithoutCleanUp();
   await tab.page.close();
   network.losesPosts = true;
   const next = await secondTab();
   await eventually(() => storedRows(next, 'hubbub-uploads', 'contents')).toBe('[]');
-  await next.page.route('**/signed-in-*.js', (route) => route.abort());
   await next.page.goto(`${node.url}/icon.svg`);
   network.losesPosts = false;
+  const [repeat] = JSON.parse(await storedRows(next, 'hubbub', 'outbox')) as object[];
+  await next.page.evaluate(
+    (row) =>
+      new Promise((resolve) => {
+        const request = indexedDB.open('hubbub');
+        request.addEventListener('success', () => {
+          const transaction = request.result.transaction('outbox', 'readwrite');
+          transaction.objectStore('outbox').put(row);
+          transaction.addEventListener('complete', () => resolve(undefined));
+        });
+      }),
+    { ...repeat, state: 'failed', error: { code: 'id_conflict', message: '' } },
+  );
   await next.page.goto(node.url);
-  await eventually(() => storedRows(next, 'hubbub', 'outbox')).toContain('id_conflict');
-  await next.page.unrouteAll();
-  await next.page.reload();
   await eventually(() => storedRows(next, 'hubbub', 'outbox')).toBe('[]');
   expect(await texts()).toEqual(['Agenda', 'The plan']);
 });

@@ -7,6 +7,7 @@ import { Icon } from '../components/Icon';
 import { Popover } from '../components/Popover';
 import { toastError } from '../rooms/useBusy';
 import { say } from '../words';
+import { t } from '../words/features/unsent';
 import { MediaIcon } from './MediaIcon';
 import { useFileService } from './service';
 import { media } from './slots';
@@ -66,14 +67,14 @@ export function AttachMenu({ composer, room, field, context, needsEmoji, onSent 
       <button
         type="button"
         className="icon-btn"
-        aria-label={say('upload.attach')}
+        aria-label={t('upload.attach')}
         aria-haspopup="dialog"
         onClick={(event) => setOpen({ view: 'menu', anchor: event.currentTarget.getBoundingClientRect() })}
       >
         <Icon name="plus" />
       </button>
       {open?.view === 'menu' && (
-        <Popover anchor={open.anchor} label={say('upload.attach')} onClose={close}>
+        <Popover anchor={open.anchor} label={t('upload.attach')} onClose={close}>
           <button
             type="button"
             className="menu-item"
@@ -83,7 +84,7 @@ export function AttachMenu({ composer, room, field, context, needsEmoji, onSent 
             }}
           >
             <Icon name="file" />
-            {say('upload.chooseFiles')}
+            {t('upload.chooseFiles')}
           </button>
           <button type="button" className="menu-item" onClick={() => setOpen({ ...open, view: 'recorder' })}>
             <MediaIcon name="microphone" />
@@ -91,12 +92,12 @@ export function AttachMenu({ composer, room, field, context, needsEmoji, onSent 
           </button>
           <button type="button" className="menu-item" onClick={() => setOpen({ ...open, view: 'stickers' })}>
             <MediaIcon name="sticker" />
-            {say('upload.sticker')}
+            {t('upload.sticker')}
           </button>
         </Popover>
       )}
       {open?.view === 'stickers' && (
-        <Popover anchor={open.anchor} label={say('upload.sticker')} onClose={close}>
+        <Popover anchor={open.anchor} label={t('upload.sticker')} onClose={close}>
           <StickerPicker onPick={sendSticker} />
         </Popover>
       )}

@@ -4,5 +4,6 @@ export { AttachMenu } from './AttachMenu';
 export { CustomEmojiGrid, EmojiText } from './CustomEmoji';
 export { FilesLayer } from './FilesLayer';
 export { Picture } from './Picture';
+export { requireFiles } from './requireFiles';
 export { UploadTray } from './UploadTray';
 import './files.css';

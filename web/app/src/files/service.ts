@@ -35,7 +35,7 @@ function serviceOf(engine: Engine): FileService {
   };
   watchSignal(client, 'file', ({ data }) => parts.files.changed(data));
   watchSignal(client, 'emoji', ({ room }) => parts.emoji.changed(room));
-  // The refusal can also come before this code has loaded, or be stored by an earlier page.
+  // The refusal can also come before the service is created, or be stored by an earlier page.
   const dropRepeats = (): void => client.outbox.entries.filter(isRefusedRepeat).forEach(({ cmid }) => void engine.withdraw(cmid));
   client.outbox.on('failed', dropRepeats);
   void client.outbox.reload().then(dropRepeats);

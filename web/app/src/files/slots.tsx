@@ -5,10 +5,12 @@ import { useSearchParams } from 'wouter';
 import { chunk } from '../shell/lazy';
 import type * as Parts from './parts';
 
-const parts = chunk(() => import('./parts'));
+export const parts = chunk(() => import('./parts'));
 export const media = chunk(() => import('./media'));
 
-function slot<Name extends keyof typeof Parts>(name: Name): FC<PropsWithChildren<ComponentProps<(typeof Parts)[Name]>>> {
+function slot<Name extends Exclude<keyof typeof Parts, 'requireFiles'>>(
+  name: Name,
+): FC<PropsWithChildren<ComponentProps<(typeof Parts)[Name]>>> {
   return parts.optional((module) => module[name] as ComponentType<object>);
 }
 

@@ -2,7 +2,7 @@
 
 import { acceptFiles } from '@hubbub/sdk/browser';
 import { useEffect, useEffectEvent, type RefObject } from 'react';
-import { say } from '../words';
+import { t } from '../words/features/unsent';
 
 // Outside a conversation, the browser would replace the page with the file.
 for (const type of ['dragover', 'drop'] as const) {
@@ -15,6 +15,6 @@ export function useDrop(inside: RefObject<HTMLElement | null>, onFiles: (files: 
   const accept = useEffectEvent(onFiles);
   useEffect(() => {
     const area = inside.current?.closest<HTMLElement>('section, aside');
-    return area ? acceptFiles(area, (files) => accept(files), say('upload.drop')) : undefined;
+    return area ? acceptFiles(area, (files) => accept(files), t('upload.drop')) : undefined;
   }, [inside]);
 }

@@ -3,6 +3,7 @@
 import type { Entry } from '@hubbub/sdk';
 import { useEffect, useState, type MouseEvent, type ReactNode } from 'react';
 import { Icon, type IconName } from '../components/Icon';
+import { FILE_GONE } from '../files/requireFiles';
 import { useCanPublish } from '../model/moderation';
 import { useApp } from '../model/state';
 import { useActions } from '../room/actions';
@@ -36,7 +37,7 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
     >
       <span className="flex items-center gap-2">
         {failed && <Icon name="alert" size={16} />}
-        {failed ? `${t('failed')} ${entry.error ? refusal(entry.error) : ''}` : t('queued')}
+        {failed ? `${t('failed')} ${reasonOf(entry)}` : t('queued')}
       </span>
       <span className="flex flex-wrap gap-2">
         {failed && <Tool icon="retry" label={say('again')} onClick={() => actions.retry(entry.cmid)} />}
@@ -45,6 +46,11 @@ export function UnsentTools({ entry }: { entry: Entry }): ReactNode {
       </span>
     </div>
   );
+}
+
+function reasonOf({ error }: Entry): string {
+  if (!error) return '';
+  return error.code === FILE_GONE ? t('upload.gone') : refusal(error);
 }
 
 function Tool({ icon, label, onClick }: { icon: IconName; label: string; onClick: (event: MouseEvent) => void }): ReactNode {

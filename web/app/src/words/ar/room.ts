@@ -90,13 +90,9 @@ export default {
   'composer.formatting': 'التنسيق',
   'key.shift': 'Shift',
   'section.new': 'قسم جديد',
-  'upload.attach': 'إرفاق',
-  'upload.chooseFiles': 'صور وملفات',
   'upload.voiceNote': 'رسالة صوتية',
-  'upload.sticker': 'ملصق',
   'upload.remove': 'إزالة {name}',
   'upload.customEmoji': 'مخصصة',
-  'upload.drop': 'أفلت الملفات لإرفاقها',
   'announce.from': 'رسالة جديدة من {name}',
   'announce.many': {
     zero: 'لا رسائل جديدة',

@@ -27,6 +27,11 @@ export const t = defineWords(
     'signOut.confirm': 'Delete and sign out',
     'upload.sendsWhenOnline': 'Sends when you reconnect',
     'upload.lost': 'The browser did not keep this file. Remove it and attach it again.',
+    'upload.gone': 'The server no longer has one of its files. Attach the files to a new message.',
+    'upload.attach': 'Attach',
+    'upload.chooseFiles': 'Photos and files',
+    'upload.sticker': 'Sticker',
+    'upload.drop': 'Drop files to attach them',
   },
   {
     de: {
@@ -56,6 +61,11 @@ export const t = defineWords(
       'signOut.confirm': 'Löschen und abmelden',
       'upload.sendsWhenOnline': 'Wird gesendet, sobald du verbunden bist',
       'upload.lost': 'Der Browser hat diese Datei nicht behalten. Entferne sie und hänge sie erneut an.',
+      'upload.gone': 'Eine der Dateien liegt nicht mehr auf dem Server. Hänge die Dateien an eine neue Nachricht an.',
+      'upload.attach': 'Anhängen',
+      'upload.chooseFiles': 'Fotos und Dateien',
+      'upload.sticker': 'Sticker',
+      'upload.drop': 'Dateien zum Anhängen ablegen',
     },
     ar: {
       waiting: {
@@ -99,6 +109,11 @@ export const t = defineWords(
       'signOut.confirm': 'الحذف وتسجيل الخروج',
       'upload.sendsWhenOnline': 'تُرسل عند عودة الاتصال',
       'upload.lost': 'لم يحتفظ المتصفح بهذا الملف. أزله ثم أرفقه من جديد.',
+      'upload.gone': 'لم يعد أحد ملفاتها موجودًا على الخادم. أرفق الملفات برسالة جديدة.',
+      'upload.attach': 'إرفاق',
+      'upload.chooseFiles': 'صور وملفات',
+      'upload.sticker': 'ملصق',
+      'upload.drop': 'أفلت الملفات لإرفاقها',
     },
   },
 );
