@@ -68,7 +68,6 @@ async fn set_due_users_offline(ctx: &Arc<Connector>, elapsed_ms: u64, after_ms: 
     let set_offline = |user| async move {
         let last_seen = ctx.delivery.last_seen(user, Status::Offline, due).await;
         if ctx.sessions.directory.is_passive(user) {
-            ctx.sessions.retain_snapshot(user);
             ctx.delivery.update_online_counts(ctx.presence.set_offline_if_due(&ctx.subscribers, user, (elapsed_ms, after_ms), last_seen));
         }
     };

@@ -88,13 +88,4 @@ impl Sessions {
         }
         true
     }
-
-    /// Copies the snapshot of a user who is about to leave the presence table to the session cache, so that an early return reads nothing.
-    pub(crate) fn retain_snapshot(self: &Arc<Self>, user: UserId) {
-        if let Some((_lock, grant)) = self.lock_passive(user)
-            && let Some((generation, snapshot)) = self.presence.snapshot(user)
-        {
-            self.asleep.put(user, grant, Some(generation), &snapshot, Instant::now());
-        }
-    }
 }

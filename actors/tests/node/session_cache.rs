@@ -68,7 +68,7 @@ async fn mention_while_offline_survives_a_reconnect_before_it_is_projected() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn user_with_a_cleared_draft_is_read_once_for_a_second_device_and_an_early_return() {
+async fn user_with_a_cleared_draft_is_read_once_for_two_devices() {
     let fixture = TestNode::new().await;
     let room = fixture.create_group(user(1), &[user(2)]).await;
     let cleared = DraftRow { user: user(2), room, text: String::new(), unread_from: None };
@@ -79,13 +79,9 @@ async fn user_with_a_cleared_draft_is_read_once_for_a_second_device_and_an_early
     store.may_read.add_permits(1_000);
     let (config, queue) = (Config { slots: 4, ..Config::default() }, WorkerQueue::new(0, 1 << 20, || {}));
     let node = Node::start(config, Arc::new(fixture.store.clone()), store.clone(), vec![queue]).await.unwrap();
-    for connections in [[1, 2], [3, 4]].map(|indexes| indexes.map(connection_id)) {
-        for connection in connections {
-            let (device, login) = Default::default();
-            node.attach(ConnectRequest { user: user(2), device, login, connection, resume: Vec::new() }).await.unwrap();
-        }
-        assert_eq!(store.reads(Table::Drafts), 1);
-        connections.into_iter().for_each(|connection| node.detach(user(2), connection));
-        tokio::time::sleep(Duration::from_secs(60)).await; // poll: paused time, until the user is offline
+    for connection in [1, 2].map(connection_id) {
+        let (device, login) = Default::default();
+        node.attach(ConnectRequest { user: user(2), device, login, connection, resume: Vec::new() }).await.unwrap();
     }
+    assert_eq!(store.reads(Table::Drafts), 1);
 }
