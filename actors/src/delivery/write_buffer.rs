@@ -188,15 +188,15 @@ mod tests {
         }
         assert_eq!(buffer.count_partitions(), rooms);
         let store = SimStore::default();
-        let calls = Arc::new(AtomicUsize::new(0));
-        let started = calls.clone();
+        let rows = Arc::new(AtomicUsize::new(0));
+        let started = rows.clone();
         store.set_faults(move |_| {
             started.fetch_add(1, SeqCst);
             Fault::Slow
         });
         let mut save = std::pin::pin!(buffer.save(&store, |_| true, |_| true));
         assert!(tokio::time::timeout(Duration::from_secs(1), &mut save).await.is_err());
-        assert_eq!(calls.load(SeqCst), CALLS_IN_FLIGHT_MAX);
+        assert_eq!(rows.load(SeqCst), CALLS_IN_FLIGHT_MAX * POSITIONS_PER_CALL);
         store.set_faults(|_| Fault::None);
         store.release_all();
         assert!(save.await);

@@ -94,6 +94,7 @@ mod tests {
         let mut throughput = after_one_second(20, 20);
         throughput.record(20, 0, 2 * WINDOW_MS);
         assert_eq!(throughput.backlog_seconds(20, 2 * WINDOW_MS), 1.0);
+        throughput.record(80, 0, WINDOW_MS + STALLED_HOLD_MS);
         assert_eq!(throughput.backlog_seconds(20, WINDOW_MS + STALLED_HOLD_MS), 0.0);
     }
 }
