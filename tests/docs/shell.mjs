@@ -20,7 +20,8 @@ export const commandsOf = (page) => codeBlocks(readFileSync(join(ROOT, 'docs', p
 /** Holds a free port below those of web/e2e and the ephemeral range, so that nothing takes it while its server restarts. */
 async function reservePort() {
   for (;;) {
-    const server = createServer().listen(10_000 + Math.floor(Math.random() * 2_000), '127.0.0.1');
+    // `fetch` refuses port 10080.
+    const server = createServer().listen(10_100 + Math.floor(Math.random() * 1_900), '127.0.0.1');
     try {
       await once(server, 'listening');
       return server;
