@@ -36,10 +36,6 @@ pub async fn run(command: SchemaCommand, config: &Config, json: bool) -> anyhow:
                 [] => format!("keyspace \"{keyspace}\" is up to date\n"),
                 done => format!("migrated keyspace \"{keyspace}\": {}\n", done.join(", ")),
             };
-            // The migration has succeeded, and `schema verify` and every node repeat this check.
-            if let Ok(Some(finding)) = cql::tablets_finding(&settings).await {
-                eprintln!("warning: {finding}");
-            }
             (serde_json::json!({ "done": done }), text)
         }
         SchemaCommand::Status => {

@@ -5,30 +5,23 @@
 //! Invariant: anything that a row or block refers to is read after it, or is in a block. Names are read before users, and users after all
 //! of their messages. Likewise, work that was pending is either still pending in the backup or has its events in a block.
 
-use std::ops::ControlFlow;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bytes::Bytes;
 use futures_util::future::try_join;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::SlotId;
-use schema::cql::table_name;
 use schema::record::{BackupHold, Key, Mode, Table, Watermark};
-use scylla::response::{PagingState, PagingStateResponse};
-use scylla::statement::prepared::PreparedStatement;
 use tokio::sync::mpsc::{Sender, channel};
 
 use super::Cql;
-use super::records::row;
-use super::reply::root_message;
+use super::request_keys::logical;
+use super::table_scan::TableScan;
 use crate::clock::now_ms;
 use crate::embedded::backup_stream::{self, Chunk};
 use crate::{BackupSummary, Error, Expect, Journal, Range, Records, RecordsExt, Row, retry_bulk};
 
-/// Rows per page. The largest rows have 64 KiB.
-const PAGE_ROWS: i32 = 500;
 /// Chunks that are read but not yet written: 64 MB with the largest rows.
 const CHUNKS_MAX: usize = 2;
 /// Blocks per read of one slot.
@@ -145,42 +138,13 @@ impl Cql {
 
     async fn send_tables(&self, tables: &[Table], chunks: &Sender<Chunk>) -> Result<(), Error> {
         for &table in tables {
-            let statement = retry_bulk(|| self.prepare_table_scan(table)).await?;
-            let mut paging = PagingState::start();
-            loop {
-                let (rows, next) = retry_bulk(|| self.page(&statement, table, paging.clone())).await?;
+            let mut scan = TableScan::new(self, table);
+            while let Some(stored) = scan.next_page().await? {
+                let rows = stored.into_iter().map(|row| Row { key: logical(row.key), ..row }).collect();
                 send(chunks, Chunk::Rows(rows)).await?;
-                match next.into_paging_control_flow() {
-                    ControlFlow::Continue(next) => paging = next,
-                    ControlFlow::Break(()) => break,
-                }
             }
         }
         Ok(())
-    }
-
-    /// Prepared on demand, because only a backup reads across partitions.
-    async fn prepare_table_scan(&self, table: Table) -> Result<PreparedStatement, Error> {
-        let stamp = if table.mode() == Mode::Conditional { "version" } else { "WRITETIME(value)" };
-        let text = format!("SELECT partition_key, sort_key, value, {stamp} FROM {}", self.config.table(&table_name(table)));
-        let mut statement = self.link.session().prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
-        statement.set_page_size(PAGE_ROWS.min(self.statements.paging.rows as i32));
-        statement.set_is_idempotent(true);
-        Ok(statement)
-    }
-
-    async fn page(
-        &self,
-        statement: &PreparedStatement,
-        table: Table,
-        paging: PagingState,
-    ) -> Result<(Vec<Row>, PagingStateResponse), Error> {
-        self.metrics.reads.increment(1);
-        let (result, next) = self.record(self.link.session().execute_single_page(statement, (), paging).await)?;
-        let found: Vec<(Bytes, Bytes, Option<Bytes>, Option<i64>)> = super::send::rows(result)?;
-        let key_of = |partition, sort| super::request_keys::logical(Key { table, partition, sort });
-        let rows = found.into_iter().filter_map(|(partition, sort, value, stamp)| row(key_of(partition, sort), (value, stamp)));
-        Ok((rows.collect(), next))
     }
 }
 

@@ -4,10 +4,11 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::time::Duration;
 
+use scylla::client::session::Session;
 use tokio::runtime::{Handle, Runtime};
 
 use super::data_center::connect;
-use super::{Cql, CqlConfig, inspect, migrate};
+use super::{Cql, CqlConfig, inspect, keyspace, migrate};
 use crate::conformance::{Isolated, Subject};
 use crate::{Error, Records};
 
@@ -22,15 +23,16 @@ pub struct CheckResult {
 }
 
 /// Blocks for minutes, and must be called outside an async context. The scratch keyspace is named `hubbub_verify_…` and has the
-/// replication factor of the configured one.
+/// replication factor and the tablets mode of the configured one.
 pub fn verify_deep(config: &CqlConfig, progress: fn(&CheckResult)) -> Result<Vec<CheckResult>, Error> {
     let runtime = Runtime::new().map_err(|error| Error::Unusable(format!("cannot start a runtime: {error}")))?;
     let (session, config) = runtime.block_on(connect(config))?;
     let factors = runtime.block_on(inspect::replication(&session, &config.keyspace));
     let factor = factors.iter().find(|(name, _)| *name == config.data_center).or(factors.first()).map_or(1, |(_, factor)| *factor);
+    let model = config.keyspace.clone();
     let keyspace = format!("hubbub_verify_{:016x}", rand::random::<u64>());
     let scratch = CqlConfig { keyspace: keyspace.clone(), within: CALL_TIMEOUT, ..config };
-    let results = runtime.block_on(create(&scratch, factor)).map(|store| {
+    let results = runtime.block_on(create(&session, &scratch, factor, &model)).map(|store| {
         let mut runner = Runner { runtime: &runtime, config: scratch.clone(), store: Arc::new(store), progress, results: Vec::new() };
         crate::conformance!(@all run runner);
         runner.results
@@ -41,7 +43,8 @@ pub fn verify_deep(config: &CqlConfig, progress: fn(&CheckResult)) -> Result<Vec
     Ok(results)
 }
 
-async fn create(config: &CqlConfig, replication: u16) -> Result<Cql, Error> {
+async fn create(session: &Session, config: &CqlConfig, replication: u16, model: &str) -> Result<Cql, Error> {
+    keyspace::create_like(session, config, replication, model).await?;
     migrate::migrate(config, replication).await?;
     let store = Cql::open(config).await?;
     store.refuse_base_level().await?;

@@ -22,20 +22,8 @@ pub async fn findings(session: &Session, keyspace: &str) -> Vec<String> {
     // Nodes are checked concurrently, so that the timeouts of unreachable nodes overlap.
     let per_node = join_all(state.get_nodes_info().iter().map(|node| node_findings(session, node))).await;
     let mut findings: Vec<String> = replication(session, keyspace).await.iter().filter_map(replication_finding).collect();
-    findings.extend(tablets_finding(session, keyspace).await);
     findings.extend(per_node.into_iter().flatten());
     findings
-}
-
-/// Only ScyllaDB has this table, and the column is set only for a keyspace with tablets.
-pub async fn tablets_finding(session: &Session, keyspace: &str) -> Option<String> {
-    let name = keyspace.replace('\'', "''");
-    let text = format!("SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = '{name}'");
-    value(session, None, &text).await.ok().flatten()?;
-    Some(format!(
-        "keyspace \"{keyspace}\" uses tablets, on which Hubbub is untested and needs ScyllaDB 2025.4 or later; check it with \
-         `hubbub schema verify --deep`, or use a keyspace without tablets"
-    ))
 }
 
 async fn node_findings(session: &Session, node: &Arc<Node>) -> Vec<String> {
@@ -57,6 +45,12 @@ async fn check_node(session: &Session, node: &Arc<Node>) -> Result<Vec<String>, 
             "cannot read the commit log settings of database node {address}, so a sync every 10 s is assumed; grant SELECT on {}",
             if syncs_journal { "system.config" } else { "system_views.settings" }
         )),
+    }
+    // Fencing needs linearizable reads and rejections, which Cassandra's `…_without_linearizable_reads…` variants give up.
+    if !syncs_journal && setting(session, Some(node), "paxos_variant").await?.is_some_and(|variant| variant.contains("without")) {
+        warnings.push(format!(
+            "database node {address} does not make serial reads linearizable, so a takeover can miss messages; set paxos_variant to v2"
+        ));
     }
     let before = now_ms();
     let clock = value(session, Some(node), "SELECT toUnixTimestamp(now()) FROM system.local").await?;

@@ -10,6 +10,7 @@ use tokio::time::Instant;
 
 use super::connect::{CqlConfig, conditional_profile};
 use super::data_center::connect;
+use super::keyspace::{self, explain_tablets};
 use super::reply::{decode_error, refusal, to_store_error};
 use crate::Error;
 
@@ -105,7 +106,7 @@ pub async fn migrate(config: &CqlConfig, replication: u16) -> Result<Vec<&'stati
     let (session, ref config) = connect(config).await?;
     // Even with IF NOT EXISTS, creating a keyspace needs a permission on all keyspaces.
     if super::inspect::replication(&session, &config.keyspace).await.is_empty() {
-        create_keyspace(&session, config, replication).await?;
+        keyspace::create(&session, config, replication).await?;
     }
     let definition = "(number int PRIMARY KEY, name text, done boolean) WITH comment = 'which files of schema/cql this keyspace has seen'";
     for log in [TABLE, ADDITIONS] {
@@ -149,28 +150,6 @@ async fn read_log(session: &Session, config: &CqlConfig, log: &str) -> Result<Ve
     let rows = rows.rows::<(i32, Option<String>, Option<bool>)>().map_err(|error| decode_error(&error))?;
     let done = rows.filter_map(Result::ok).filter(|(_, _, done)| *done == Some(true));
     Ok(done.map(|(number, name, _)| (number as u32, name.unwrap_or_default())).collect())
-}
-
-async fn create_keyspace(session: &Session, config: &CqlConfig, replication: u16) -> Result<(), Error> {
-    let keyspace = config.keyspace.replace('"', "\"\"");
-    let data_center = config.data_center.replace('\'', "''");
-    let replicas = format!("{{'class': 'NetworkTopologyStrategy', '{data_center}': {replication}}}");
-    let create = format!("CREATE KEYSPACE IF NOT EXISTS \"{keyspace}\" WITH replication = {replicas}");
-    // ScyllaDB 6.0 to 2025.3 default to tablets and refuse conditional writes on them. Cassandra does not know the option, and a
-    // ScyllaDB that enforces tablets refuses it, which `inspect::tablets_finding` then reports.
-    match run(session, &format!("{create} AND tablets = {{'enabled': false}}")).await {
-        Err(Error::Unusable(reason)) if reason.contains("tablets") => run(session, &create).await,
-        result => result,
-    }
-}
-
-fn explain_tablets(error: Error) -> Error {
-    match error {
-        Error::Unusable(reason) if reason.contains("tablets") => Error::Unusable(format!(
-            "{reason}; set cql.keyspace to a new name, make sure that tablets_mode_for_new_keyspaces is not \"enforced\", and migrate again"
-        )),
-        other => other,
-    }
 }
 
 /// Returns `true` if this process must apply the migration. Waits while another process holds the claim.

@@ -9,6 +9,7 @@
 //! send.rs        statement execution and counting   records.rs  the record tables
 //! migrate.rs     the schema                         inspect.rs  settings that risk data loss
 //! backup.rs      online backup                      barrier.rs  when plain writes are durable
+//! keyspace.rs    the keyspace and its tablets       table_scan.rs  reads across partitions
 //! scan.rs, tombstones.rs   range reads over deleted rows        deep.rs  the conformance suite in a scratch keyspace
 //! ```
 //!
@@ -23,6 +24,7 @@ mod deep;
 mod gate;
 mod inspect;
 mod journal;
+mod keyspace;
 mod link;
 mod metrics;
 mod migrate;
@@ -33,6 +35,7 @@ mod scan;
 mod send;
 mod statements;
 mod system;
+mod table_scan;
 mod tls;
 mod tombstones;
 
@@ -84,12 +87,6 @@ pub async fn verify_writes(config: &CqlConfig) -> Result<Option<Error>, Error> {
     // `Journal::append` sends no statement for a slot without segments.
     cql.append_to(&scratch::append(), 1, false).await?;
     scratch::check(&cql).await
-}
-
-/// Returns a warning if the keyspace uses ScyllaDB's tablets.
-#[doc(hidden)]
-pub async fn tablets_finding(config: &CqlConfig) -> Result<Option<String>, Error> {
-    Ok(inspect::tablets_finding(&connect::open_session(config).await?, &config.keyspace).await)
 }
 
 /// A node's connection to the database. It never creates or alters a table: see [`migrate`].

@@ -7,7 +7,9 @@ use std::sync::atomic::Ordering;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use schema::record::{Key, Mode, Table};
+use scylla::serialize::row::SerializeRow;
 use scylla::statement::batch::{Batch, BatchType};
+use scylla::statement::prepared::PreparedStatement;
 
 use super::Cql;
 use super::reply::Refusal;
@@ -102,25 +104,33 @@ impl Cql {
         self.metrics.rows.increment(writes.len() as u64);
         let Some(first) = writes.first() else { return Ok(()) };
         let statements = self.table(first.key.table).await?;
-        let deletes = first.value.is_none();
-        let statement = if deletes { &statements.delete } else { &statements.put };
-        let mut batch = Batch::new(BatchType::Unlogged);
-        batch.set_is_idempotent(true);
-        writes.iter().for_each(|_| batch.append_statement(statement.clone()));
-        let result = if deletes {
-            let mut values: Vec<_> =
-                writes.iter().map(|write| (stamp(write.stamp), write.key.partition.clone(), write.key.sort.clone())).collect();
-            if self.is_upgraded() {
-                for write in &writes {
-                    batch.append_statement(statements.marker.clone());
-                    values.push(marker(&write.key));
-                }
-            }
-            self.link.session().batch(&batch, values).await
+        if first.value.is_some() {
+            let put = |write: &Write| (write.key.partition.clone(), write.key.sort.clone(), write.value.clone(), stamp(write.stamp));
+            let puts = writes.iter().map(|write| (&statements.put, put(write))).collect();
+            return self.send_writes(puts).await;
+        }
+        let delete = |write: &Write| (stamp(write.stamp), write.key.partition.clone(), write.key.sort.clone());
+        let mut deletes: Vec<_> = writes.iter().map(|write| (&statements.delete, delete(write))).collect();
+        if self.is_upgraded() {
+            deletes.extend(writes.iter().map(|write| (&statements.marker, marker(&write.key))));
+        }
+        self.send_writes(deletes).await
+    }
+
+    /// A single statement is not sent as a batch, because ScyllaDB tells the driver where a tablet is only in the response to the former.
+    async fn send_writes<V: SerializeRow>(&self, writes: Vec<(&PreparedStatement, V)>) -> Result<(), Error> {
+        let session = self.link.session();
+        let result = if let [(statement, values)] = writes.as_slice() {
+            session.execute_unpaged(statement, values).await
         } else {
-            let values: Vec<_> =
-                writes.iter().map(|write| (&write.key.partition, &write.key.sort, &write.value, stamp(write.stamp))).collect();
-            self.link.session().batch(&batch, values).await
+            let mut batch = Batch::new(BatchType::Unlogged);
+            batch.set_is_idempotent(true);
+            let mut rows = Vec::with_capacity(writes.len());
+            for (statement, values) in writes {
+                batch.append_statement(statement.clone());
+                rows.push(values);
+            }
+            session.batch(&batch, rows).await
         };
         self.record(result).map(drop)
     }

@@ -1,12 +1,11 @@
 //! Range reads, as a series of statements that each cross a bounded number of tombstones.
 
 use bytes::Bytes;
-use schema::cql::table_name;
 use schema::record::Key;
 
 use super::Cql;
 use super::records::row;
-use super::reply::{is_tombstone_overflow, root_message};
+use super::reply::is_tombstone_overflow;
 use crate::op::fits;
 use crate::{Error, Range, Row};
 
@@ -56,20 +55,6 @@ impl Cql {
         Ok(rows)
     }
 
-    /// In token order. The statement is prepared on demand, because only migrations use it.
-    pub(super) async fn list_partitions(&self, after: Key, limit: usize) -> Result<Vec<Key>, Error> {
-        let Key { table, partition, .. } = after;
-        let filter = if partition.is_empty() { "" } else { " WHERE token(partition_key) > token(?)" };
-        let name = self.config.table(&table_name(table));
-        let limit = limit.clamp(1, self.statements.paging.rows);
-        let text = format!("SELECT DISTINCT partition_key FROM {name}{filter} LIMIT {limit}");
-        let mut statement = self.link.session().prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
-        statement.set_is_idempotent(true);
-        let found: Vec<(Bytes,)> =
-            if partition.is_empty() { self.select(&statement, ()).await? } else { self.select(&statement, (partition,)).await? };
-        Ok(found.into_iter().map(|(partition,)| Key { table, partition, sort: Bytes::new() }).collect())
-    }
-
     async fn scan_page(&self, range: Range) -> Result<Vec<RawRow>, Error> {
         let Range { partition: Key { table, partition, .. }, from, to, limit, newest_first } = range;
         let statement = self.table(table).await?.scan(newest_first, !to.is_empty());
@@ -83,12 +68,12 @@ impl Cql {
     }
 }
 
-fn successor(sort: &[u8]) -> Bytes {
+pub fn successor(sort: &[u8]) -> Bytes {
     [sort, &[0]].concat().into()
 }
 
 /// The mean of two keys read as base-256 fractions, if it lies strictly between them. An empty `to` has no end.
-fn midpoint(from: &[u8], to: &[u8]) -> Option<Bytes> {
+pub fn midpoint(from: &[u8], to: &[u8]) -> Option<Bytes> {
     let digit = |key: &[u8], at: usize| u16::from(key.get(at).copied().unwrap_or(0));
     let mut middle = vec![0_u8; SPLIT_BYTES];
     let mut carry = 0_u16;

@@ -6,8 +6,8 @@ use schema::SlotId;
 use schema::record::{Key, Table};
 use scylla::deserialize::row::DeserializeRow;
 use scylla::errors::ExecutionError;
-use scylla::response::PagingState;
 use scylla::response::query_result::QueryResult;
+use scylla::response::{PagingState, PagingStateResponse};
 use scylla::serialize::row::SerializeRow;
 use scylla::statement::Consistency;
 use scylla::statement::prepared::PreparedStatement;
@@ -94,12 +94,25 @@ impl Cql {
         R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata>,
     {
         self.metrics.reads.increment(1);
-        let on_all_replicas = crate::recovery::reads_all_replicas().then(|| {
-            let mut statement = Box::new(statement.clone());
-            statement.set_consistency(Consistency::All);
-            statement
-        });
+        let on_all_replicas = for_all_replicas(statement);
         self.rows(on_all_replicas.as_deref().unwrap_or(statement), values).await
+    }
+
+    /// Like [`Self::select`], for one page.
+    pub(super) async fn select_page<R>(
+        &self,
+        statement: &PreparedStatement,
+        values: impl SerializeRow,
+        state: PagingState,
+    ) -> Result<(Vec<R>, PagingStateResponse), Error>
+    where
+        R: for<'frame, 'metadata> DeserializeRow<'frame, 'metadata>,
+    {
+        self.metrics.reads.increment(1);
+        let on_all_replicas = for_all_replicas(statement);
+        let statement = on_all_replicas.as_deref().unwrap_or(statement);
+        let (page, next) = self.record(self.link.session().execute_single_page(statement, values, state).await)?;
+        Ok((rows(page)?, next))
     }
 
     /// Takes note of any statement's result, and converts its error.
@@ -128,6 +141,15 @@ impl Cql {
             }
         }
     }
+}
+
+/// Returns the statement to use instead, if the caller asked for the response of every replica.
+fn for_all_replicas(statement: &PreparedStatement) -> Option<Box<PreparedStatement>> {
+    crate::recovery::reads_all_replicas().then(|| {
+        let mut statement = Box::new(statement.clone());
+        statement.set_consistency(Consistency::All);
+        statement
+    })
 }
 
 pub(super) fn rows<R>(result: QueryResult) -> Result<Vec<R>, Error>

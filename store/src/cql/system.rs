@@ -12,6 +12,9 @@ use super::reply::to_store_error;
 use super::send::rows;
 use crate::Error;
 
+/// Only ScyllaDB has this column, and every role may read it. It is a comma-separated list.
+pub const SUPPORTED_FEATURES: &str = "SELECT supported_features FROM system.local WHERE key = 'local'";
+
 /// A query for `node`, or else for any node.
 pub fn statement(node: Option<&Arc<Node>>, text: &str) -> Statement {
     let mut statement = Statement::new(text);
@@ -43,7 +46,6 @@ pub async fn setting(session: &Session, node: Option<&Arc<Node>>, name: &'static
     Ok(None)
 }
 
-/// Only ScyllaDB has this column, and every role may read it.
 pub async fn is_scylla(session: &Session, node: &Arc<Node>) -> Result<bool, Error> {
-    Ok(value(session, Some(node), "SELECT supported_features FROM system.local WHERE key = 'local'").await?.is_some())
+    Ok(value(session, Some(node), SUPPORTED_FEATURES).await?.is_some())
 }

@@ -10,6 +10,7 @@ mod owners;
 mod ownership_probe;
 mod recreated;
 mod timeouts;
+mod tombstones;
 mod trim_hold;
 
 use keyspace::Scope;

@@ -3,7 +3,7 @@
 
 mod relocation;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use futures_util::future::join_all;
@@ -69,8 +69,8 @@ struct Survey {
     names: BTreeSet<String>,
     /// Those that have a row which every start of a node writes.
     used: BTreeSet<String>,
-    /// Those in which no node responds.
-    silent: BTreeSet<String>,
+    /// Those in which no node responds, with the addresses that their nodes advertise.
+    silent: BTreeMap<String, Vec<String>>,
     recorded: Option<DataCenter>,
 }
 
@@ -88,7 +88,7 @@ impl Survey {
         for (name, rows) in survey.names.iter().zip(results) {
             // The read also fails in a new keyspace.
             if rows.is_err() && !responds(session, &config.in_data_center(name)).await {
-                survey.silent.insert(name.clone());
+                survey.silent.insert(name.clone(), addresses(session, name));
             }
             for (partition, value) in rows.unwrap_or_default() {
                 if partition == LastGrant::key_of().partition {
@@ -130,11 +130,24 @@ impl Survey {
     }
 
     fn ensure_responds(&self, name: &str) -> Result<(), String> {
-        if self.silent.contains(name) {
-            return Err(format!("no database node of data centre \"{name}\" responds; start its nodes, and check the network to them"));
+        let Some(addresses) = self.silent.get(name) else { return Ok(()) };
+        let problem = format!("no database node of data centre \"{name}\" responds");
+        if addresses.is_empty() {
+            return Err(format!("{problem}, and the database lists none; start its nodes"));
         }
-        Ok(())
+        Err(format!(
+            "{problem} at its advertised address ({}); start its nodes, check the network to them, and behind a published port or a \
+             tunnel set their broadcast_rpc_address to an address that this machine can reach",
+            addresses.join(", ")
+        ))
     }
+}
+
+/// The driver uses the contact points only to learn these addresses.
+fn addresses(session: &Session, data_center: &str) -> Vec<String> {
+    let state = session.get_cluster_state();
+    let nodes = state.get_nodes_info().iter().filter(|node| node.datacenter.as_deref() == Some(data_center));
+    nodes.map(|node| node.address.to_string()).collect()
 }
 
 fn list(names: &BTreeSet<String>) -> String {
@@ -187,14 +200,19 @@ mod tests {
     fn survey(names: &[&str], used: &[&str], recorded: Option<&str>) -> Survey {
         let set = |names: &[&str]| names.iter().map(|name| name.to_string()).collect();
         let recorded = recorded.map(|name| DataCenter { name: name.into(), generation: 0, moving_to: None });
-        Survey { names: set(names), used: set(used), silent: BTreeSet::new(), recorded }
+        Survey { names: set(names), used: set(used), silent: BTreeMap::new(), recorded }
     }
 
     #[test]
     fn a_silent_data_centre_is_named_if_it_is_needed() {
-        let without = |silent: &str| Survey { silent: [silent.to_owned()].into(), ..survey(&["east", "west"], &[], Some("west")) };
+        let without = |name: &str| {
+            let silent = [(name.to_owned(), vec!["10.0.0.9:9042".to_owned()])].into();
+            Survey { silent, ..survey(&["east", "west"], &[], Some("west")) }
+        };
         assert_eq!(without("east").choose("").unwrap(), "west");
-        assert!(without("west").choose("").unwrap_err().starts_with("no database node of data centre \"west\" responds"));
+        let message = without("west").choose("").unwrap_err();
+        assert!(message.starts_with("no database node of data centre \"west\" responds"), "{message}");
+        assert!(message.contains("10.0.0.9:9042") && message.contains("broadcast_rpc_address"), "{message}");
     }
 
     #[test]

@@ -12,7 +12,7 @@ use super::read::PAGE_BLOCKS;
 use super::segments::SegmentState;
 use super::{column, signed, unsigned};
 use crate::cql::Cql;
-use crate::cql::reply::{is_tombstone_overflow, root_message};
+use crate::cql::reply::is_tombstone_overflow;
 use crate::{Append, Appended, Error, Fenced, Journal, Records, StoreFuture, StoredBlock, retry_unknown};
 
 /// The new segment starts this many blocks after the last known one. A newer table may hold the tombstones of later segments, which cannot
@@ -96,9 +96,7 @@ impl SalvagedJournal {
 async fn stored_segments(cql: &Cql) -> Result<Vec<(i32, i64)>, Error> {
     let table = cql.config.table("journal");
     let text = format!("SELECT DISTINCT slot, segment FROM {table} WHERE token(slot, segment) >= ? AND token(slot, segment) <= ?");
-    let mut statement = cql.link.session().prepare(text).await.map_err(|error| Error::Unknown(root_message(&error)))?;
-    statement.set_is_idempotent(true);
-    let statement = &statement;
+    let statement = &cql.prepare_read(text).await?;
     let mut pending: Vec<(i64, i64)> = (-128..128).map(|part| (part * RANGE_TOKENS, part * RANGE_TOKENS + (RANGE_TOKENS - 1))).collect();
     let mut segments = Vec::new();
     while let Some((first, last)) = pending.pop() {
