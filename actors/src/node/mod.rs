@@ -160,6 +160,12 @@ impl Node {
         crate::remote::apply_table(&self.services.inbound, previous);
     }
 
+    /// Like [`Self::apply_table`], but lets waiting requests go first. It must run to its end before the next call.
+    #[doc(hidden)]
+    pub async fn apply_table_yielding(&self, previous: &Table) {
+        crate::remote::apply_table_yielding(&self.services.inbound, previous).await;
+    }
+
     /// Sets the callback for logins that another node revoked. It runs before the login's sockets close. Only the first call has an effect.
     pub fn on_revoked(&self, callback: impl Fn(LoginId) + Send + Sync + 'static) {
         let _ = self.services.inbound.on_revoked.set(Box::new(callback));

@@ -37,6 +37,7 @@ use rescan::Rescans;
 pub use rescan::retry_confirmations;
 use resubscriptions::Resubscriptions;
 pub use resync::apply_table;
+pub(crate) use resync::apply_table_yielding;
 pub(crate) use rpc::serve_excerpt;
 pub use rpc::serve_handover;
 use subscribe_requests::InFlightSubscribes;

@@ -121,19 +121,48 @@ fn drop_counts(ctx: &Inbound, node: NodeId) {
 /// Acts on the differences between `previous` and the ring's current table. It notifies the actors of slots that this node gained or lost.
 /// For every changed slot, it also resends forwarded requests, resubscribes to rooms and reattaches connections at the current owner.
 pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
-    ctx.peers.set_table_version(ctx.ring.version());
-    let TableDiff { changed, lost, placed } = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());
-    let previous_owner = |slot: SlotId| previous.slots[usize::from(slot.0)].owner;
-    // Slots go first, because rooms are waiting for them.
-    for slot in placed {
-        let _ = ctx.router.slot(slot).cast(SlotMessage::Placed { before: previous_owner(slot) });
+    let diff = reroute(ctx, previous);
+    renew_moved(ctx, previous, diff);
+}
+
+/// Like `apply_table`, but the takeovers and the resent requests run before this thread scans the node's users and rooms.
+pub(crate) async fn apply_table_yielding(ctx: &Arc<Inbound>, previous: &Table) {
+    let diff = reroute(ctx, previous);
+    // The new owner of a lost slot is about to ask for the sessions that the second step stages.
+    if diff.lost.is_empty() {
+        tokio::task::yield_now().await;
     }
-    ctx.sessions.init_ownership();
+    renew_moved(ctx, previous, diff);
+}
+
+/// The part of a table change that waiting requests need. Its cost does not depend on the number of connections.
+fn reroute(ctx: &Arc<Inbound>, previous: &Table) -> TableDiff {
+    ctx.peers.set_table_version(ctx.ring.version());
+    let diff = TableDiff::between(previous, &ctx.ring.table(), ctx.ring.node());
+    // Slots go first, because rooms are waiting for them.
+    for slot in &diff.placed {
+        let _ = ctx.router.slot(*slot).cast(SlotMessage::Placed { before: previous.slots[usize::from(slot.0)].owner });
+    }
     ctx.early.release_ready(ctx);
+    if !diff.changed.is_empty() {
+        ctx.rooms.forwards.mark_for_resend(|_, slot| diff.changed.contains(&slot));
+        ctx.rooms.forwards.resend(&ctx.rooms);
+    }
+    diff
+}
+
+fn renew_moved(ctx: &Arc<Inbound>, previous: &Table, TableDiff { changed, lost, .. }: TableDiff) {
+    ctx.sessions.init_ownership();
     update_notification_coverage(ctx);
     if changed.is_empty() {
         return;
     }
+    let previous_owner = |slot: SlotId| previous.slots[usize::from(slot.0)].owner;
+    if !lost.is_empty() {
+        ctx.sessions.stage_for_handover(&lost, |slot| previous.slots[usize::from(slot.0)].grant);
+    }
+    // Deliveries wait for the subscriptions, so those precede the other scans.
+    ctx.subscribers.renew_slots(&ctx.reader, changed.iter().copied());
     ctx.relay.on_sessions_moved();
     // State that was reported under a later table is preserved.
     ctx.relay.release_rooms(previous.version, &|room| changed.contains(&ctx.reader.slot(room)));
@@ -143,13 +172,13 @@ pub fn apply_table(ctx: &Arc<Inbound>, previous: &Table) {
         let silent = ctx.peers.nodes_where(Ledger::is_keeping);
         silent.into_iter().filter(|node| previous_owners.contains(node)).for_each(|node| drop_counts(ctx, node));
     }
-    ctx.sessions.stage_for_handover(&lost, |slot| previous.slots[usize::from(slot.0)].grant);
-    let is_local = |connection| ctx.peers.remote_connection(connection).is_none();
-    ctx.delivery.update_online_counts(ctx.presence.release_sessions(|user| lost.contains(&ctx.router.session_slot(user)), is_local));
-    ctx.rooms.forwards.mark_for_resend(|_, slot| changed.contains(&slot));
+    if !lost.is_empty() {
+        let is_local = |connection| ctx.peers.remote_connection(connection).is_none();
+        ctx.delivery.update_online_counts(ctx.presence.release_sessions(|user| lost.contains(&ctx.router.session_slot(user)), is_local));
+    }
     let now_ms = ctx.router.elapsed_ms();
     let long_outages = ctx.peers.nodes_where(|ledger| ledger.is_outage_long(now_ms));
-    renew_slots(ctx, &changed, |slot| long_outages.contains(&previous_owner(slot)));
+    renew_signals_and_sessions(ctx, &changed, |slot| long_outages.contains(&previous_owner(slot)));
     let table = ctx.ring.table();
     // An owner that did not hand its slot over may have failed with unconfirmed changes.
     let taken_over = changed.iter().filter(|slot| table.slots[usize::from(slot.0)].from.is_none());
@@ -172,7 +201,9 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
         match topic {
             Topic::Everything => {
                 let slots = (0..ctx.ring.slots()).map(SlotId).filter(|slot| ctx.ring.placement(*slot).owner == owner);
-                renew_slots(ctx, &slots.collect(), |_| is_outage_long);
+                let slots: HashSet<SlotId> = slots.collect();
+                ctx.subscribers.renew_slots(&ctx.reader, slots.iter().copied());
+                renew_signals_and_sessions(ctx, &slots, |_| is_outage_long);
             }
             Topic::Counts => ctx.relay.resend_counts(&|room| ctx.reader.owner(room) == Some(owner)),
             Topic::Room(room) => rooms.push(room),
@@ -196,10 +227,9 @@ pub(super) fn renew(ctx: &Inbound, owner: NodeId, topics: Vec<Topic>) {
     reattach(ctx, users, |_| is_outage_long);
 }
 
-/// Renews everything in these slots. `needs_refresh` selects those whose session owner was unreachable for long.
-fn renew_slots(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(SlotId) -> bool) {
+/// Renews all but the subscriptions in these slots. `needs_refresh` selects those whose session owner was unreachable for long.
+fn renew_signals_and_sessions(ctx: &Inbound, slots: &HashSet<SlotId>, needs_refresh: impl Fn(SlotId) -> bool) {
     let is_affected = |user| slots.contains(&ctx.router.session_slot(user));
-    ctx.subscribers.renew_slots(&ctx.reader, slots.iter().copied());
     let is_affected_room = |room: RoomId| slots.contains(&ctx.reader.slot(room));
     ctx.relay.resend_counts(&is_affected_room);
     ctx.delivery.resend_receipts(&is_affected_room);

@@ -6,7 +6,7 @@
 //! 2. **Epoch.** Each start of the state machine is an activation with a new epoch, `grant << 16 | activation`.
 //! 3. **Fence.** The activation fences the journal, so the store rejects all lower epochs. It reads the watermark at the same time.
 //! 4. **Replay.** It reads the blocks above the watermark, up to the fenced head, into the tail.
-//! 5. **Serve.** It opens the tail to readers, broadcasts what subscribers missed, and only then activates rooms.
+//! 5. **Serve.** It opens the tail to readers. Each room is activated once its subscribers have what they missed (`actor/catch_up.rs`).
 //! 6. **Step down.** A conflicting append, a higher epoch or a definite store error ends the activation and drops its rooms with their
 //!    unapplied events. Timeouts are retried instead, and so is a takeover on a read-only store. A new activation follows while the table
 //!    assigns the slot to this node; after a higher epoch, it needs a higher grant to succeed. When the table names another owner or grant,

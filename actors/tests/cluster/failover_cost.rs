@@ -5,6 +5,7 @@ use std::time::Duration;
 use actors::Config;
 use actors::worker_queue::WorkerCommand;
 use cluster::NodeId;
+use cluster::recovery::Work;
 use schema::peer::PeerMessage;
 use schema::record::Table;
 use schema::{RoomId, UserId};
@@ -113,6 +114,37 @@ async fn active_rooms_are_served_while_the_recovery_waits_for_the_store() {
     pass(PROMPTLY).await;
     let confirmed = fixture.take_confirmed();
     assert!(fixture.rooms.iter().all(|room| confirmed.contains(room)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn posts_do_not_wait_for_the_scan_of_their_slot() {
+    let mut fixture = Fixture::new().await;
+    fixture.cluster.node(2).attach(fixture.bob, 1, Vec::new()).await;
+    fixture.cluster.net.cut(NodeId(3), NodeId(2));
+    let (unchanged, behind, silent) = (fixture.rooms[0], fixture.rooms[1], fixture.rooms[2]);
+    for room in [behind, silent] {
+        fixture.cluster.node(3).post(fixture.bob, room, 1, "undelivered").await.unwrap();
+    }
+    fixture.cluster.node(3).node.flush().await.unwrap();
+    // The scans wait for their turn.
+    let recovery = fixture.cluster.node(2).node.recovery();
+    let mut permits = Vec::new();
+    while let Ok(permit) = tokio::time::timeout(Duration::ZERO, recovery.admit(Work::Takeover, 1_000)).await {
+        permits.push(permit);
+    }
+    fixture.cluster.fail_over(3, 2);
+    for (room, after) in [(unchanged, 1), (behind, 2)] {
+        let post = fixture.cluster.node(2).post(fixture.bob, room, after, "new owner");
+        tokio::time::timeout(PROMPTLY * 2, post).await.expect("the post does not wait").unwrap();
+    }
+    fixture.assert_received(2, unchanged, &[2]);
+    fixture.assert_received(2, behind, &[2, 3]);
+    fixture.assert_received(2, silent, &[]);
+
+    drop(permits);
+    pass(PROMPTLY).await;
+    fixture.assert_received(2, behind, &[2, 3]);
+    fixture.assert_received(2, silent, &[2]);
 }
 
 #[tokio::test(start_paused = true)]

@@ -48,7 +48,7 @@ pub fn watch_tables(member: Arc<Member>, node: Node, before: Arc<Table>) {
             let table = state.borrow_and_update().table();
             // The task of `Membership::ring` also updates the ring, but may not have run yet. `apply_table` reads the ring.
             member.ring().update(table.clone());
-            node.apply_table(&before);
+            node.apply_table_yielding(&before).await;
             let local = member.membership().node();
             for (slot, placement) in (0..).map(SlotId).zip(&table.slots).filter(|(_, placement)| placement.owner == local) {
                 if let Some(to) = placement.moving

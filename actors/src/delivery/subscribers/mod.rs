@@ -33,6 +33,7 @@ mod summary;
 mod totals;
 mod window;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::AtomicU64;
 
@@ -42,8 +43,8 @@ use schema::hash::FastMap;
 use schema::peer::{Outcome, PeerMessage, UserFilter};
 use schema::refusal::RequestError;
 use schema::viewer::{ALL_VIEWERS, is_for_viewers};
-use schema::{CloseCode, ConnectionId, RoomId, ServerEvent};
-use store::locks::{NodeMutex, Sharded};
+use schema::{CloseCode, ConnectionId, RoomId, ServerEvent, SlotId};
+use store::locks::{NodeMutex, Sharded, shard_of};
 
 pub use crate::compat::aliases::subscribers::*;
 use crate::delivery::worker_queue::{EncodedEvent, WorkerCommand, WorkerQueue};
@@ -72,6 +73,8 @@ pub use subscribe::ViewerRequest;
 
 /// Until `with_slots` sets the ring's count.
 const DEFAULT_SLOTS: u16 = 64;
+/// A node of a large cluster owns only a few slots, whose rooms would otherwise share as few locks.
+const SHARDS_PER_SLOT: usize = 8;
 
 pub struct Subscribers {
     queues: Vec<WorkerQueue>,
@@ -79,9 +82,9 @@ pub struct Subscribers {
     /// Numbers the subscription requests to room owners.
     last_request_id: AtomicU64,
     pub tracer: Arc<Tracer>,
-    /// By slot, so that a move or a takeover visits only its own rooms.
+    /// By slot and then by room, so that a move or a takeover visits only its own rooms.
     shards: Vec<Mutex<FastMap<RoomId, Entry>>>,
-    /// By slot. Locked after the shard.
+    /// By shard. Locked after the shard.
     deadlines: Vec<Mutex<Deadline>>,
     buffered: Arc<BufferTotals>,
     idle: IdleRooms,
@@ -149,6 +152,12 @@ impl Entry {
     }
 }
 
+/// The indexes of a slot's shards.
+fn shards_of(slot: SlotId) -> Range<usize> {
+    let first = usize::from(slot.0) * SHARDS_PER_SLOT;
+    first..first + SHARDS_PER_SLOT
+}
+
 impl Subscribers {
     pub fn new(queues: Vec<WorkerQueue>, peers: Arc<Peers>) -> Self {
         Self {
@@ -169,8 +178,8 @@ impl Subscribers {
         .with_slots(DEFAULT_SLOTS)
     }
     pub(crate) fn with_slots(mut self, slots: u16) -> Self {
-        self.shards.resize_with(slots.into(), Mutex::default);
-        self.deadlines.resize_with(slots.into(), Mutex::default);
+        self.shards.resize_with(usize::from(slots) * SHARDS_PER_SLOT, Mutex::default);
+        self.deadlines.resize_with(self.shards.len(), Mutex::default);
         self
     }
     pub fn with_tracer(self, tracer: Tracer) -> Self {
@@ -178,7 +187,8 @@ impl Subscribers {
     }
 
     fn shard_index(&self, room: RoomId) -> usize {
-        slot_of(Kind::Room, room.as_bytes(), self.shards.len() as u16).0.into()
+        let slot = slot_of(Kind::Room, room.as_bytes(), (self.shards.len() / SHARDS_PER_SLOT) as u16);
+        shards_of(slot).start + shard_of(room.as_bytes()) % SHARDS_PER_SLOT
     }
     fn shard(&self, room: RoomId) -> &Mutex<FastMap<RoomId, Entry>> {
         &self.shards[self.shard_index(room)]

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use super::join::PendingJoin;
 use super::muting::Muting;
 use super::remote_state::{EventsAction, RemoteSubscriptions, ViewAction};
-use super::{Entry, Outgoing, Subscribers};
+use super::{Entry, Outgoing, Subscribers, shards_of};
 use crate::history::{Confirmation, Reader, View};
 use crate::routing::{FRAME_BYTES, Peers};
 use crate::telemetry::metrics::metrics;
@@ -313,7 +313,7 @@ impl Subscribers {
         self.shards.iter().flat_map(|shard| subscribed_rooms(&mut shard.lock(), &filter)).collect()
     }
     pub(crate) fn subscribed_rooms_of(&self, slot: SlotId) -> Vec<RoomId> {
-        subscribed_rooms(&mut self.shards[usize::from(slot.0)].lock(), &|_| true)
+        self.shards[shards_of(slot)].iter().flat_map(|shard| subscribed_rooms(&mut shard.lock(), &|_| true)).collect()
     }
 }
 

@@ -1,4 +1,4 @@
-//! The subscriber's side of renewing subscriptions: after a move, after lost messages, and at a slot's deadline.
+//! The subscriber's side of renewing subscriptions: after a move, after lost messages, and at a shard's deadline.
 
 use std::cmp::Reverse;
 use std::sync::atomic::Ordering;
@@ -10,7 +10,7 @@ use schema::server::{Behind, Typing};
 use schema::{RoomId, ServerEvent, SlotId};
 
 use super::muting::Muting;
-use super::{Entry, Subscribers};
+use super::{Entry, Subscribers, shards_of};
 use crate::delivery::worker_queue::EncodedEvent;
 use crate::history::Reader;
 use crate::routing::MessageBatches;
@@ -26,14 +26,14 @@ impl Subscribers {
     }
 
     /// Subscribes the matching rooms at their current owners, from the local heads. Rooms without subscribers are dropped. For a room that
-    /// is now local, the slot actor broadcasts the missed events instead (`catch_up_subscribers`).
+    /// is now local, the slot actor broadcasts the missed events instead (`slot/actor/catch_up.rs`).
     pub fn resubscribe(&self, reader: &Reader, is_affected: &impl Fn(RoomId) -> bool) {
         self.renew_shards(reader, 0..self.shards.len(), is_affected);
     }
 
     /// Like `resubscribe`.
     pub(crate) fn renew_slots(&self, reader: &Reader, slots: impl Iterator<Item = SlotId>) {
-        self.renew_shards(reader, slots.map(|slot| slot.0.into()), &|_| true);
+        self.renew_shards(reader, slots.flat_map(shards_of), &|_| true);
     }
 
     fn renew_shards(&self, reader: &Reader, shards: impl Iterator<Item = usize>, is_affected: &dyn Fn(RoomId) -> bool) {
@@ -117,7 +117,7 @@ impl Subscribers {
         for (shard, deadline) in self.shards.iter().zip(&self.deadlines) {
             let Some(check) = deadline.lock().tick(last_request, state_of) else { continue };
             let shard = shard.lock();
-            deadline.lock().on_checked(self.check_slot(&shard, check, &linked, &mut due, &mut reported));
+            deadline.lock().on_checked(self.check_shard(&shard, check, &linked, &mut due, &mut reported));
         }
         if reported > 0 {
             tracing::warn!(rooms = reported, "rooms receive no events from their owners; told their clients that they are behind");
@@ -135,7 +135,7 @@ impl Subscribers {
         self.send_requests(batches);
     }
 
-    fn check_slot(
+    fn check_shard(
         &self,
         shard: &FastMap<RoomId, Entry>,
         check: Check,

@@ -1,5 +1,5 @@
-//! Pure. The deadline of one slot's subscriptions. Request IDs only rise, so one ID separates the overdue requests from the newer ones,
-//! and no room needs a timer. A slot is examined only while it has recent requests or its owner has no link.
+//! Pure. The deadline of a group of one slot's subscriptions. Request IDs only rise, so one ID separates the overdue requests from the
+//! newer ones, and no room needs a timer. A group is examined only while it has recent requests or its owner has no link.
 
 use cluster::NodeId;
 

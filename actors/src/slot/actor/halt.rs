@@ -35,7 +35,7 @@ impl State {
     /// Ends the activation of a halted slot, without starting another.
     pub(super) fn stop_halted(&mut self, reason: &str) {
         tracing::error!(slot = self.slot.0, reason, "stopped serving the slot");
-        self.ctx.reader.slot_tail(self.slot).close();
+        self.close_tail();
         self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Err(reason.to_owned()))));
     }
 }

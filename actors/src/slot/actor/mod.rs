@@ -1,6 +1,7 @@
 //! The slot actor: executes the core's effects, feeds their results back, and supervises the slot's rooms and sessions.
 
 mod append;
+mod catch_up;
 mod direct;
 mod halt;
 mod rooms;
@@ -22,6 +23,7 @@ use crate::journal::budget::Reservation;
 use crate::journal::core::{Core, Effect, Input, TailLimits};
 use crate::slot::SlotContext;
 use crate::telemetry::hot::HotRooms;
+use catch_up::CatchUp;
 use direct::SharedState;
 
 const BACKOFF_MS: Backoff<u64> = Backoff::new(20, 1_000);
@@ -52,8 +54,9 @@ pub struct State {
     sessions_stopping: Arc<watch::Sender<()>>,
     /// The receiver for the sessions that were last told to stop.
     sessions_stopped: watch::Receiver<()>,
-    /// Rooms to activate once the slot is served and none of their events is in flight.
+    /// Rooms to activate once the slot is served, they are caught up, and none of their events is in flight.
     pending_rooms: HashSet<RoomId>,
+    catch_up: Option<CatchUp>,
     serving_waiters: Vec<oneshot::Sender<Result<(), String>>>,
     /// The error for requests between the end of an activation and the next one serving.
     refusal: ErrorCode,
@@ -85,6 +88,7 @@ impl Actor for SlotActor {
             sessions_stopping: Arc::default(),
             sessions_stopped: watch::channel(()).1,
             pending_rooms: HashSet::new(),
+            catch_up: None,
             serving_waiters: Vec::new(),
             refusal: ErrorCode::Unavailable,
         }))
@@ -141,7 +145,7 @@ impl Actor for SlotActor {
             SlotMessage::Placed { before } => Box::pin(state.on_table_change(&myself, before)).await,
             // Another node owns the slot now.
             SlotMessage::WhenServing(answer) if state.grant.is_none() => drop(answer.send(Ok(()))),
-            SlotMessage::WhenServing(answer) if state.core.is_serving() => drop(answer.send(Ok(()))),
+            SlotMessage::WhenServing(answer) if state.core.is_serving() && state.catch_up.is_none() => drop(answer.send(Ok(()))),
             SlotMessage::WhenServing(answer) => match state.halt_reason().cloned() {
                 Some(reason) => drop(answer.send(Err(reason))),
                 None => state.serving_waiters.push(answer),
@@ -202,7 +206,7 @@ impl State {
                 self.append(append, reservation, delay_ms);
             }
             Effect::Serving { watermark, tail } => {
-                Box::pin(self.on_serving(watermark, tail)).await;
+                self.on_serving(watermark, tail);
                 self.activate_pending_rooms(myself).await;
             }
             Effect::Applied { block, events } => {

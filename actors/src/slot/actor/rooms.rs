@@ -1,9 +1,7 @@
 //! Activates the slot's rooms and sessions, and cleans up after they stop.
 
-use std::pin::pin;
 use std::sync::Weak;
 
-use futures_util::{StreamExt, stream};
 use ractor::{Actor, ActorCell, ActorId, ActorRef};
 use schema::{RoomId, UserId};
 
@@ -13,8 +11,6 @@ use crate::journal::core::Input;
 use crate::room::RoomActor;
 use crate::session::SessionActor;
 
-const CONCURRENT_CATCH_UPS: usize = 32;
-
 impl State {
     pub(super) async fn activate_pending_rooms(&mut self, myself: &ActorRef<SlotMessage>) {
         if !self.core.is_serving() || self.pending_rooms.is_empty() {
@@ -23,6 +19,9 @@ impl State {
         let ready: Vec<RoomId> =
             self.pending_rooms.iter().copied().filter(|room| !self.rooms.contains_key(room) && !self.core.is_in_flight(*room)).collect();
         for room in ready {
+            if !self.ensure_caught_up(room) {
+                continue;
+            }
             self.pending_rooms.remove(&room);
             let slot: Weak<dyn Submitter> = self.shared.clone();
             let arguments = (self.ctx.rooms.clone(), room, self.activation, slot);
@@ -55,33 +54,6 @@ impl State {
 
     pub(super) fn is_active(&self, room: RoomId, actor: ActorId) -> bool {
         self.rooms.get(&room).is_some_and(|cell| cell.get_id() == actor)
-    }
-
-    /// Broadcasts, in order and before anything new, the events that local subscribers missed while another node owned the slot. Returns
-    /// false if the grant changes first; the next activation then completes it.
-    pub(super) async fn catch_up_subscribers(&self, grant: u64) -> bool {
-        let ctx = &self.ctx;
-        let rooms = ctx.subscribers.subscribed_rooms_of(self.slot);
-        let rooms = tokio::select! {
-            biased;
-            () = self.wait_until_replaced() => return false,
-            rooms = ctx.subscribers.rooms_behind(&ctx.reader, self.slot, rooms) => rooms,
-        };
-        let missed = rooms.into_iter().map(async |room| (room, ctx.subscribers.missed_events(&ctx.reader, room).await));
-        let mut missed = pin!(stream::iter(missed).buffered(CONCURRENT_CATCH_UPS));
-        loop {
-            let (room, missed) = tokio::select! {
-                biased;
-                () = self.wait_until_replaced() => return false,
-                next = missed.next() => match next {
-                    Some(next) => next,
-                    None => break,
-                },
-            };
-            ctx.rooms.publish(room, &missed);
-        }
-        ctx.reader.slot_tail(self.slot).mark_caught_up(grant);
-        true
     }
 
     /// Broadcasts the events that a failed room actor had applied but not broadcast.

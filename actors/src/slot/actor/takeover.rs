@@ -11,7 +11,6 @@ use schema::{ErrorCode, Event};
 use store::{Error, StoredBlock};
 use tokio::time::Instant;
 
-use super::append::for_each_room;
 use super::{BACKOFF_MS, SlotMessage, State, halt, sleep_ms};
 use crate::journal::core::{Core, Effect, Input, READ_BLOCKS, Stop, TailLimits};
 use crate::room::RoomMessage;
@@ -59,7 +58,7 @@ impl State {
         if grant == self.grant {
             return;
         }
-        self.ctx.reader.slot_tail(self.slot).close();
+        self.close_tail();
         if grant.is_some() {
             self.stop_rooms();
         }
@@ -150,8 +149,8 @@ impl State {
         }
     }
 
-    /// Completes a takeover: opens the tail to readers and broadcasts what subscribers missed. The caller then activates the pending rooms.
-    pub(super) async fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
+    /// Completes a takeover: opens the tail to readers and starts the catch-up. The caller then activates the pending rooms.
+    pub(super) fn on_serving(&mut self, watermark: u64, tail: Vec<(u64, Vec<Arc<Event>>)>) {
         debug_assert!(self.rooms.is_empty(), "rooms are activated only after the tail is open");
         self.backoff_ms.reset();
         self.refusal = ErrorCode::Unavailable;
@@ -160,14 +159,13 @@ impl State {
         self.ctx.reader.slot_tail(self.slot).open(grant, watermark, tail.clone());
         self.ctx.reader.commits().notify(|listener| listener.opened(self.slot));
         self.ctx.reader.slot_tail(self.slot).mark_reported();
-        if !self.catch_up_subscribers(grant).await {
-            return;
-        }
-        for (_, events) in tail {
-            // Events that committed after the previous activation stopped were never broadcast.
-            for_each_room(events, |room, events| self.ctx.rooms.publish(room, &events));
-        }
-        self.serving_waiters.drain(..).for_each(|waiter| drop(waiter.send(Ok(()))));
+        self.start_catch_up(grant, tail);
+    }
+
+    /// Stops serving reads of the slot.
+    pub(super) fn close_tail(&mut self) {
+        self.catch_up = None;
+        self.ctx.reader.slot_tail(self.slot).close();
     }
 
     pub(super) fn on_stopped(&mut self, myself: &ActorRef<SlotMessage>, stop: Stop) {
@@ -192,7 +190,7 @@ impl State {
             }
             Stop::Superseded { epoch } => {
                 // The new owner has events that this tail lacks.
-                self.ctx.reader.slot_tail(self.slot).close();
+                self.close_tail();
                 tracing::warn!(slot = self.slot.0, epoch, "slot was fenced by a higher epoch");
                 // Either a newer table is about to arrive, or the cluster must be asked for a grant above this epoch.
                 self.ctx.ring.outgrown.report(self.slot, epoch);
