@@ -2,6 +2,9 @@
 //!
 //! After a local pause or clock jump, the detector suspects no node until it has observed a full timeout. The timeout grows when a suspect
 //! turns out to be alive, because that indicates CPU starvation, which slot moves would make worse.
+//!
+//! A crashed process closes its connection, and always gets the shortest timeout. A paused process keeps it open and is given a second,
+//! because even a `Down` that is undone at once renews every subscription in its slots. A dead machine looks the same, and waits as long.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,13 +19,15 @@ pub use crate::compat::aliases::detector::*;
 pub const HEARTBEAT_MS: u64 = 50;
 /// How often a quiet learner sends one.
 pub(crate) const QUIET_HEARTBEAT_MS: u64 = 250;
-/// Added to the timeout of a quiet learner whose connection is open, within the upper limit.
-const QUIET_EXTRA_MS: u64 = 750;
+/// The additional time between a quiet learner's heartbeats.
+const QUIET_EXTRA_MS: u64 = QUIET_HEARTBEAT_MS - HEARTBEAT_MS;
+/// Added to the timeout of a node whose connection is open, within the upper limit.
+const PAUSE_EXTRA_MS: u64 = 750;
 /// A learner that may no longer be quiet has noticed that within this time.
 const QUIET_GRACE_MS: u64 = 1_000;
 /// How often the leader checks for suspects.
 pub const CHECK_INTERVAL_MS: u64 = 50;
-/// The initial timeout: five heartbeats. With one heartbeat interval and one check interval, a dead node is suspected within 350 ms.
+/// The initial timeout: five heartbeats. With one heartbeat interval and one check interval, a crashed node is suspected within 350 ms.
 pub const TIMEOUT_MS: u64 = 250;
 /// The upper limit of the adaptive timeout.
 pub const TIMEOUT_MAX_MS: u64 = 2_000;
@@ -45,6 +50,8 @@ pub struct Detector {
     /// The last known leader.
     leader: Option<NodeId>,
     last_heartbeats: BTreeMap<NodeId, LastHeartbeat>,
+    /// The nodes whose connection to this one is open.
+    connected: BTreeSet<NodeId>,
     /// The incarnation of each suspect. An entry stays until that process sends a heartbeat or is superseded.
     suspected: BTreeMap<NodeId, u64>,
     timeout_ms: u64,
@@ -67,6 +74,7 @@ impl Detector {
             node,
             leader: None,
             last_heartbeats: BTreeMap::new(),
+            connected: BTreeSet::new(),
             suspected: BTreeMap::new(),
             timeout_ms: TIMEOUT_MS,
             stable_since_ms: now_ms,
@@ -86,12 +94,17 @@ impl Detector {
         }
     }
 
+    pub(crate) fn on_connected(&mut self, node: NodeId) {
+        self.connected.insert(node);
+    }
+
     pub(crate) fn on_disconnected(&mut self, node: NodeId, now_ms: u64) {
+        self.connected.remove(&node);
         let Some(last) = self.last_heartbeats.get_mut(&node).filter(|last| !last.is_disconnected) else { return };
         last.is_disconnected = true;
         if now_ms < last.quiet_until_ms {
-            // The ordinary timeout applies from now on, so the heartbeats that the node was allowed to skip count as sent.
-            last.at_ms = now_ms.min(last.at_ms + QUIET_HEARTBEAT_MS - HEARTBEAT_MS);
+            // The shortest timeout applies from now on, so the heartbeats that the node was allowed to skip count as sent.
+            last.at_ms = now_ms.min(last.at_ms + QUIET_EXTRA_MS);
         }
     }
 
@@ -135,8 +148,8 @@ impl Detector {
         let leader = leader.or(self.leader);
         let previous = std::mem::replace(&mut self.leader, leader);
         if let Some(last) = previous.filter(|_| previous != leader).and_then(|id| self.last_heartbeats.get_mut(&id)) {
-            // The previous leader was replaced for being silent, so it gets half a timeout. If it is alive, it sends a heartbeat at once.
-            // If its connection has closed too, it is suspected now.
+            // The previous leader was replaced for being silent, so half a timeout counts as spent. If it runs, it sends a heartbeat
+            // at once. If its connection has closed too, it is suspected now.
             let silence_ms =
                 if last.is_disconnected && was_running && leader == Some(self.node) { self.timeout_ms + 1 } else { self.timeout_ms / 2 };
             last.at_ms = now_ms.saturating_sub(silence_ms);
@@ -145,15 +158,21 @@ impl Detector {
             self.timeout_ms = (self.timeout_ms / 2).max(TIMEOUT_MS);
             self.stable_since_ms = now_ms;
         }
-        let is_silent = |last: &LastHeartbeat| {
-            let is_quiet = now_ms < last.quiet_until_ms && !last.is_disconnected;
-            let timeout_ms = if is_quiet { (self.timeout_ms + QUIET_EXTRA_MS).min(TIMEOUT_MAX_MS) } else { self.timeout_ms };
-            now_ms.saturating_sub(last.at_ms) > timeout_ms
-        };
-        let suspects = self.last_heartbeats.iter().filter(|(_, last)| is_silent(last));
+        let is_silent = |id: NodeId, last: &LastHeartbeat| now_ms.saturating_sub(last.at_ms) > self.allowed_silence_ms(id, last, now_ms);
+        let suspects = self.last_heartbeats.iter().filter(|(id, last)| is_silent(**id, last));
         let suspects: Vec<_> = suspects.map(|(id, last)| Suspect { node: *id, incarnation: last.incarnation }).collect();
         self.suspected.retain(|id, _| state.nodes.contains_key(id));
         self.suspected.extend(suspects.iter().map(|suspect| (suspect.node, suspect.incarnation)));
         suspects
+    }
+
+    fn allowed_silence_ms(&self, node: NodeId, last: &LastHeartbeat, now_ms: u64) -> u64 {
+        // Any late node raises the adaptive timeout, so it would make failover slower the larger the cluster is.
+        if last.is_disconnected {
+            return TIMEOUT_MS;
+        }
+        let pause_ms = if self.connected.contains(&node) { PAUSE_EXTRA_MS } else { 0 };
+        let quiet_ms = if now_ms < last.quiet_until_ms { QUIET_EXTRA_MS } else { 0 };
+        (self.timeout_ms + pause_ms + quiet_ms).min(TIMEOUT_MAX_MS)
     }
 }

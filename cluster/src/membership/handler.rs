@@ -16,6 +16,7 @@ use crate::state::{Command, Outcome, Refusal};
 impl LinkHandler for Membership {
     /// Dials back at once, so that the leader reaches a starting node before that node stands for election.
     fn arrived(&self, from: SenderInfo) {
+        self.inner.detector.lock().on_connected(from.node);
         self.inner.mesh.redial_now(from.node);
     }
     fn gone(&self, from: SenderInfo) {

@@ -6,8 +6,9 @@
 //! 2. **Activation.** A starting process commits `Activate`, or `Found` if it creates the cluster. That log index is its incarnation.
 //!    A server that owns no slots activates with a weight of 0, and again with its own weight once it serves.
 //! 3. **Heartbeats.** Every 50 ms each process sends its incarnation to the leader, or to all voters if no leader is in contact.
-//! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent for 250 ms, if a witness agrees. Each false positive
-//!    doubles that timeout, up to 2 s, and 30 s without one halve it. A live node that finds itself marked down activates again.
+//! 4. **Failure detection.** The leader commits `Down` for an incarnation that is silent, if a witness agrees. The timeout is 250 ms
+//!    if its connection has closed, and otherwise 1 s. False positives raise the latter, up to 2 s, and it falls again after 30 s without
+//!    one. A live node that finds itself marked down activates again.
 //! 5. **Slot moves.** The leader commits what [`crate::plan`] computes. `Assign` reassigns a down node's slots at once. Other slots move in
 //!    paced batches: the leader commits `BeginMoves`, and the old owner hands over and commits `EndMoves`.
 //! 6. **Grants.** Each change of owner and each activation gives the affected slots a grant higher than all earlier ones. The owner derives
@@ -18,8 +19,8 @@
 //! 8. **Quorum loss.** A node without a majority commits nothing. It keeps serving its slots unless a new owner fences them.
 //! 9. **Fitness.** The leader also commits `Down` for a running node that cannot serve, as [`crate::fitness`] decides. An unfit
 //!    leader resigns.
-//! 10. **Quiet learners.** In a healthy cluster of four or more, a learner sends a heartbeat every 250 ms, and may be silent for 1 s while
-//!     its connection is open.
+//! 10. **Quiet learners.** In a healthy cluster of four or more, a learner sends a heartbeat every 250 ms, and may be silent for 1.2 s
+//!     while its connection is open.
 //! 11. **Removal.** A stopped voter keeps its vote unless a learner can take it. The leader takes the vote before it commits `Remove`.
 
 mod activation;

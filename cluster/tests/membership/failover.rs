@@ -37,6 +37,38 @@ async fn crashed_leader_or_follower_loses_its_slots_within_one_timeout() {
     }
 }
 
+/// To the other nodes, a partition that loses no bytes is a pause.
+#[tokio::test(start_paused = true)]
+async fn silence_of_under_a_second_moves_no_slot() {
+    for (count, name) in [(3, "n1"), (3, "n2"), (2, "n2")] {
+        let cluster = TestCluster::with_nodes(count).await;
+        cluster.settle().await;
+        cluster.advance(1_000).await;
+        let before = cluster.status("n1").state;
+        cluster.partition(&[name]);
+        cluster.advance(900).await;
+        cluster.heal();
+        cluster.advance(5_000).await;
+        assert!(cluster.all_agree(|status| status.state.slots == before.slots), "{name} of {count}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_node_does_not_delay_the_failover_of_another() {
+    let mut cluster = TestCluster::with_nodes(5).await;
+    cluster.settle().await;
+    let (leader, late) = (cluster.nodes["n1"].node(), cluster.nodes["n2"].node());
+    // Each round is a false positive, which raises the adaptive timeout. The witnesses keep the node up.
+    for _ in 0..2 {
+        cluster.net.block_dialling(late, leader);
+        cluster.advance(1_400).await;
+        cluster.net.allow_dialling(late, leader);
+        cluster.advance(6_000).await;
+    }
+    assert_eq!(cluster.leader().unwrap(), "n1");
+    fail_over(&mut cluster, "n3").await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn reset_connections_cause_no_election_or_failover() {
     let cluster = TestCluster::with_nodes(3).await;

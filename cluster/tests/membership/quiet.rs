@@ -73,7 +73,7 @@ async fn learner_survives_resets_and_brief_silence_but_not_two_seconds() {
         cluster.advance(2_060).await;
     }
     cluster.partition(&["n7"]);
-    cluster.advance(600).await;
+    cluster.advance(990).await;
     cluster.heal();
     cluster.advance(3_000).await;
     assert!(cluster.all_agree(|status| status.state == before.state));
