@@ -87,8 +87,12 @@ pub struct Outbound<T> {
     is_resting: bool,
     /// Multiplies the silence after which the connection is dead.
     timeout_factor: u32,
-    /// Something was sent, or a probe was requested, after the last ping.
+    /// Something was sent, or a probe was requested, after the last ping, and no response has confirmed it.
     needs_ping: bool,
+    /// The last peer message, if it was a request. The connection is ordered, so its response confirms all earlier messages.
+    last_request: Option<u64>,
+    /// A probe was requested since the last tick.
+    is_probed: bool,
     unanswered_pings: u32,
     /// When the last ping becomes overdue, unless a frame arrives first.
     overdue_at_ms: Option<u64>,
@@ -114,6 +118,8 @@ impl<T> Outbound<T> {
             is_resting: false,
             timeout_factor: 1,
             needs_ping: false,
+            last_request: None,
+            is_probed: false,
             unanswered_pings: 0,
             overdue_at_ms: None,
             table: 0,
@@ -217,7 +223,10 @@ impl<T> Outbound<T> {
                 self.needs_ping = false;
                 self.unanswered_pings += 1;
             }
-            self.needs_ping |= frame.is_peer_message();
+            if frame.is_peer_message() {
+                self.needs_ping = true;
+                self.last_request = if let Frame::Ask { id, .. } = frame { Some(id) } else { None };
+            }
             self.credit_bytes -= body_bytes as i64;
             bytes += body_bytes + 64;
             frames.push(frame);
@@ -235,6 +244,7 @@ impl<T> Outbound<T> {
             }
             (Frame::Refused { .. }, Phase::Handshake) => Err(FrameError::OutOfPlace("rejection of this node's hello")),
             (Frame::Answer { id, answered: response, .. }, Phase::Connected) => {
+                self.needs_ping &= self.last_request != Some(id);
                 // A response that arrives after its timeout has no waiter and is dropped.
                 let completed = self.pending.remove(&id).map(|(waiter, _)| match response {
                     ResponseBody::Done(body) => (waiter, Ok(body)),
@@ -259,14 +269,17 @@ impl<T> Outbound<T> {
         for (_, (waiter, _)) in self.pending.extract_if(|_, (_, deadline_ms)| *deadline_ms <= now_ms) {
             completed.push((waiter, Err(CallError::Late)));
         }
+        let is_probed = std::mem::take(&mut self.is_probed);
         let was_resting = self.is_resting;
         self.is_resting = self.can_rest();
         if self.is_resting {
             return true;
         }
         if was_resting {
-            // The silence of the rest is no evidence against the peer, but a ping is due.
-            self.last_received_ms = self.last_received_ms.max(now_ms.saturating_sub(self.limits.silence_ms / 3));
+            // The silence of the rest is no evidence against the peer. A probe or the start of a watch needs a ping at once. A message
+            // waits for the usual interval, so that a response makes the ping unnecessary, or later messages share it.
+            let head_start_ms = if is_probed || !self.may_rest { self.limits.silence_ms / 3 } else { 0 };
+            self.last_received_ms = self.last_received_ms.max(now_ms.saturating_sub(head_start_ms));
         }
         let silence_ms = now_ms.saturating_sub(self.last_received_ms);
         if self.phase == Phase::Connected && !self.pinged && silence_ms >= self.limits.silence_ms / 3 {
@@ -288,7 +301,11 @@ impl<T> Outbound<T> {
     /// Takes effect at the next tick. A probe makes a resting connection send one ping.
     pub(super) fn set_policy(&mut self, may_rest: bool, is_probed: bool) {
         self.may_rest = may_rest;
-        self.needs_ping |= is_probed;
+        if is_probed {
+            self.is_probed = true;
+            self.needs_ping = true;
+            self.last_request = None;
+        }
     }
 
     /// When the current silence began. A rest does not count as silence.
@@ -351,12 +368,40 @@ mod tests {
     fn connection_rests_again_only_when_a_pong_has_confirmed_every_message() {
         let mut core = resting();
         core.send(Bytes::from_static(b"body")).unwrap();
-        assert!(matches!(tick(&mut core, 70_000).unwrap()[..], [Frame::Ping {}, Frame::Say { .. }]));
-        core.handle_frame(Frame::Pong {}, 70_001).unwrap();
-        assert_eq!(tick(&mut core, 71_001), Some(vec![Frame::Ping {}]), "the first ping preceded the message");
-        core.handle_frame(Frame::Pong {}, 71_002).unwrap();
+        assert!(matches!(tick(&mut core, 70_000).unwrap()[..], [Frame::Say { .. }]));
+        assert_eq!(tick(&mut core, 70_999), Some(Vec::new()));
+        core.send(Bytes::from_static(b"body")).unwrap();
+        assert!(matches!(tick(&mut core, 71_000).unwrap()[..], [Frame::Ping {}, Frame::Say { .. }]));
+        core.handle_frame(Frame::Pong {}, 71_001).unwrap();
+        assert_eq!(tick(&mut core, 72_001), Some(vec![Frame::Ping {}]), "the first ping preceded the second message");
+        core.handle_frame(Frame::Pong {}, 72_002).unwrap();
         assert_eq!(tick(&mut core, 99_000), Some(Vec::new()));
         assert!(core.is_resting() && !core.take_overdue(99_000));
+    }
+
+    #[test]
+    fn response_replaces_the_ping_for_all_earlier_messages() {
+        for has_later_message in [false, true] {
+            let mut core = resting();
+            core.send(Bytes::from_static(b"earlier")).unwrap();
+            core.request(Bytes::from_static(b"request"), 2_000, (), 70_000).unwrap();
+            if has_later_message {
+                core.send(Bytes::from_static(b"later")).unwrap();
+            }
+            assert!(!tick(&mut core, 70_000).unwrap().contains(&Frame::Ping {}));
+            core.handle_frame(Frame::Answer { id: 1, table: 0, answered: ResponseBody::Done(Bytes::new()) }, 70_001).unwrap();
+            assert_eq!(tick(&mut core, 71_001).unwrap().len(), usize::from(has_later_message));
+            assert_eq!(core.is_resting(), !has_later_message);
+        }
+    }
+
+    #[test]
+    fn unconfirmed_message_closes_a_dead_connection_after_three_seconds() {
+        let mut core = resting();
+        core.send(Bytes::from_static(b"body")).unwrap();
+        tick(&mut core, 70_000);
+        assert_eq!(tick(&mut core, 71_000), Some(vec![Frame::Ping {}]));
+        assert!(core.take_overdue(71_250) && tick(&mut core, 72_999).is_some() && tick(&mut core, 73_000).is_none());
     }
 
     #[test]

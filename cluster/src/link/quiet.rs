@@ -1,8 +1,9 @@
 //! Lets idle connections rest, so that a node's idle traffic does not grow with the number of its peers.
 //!
 //! A connection is either watched or allowed to rest. A watched connection is pinged whenever it is silent, and both ends time it out. A
-//! resting one has no timer at either end. The dialling side ends the rest when it sends anything, and rests again once a pong has
-//! confirmed it all. Both ends derive the policy from the cluster state; if they disagree for 2 s, the connection is merely reset.
+//! resting one has no timer at either end. The dialling side ends the rest when it sends anything, and rests again once a pong or
+//! a response has confirmed it all. Both ends derive the policy from the cluster state; if they disagree for 2 s, the connection is
+//! merely reset.
 //!
 //! The policy also says whether the peer's cluster lane is connected. That lane has its own thread, so a peer that answers there but is
 //! silent on the chat lane is busy. A reset would add to its work. The same holds if this node's own runtime has stalled.

@@ -239,7 +239,7 @@ async fn silence_needs_a_second_witness() {
 
     let fleet = Fleet::of(3).await;
     fleet.cluster.partition(&[&fleet.names[1]]);
-    fleet.cluster.advance(550).await;
+    fleet.cluster.advance(1_300).await;
     assert!(fleet.is_only_loss(0, 1), "a powered-off node closes no connection");
 }
 
@@ -371,8 +371,8 @@ async fn broken_pair_of_quiet_learners_is_found_by_a_message_or_in_turn() {
             chat.send(to, "lost".into()).unwrap();
         }
         fleet.cluster.wait_until("one is down", |_| fleet.is_only_loss(0, one) || fleet.is_only_loss(0, other)).await;
-        // One round of probes takes 3 s for each of the six peers.
-        let limit_ms = FAILOVER_MS_MAX + if has_message { 0 } else { 18_000 };
+        // A message is followed by a ping within 1.5 s. One round of probes takes 3 s for each of the six peers.
+        let limit_ms = FAILOVER_MS_MAX + if has_message { 1_500 } else { 18_000 };
         assert!(started.elapsed().as_millis() <= limit_ms, "{:?}", started.elapsed());
         let sick = if fleet.is_only_loss(0, one) { one } else { other };
         let incarnation = fleet.node(0).state().nodes[&fleet.node(sick).node()].incarnation;
