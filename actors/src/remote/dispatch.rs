@@ -1,6 +1,7 @@
 //! Decodes what arrives over the link and dispatches it.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use cluster::NodeId;
 use cluster::link::ReceivedMessage;
@@ -29,6 +30,7 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
     match event {
         // Most frames are batches, and the other decoder would build an error message for each.
         LinkEvent::Message(frame) if is_batch(&frame.body) => {
+            ctx.peers.recovery.record_work_from(frame.from.node, Duration::ZERO);
             dispatch_extra(ctx, &frame).unwrap_or_else(|error| report_undecodable(frame.from.node, &error));
             ctx.peers.count_received(frame.from.node, frame.body.len());
         }
@@ -40,11 +42,16 @@ fn dispatch(ctx: &Arc<Inbound>, event: LinkEvent) {
             message => {
                 let from = frame.from.node;
                 let bytes = frame.body.len();
+                // Two late nodes must not keep each other reporting through their notices and acknowledgements.
+                if message.as_ref().is_ok_and(|message| !matches!(message, PeerMessage::Notice { .. })) {
+                    ctx.peers.recovery.record_work_from(from, Duration::ZERO);
+                }
                 dispatch_message(ctx, frame, message);
                 ctx.peers.count_received(from, bytes);
             }
         },
         LinkEvent::Request(frame) => {
+            ctx.peers.recovery.record_work_from(frame.from.node, frame.until.saturating_duration_since(Instant::now()));
             let ctx = ctx.clone();
             tokio::spawn(async move {
                 // The caller has timed out. Requests that have already started keep running, so that a retry benefits from their reads.

@@ -5,7 +5,7 @@ use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use cluster::NodeId;
-use schema::peer::Audience;
+use schema::peer::{Audience, PeerMessage};
 use tokio::time::Instant;
 
 use super::{repairs, rescan, resync};
@@ -52,7 +52,8 @@ async fn measure_delay(ctx: Weak<Inbound>) {
     while let Some(recovery) = ctx.upgrade().map(|ctx| ctx.peers.recovery.clone()) {
         let is_report_due = recovery.sample(crate::tick::next(Duration::from_secs(1))).await;
         if is_report_due && let Some(ctx) = ctx.upgrade() {
-            ctx.delivery.send_notice(Audience::Nodes, LATE_NOTICE.to_owned(), String::new());
+            let notice = PeerMessage::Notice { to: Audience::Nodes, kind: LATE_NOTICE.to_owned(), data: String::new() };
+            recovery.waiting_peers().into_iter().for_each(|node| _ = ctx.peers.send(node, &notice));
         }
     }
 }
@@ -74,6 +75,7 @@ fn tick(ctx: &Arc<Inbound>) {
         resync::drop_expired_peers(ctx);
         subscribers.mute_ignored_rooms();
         let reachable = peers.reachable_nodes();
+        peers.recovery.set_peer_count(reachable.len());
         let table = ctx.ring.table();
         let owners = table.slots.iter().map(|slot| slot.owner);
         let unreachable: HashSet<NodeId> = owners.filter(|owner| *owner != ctx.ring.node() && !reachable.contains(owner)).collect();

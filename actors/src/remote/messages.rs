@@ -26,6 +26,10 @@ pub(super) const BACKOFF: Backoff = Backoff::new(Duration::from_millis(100), Dur
 /// `table` is the sender's table version.
 pub fn handle_message(ctx: &Arc<Inbound>, from: NodeId, table: u64, message: PeerMessage) {
     let subscribers = &ctx.subscribers;
+    if matches!(message, PeerMessage::Follow { .. }) {
+        // The subscriber waits in silence, and extends its deadline only while it hears that this node is late.
+        ctx.peers.recovery.record_work_from(from, SERVING_TIMEOUT);
+    }
     match message {
         // `dispatch.rs` handles `Begin`.
         PeerMessage::Begin { .. } | PeerMessage::End {} => {}

@@ -1,9 +1,9 @@
 //! Paces the work that follows the loss of a node or link, by the measured delay of the runtime. Live traffic does not pass through here.
 
 mod delay;
+mod peers;
 mod window;
 
-use std::collections::HashMap;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
 use std::time::Duration;
@@ -13,6 +13,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use self::delay::{Delay, LATE_MS};
+use self::peers::{LatePeers, WaitingPeers};
 pub use self::window::Work;
 use self::window::{Late, Ticket, Window};
 use crate::NodeId;
@@ -30,6 +31,7 @@ pub struct Recovery {
     standing_ms: AtomicU64,
     /// A copy of `Delay::repeated_ms`.
     repeated_ms: AtomicU64,
+    waiting_peers: WaitingPeers,
     work_queued: Notify,
     started: Instant,
 }
@@ -38,8 +40,7 @@ pub struct Recovery {
 struct State {
     window: Window<oneshot::Sender<()>>,
     delay: Delay,
-    /// When each late peer's report expires.
-    late_peers: HashMap<NodeId, u64>,
+    late_peers: LatePeers,
     next_report_ms: u64,
 }
 
@@ -48,7 +49,7 @@ struct State {
 pub enum Headroom {
     /// This node is late.
     Exhausted,
-    /// Recovery work is waiting, or a peer is late.
+    /// Recovery work is waiting, or many peers are late.
     Scarce,
     Ample,
 }
@@ -65,6 +66,7 @@ impl Default for Recovery {
             state: Mutex::default(),
             standing_ms: AtomicU64::new(0),
             repeated_ms: AtomicU64::new(0),
+            waiting_peers: WaitingPeers::default(),
             work_queued: Notify::new(),
             started: Instant::now(),
         }
@@ -85,7 +87,7 @@ impl Recovery {
     }
 
     /// Measures the runtime's delay once, at `idle_tick` if there is no reason to do so earlier. One task must call this in a loop.
-    /// Returns whether the peers must now be told that this node is late.
+    /// Returns whether the [waiting peers](Self::waiting_peers) must now be told that this node is late.
     pub async fn sample(&self, idle_tick: Instant) -> bool {
         let is_busy = self.update(|state, _| {
             state.delay.expect(self.ms_at(idle_tick));
@@ -111,7 +113,27 @@ impl Recovery {
     }
 
     pub fn record_late_peer(&self, node: NodeId) {
-        self.update(|state, now_ms| state.late_peers.insert(node, now_ms + REPORT_LIFETIME_MS));
+        self.update(|state, now_ms| state.late_peers.record(node, now_ms + REPORT_LIFETIME_MS));
+    }
+
+    /// Sets the number of peers, with which the late ones are compared.
+    #[doc(hidden)]
+    pub fn set_peer_count(&self, count: usize) {
+        self.state.lock().late_peers.total = count;
+    }
+
+    /// Records work from `node`, whose result it may await for `patience`. Work without a result still earns it the next report.
+    #[doc(hidden)]
+    pub fn record_work_from(&self, node: NodeId, patience: Duration) {
+        let patience_ms = (patience.as_millis() as u64).max(REPORT_LIFETIME_MS);
+        self.waiting_peers.record(node, self.ms_at(Instant::now()) + patience_ms);
+    }
+
+    /// The peers that have recently sent work. The others could not react to this node's delay.
+    #[doc(hidden)]
+    pub fn waiting_peers(&self) -> Vec<NodeId> {
+        // On a starved runtime the report itself is late, and the peers' newer work may still be unread.
+        self.waiting_peers.at(self.ms_at(Instant::now()).saturating_sub(self.starved_delay_ms()))
     }
 
     /// How long runnable tasks have lately been waiting for the runtime.
@@ -129,7 +151,7 @@ impl Recovery {
         let state = self.state.lock();
         if state.delay.latest_ms().max(state.delay.standing_ms()) >= LATE_MS {
             Headroom::Exhausted
-        } else if state.window.has_waiting() || !state.late_peers.is_empty() {
+        } else if state.window.has_waiting() || state.late_peers.are_many() {
             Headroom::Scarce
         } else {
             Headroom::Ample
@@ -153,7 +175,7 @@ impl Recovery {
 
     /// Whether load on either side can explain a slow response from `peer`.
     pub fn is_either_late(&self, peer: NodeId) -> bool {
-        self.delay_ms() >= LATE_MS || self.has_stalled() || self.state.lock().late_peers.contains_key(&peer)
+        self.delay_ms() >= LATE_MS || self.has_stalled() || self.state.lock().late_peers.contains(peer)
     }
 
     fn update<T>(&self, change: impl FnOnce(&mut State, u64) -> T) -> T {
@@ -175,11 +197,11 @@ impl Recovery {
 impl State {
     fn record_sample(&mut self, now_ms: u64) {
         self.delay.record(now_ms);
-        self.late_peers.retain(|_, until_ms| now_ms < *until_ms);
+        self.late_peers.expire(now_ms);
         self.window.on_sample(match self.delay.latest_ms() {
             LATE_MS.. => Late::ThisNode,
-            _ if self.late_peers.is_empty() => Late::Nobody,
-            _ => Late::Peer,
+            _ if self.late_peers.are_many() => Late::ManyPeers,
+            _ => Late::FewPeers,
         });
     }
 }
@@ -200,6 +222,43 @@ mod tests {
         for is_starved in [false, true] {
             tokio::join!(biased; recovery.sample(Instant::now() + SAMPLE_INTERVAL), tokio::time::advance(Duration::from_secs(3)));
             assert_eq!((recovery.delay_ms(), recovery.starved_delay_ms() >= 2_000), (0, is_starved));
+        }
+    }
+
+    /// How many syncs that never complete are started within 100 samples, while `late` of `peers` report a delay.
+    async fn stuck_syncs_started(late: u64, peers: usize) -> usize {
+        let recovery = Recovery::default();
+        recovery.set_peer_count(peers);
+        let mut turns = Vec::new();
+        for _ in 0..1_000 {
+            let (waiter, turn) = oneshot::channel();
+            recovery.update(|state, _| state.window.enter(Work::Sync, 1, waiter));
+            turns.push(turn);
+        }
+        for _ in 0..100 {
+            (1..=late).for_each(|node| recovery.record_late_peer(NodeId(node)));
+            recovery.sample(Instant::now() + SAMPLE_INTERVAL).await;
+        }
+        assert_eq!(recovery.is_either_late(NodeId(1)), late > 0);
+        turns.into_iter().filter_map(|mut turn| turn.try_recv().ok()).count()
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn late_peers_slow_recovery_only_if_they_are_a_quarter_of_all() {
+        let unhindered = stuck_syncs_started(0, 59).await;
+        assert_eq!([stuck_syncs_started(1, 5).await, stuck_syncs_started(14, 59).await], [unhindered; 2]);
+        assert_eq!([stuck_syncs_started(1, 4).await, stuck_syncs_started(15, 59).await], [32; 2]);
+        assert!(unhindered > 100, "{unhindered}");
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn peer_waits_for_as_long_as_its_most_patient_work() {
+        let recovery = Recovery::default();
+        recovery.record_work_from(NodeId(2), Duration::from_secs(10));
+        [2, 3].into_iter().for_each(|node| recovery.record_work_from(NodeId(node), Duration::ZERO));
+        for (seconds, expected) in [(1, &[NodeId(2), NodeId(3)][..]), (8, &[NodeId(2)]), (1, &[])] {
+            tokio::time::advance(Duration::from_secs(seconds)).await;
+            assert_eq!(recovery.waiting_peers(), expected);
         }
     }
 

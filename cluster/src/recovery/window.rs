@@ -14,8 +14,8 @@ const LIMIT_MIN: usize = 2;
 const LIMIT_INITIAL: usize = 8;
 /// How far the limit grows while no work completes promptly. All of that work may become runnable at the same moment.
 const LIMIT_UNPROVEN_MAX: usize = 256;
-/// The same while a peer is late. It leaves room beside the work that waits for that peer.
-const LIMIT_LATE_PEER: usize = 32;
+/// The same while many peers are late. It leaves room beside the work that waits for them.
+const LIMIT_LATE_PEERS: usize = 32;
 const LIMIT_MAX: usize = 4_096;
 /// Work that completes within this time shows that the store and the peers keep up.
 const PROMPT_MS: u64 = 500;
@@ -53,8 +53,9 @@ impl Work {
 /// Who was late when the runtime's delay was sampled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Late {
-    Nobody,
-    Peer,
+    /// None, or too few to matter.
+    FewPeers,
+    ManyPeers,
     ThisNode,
 }
 
@@ -85,7 +86,7 @@ pub struct Window<T> {
 impl<T> Default for Window<T> {
     fn default() -> Self {
         let lanes = Work::ALL.map(|_| Lane { waiting: BTreeMap::new(), running: BTreeMap::new(), used: 0 });
-        Self { lanes, limit: LIMIT_INITIAL, late: Late::Nobody, last_ticket: 0 }
+        Self { lanes, limit: LIMIT_INITIAL, late: Late::FewPeers, last_ticket: 0 }
     }
 }
 
@@ -137,8 +138,8 @@ impl<T> Window<T> {
         let limit = self.limit.min(LIMIT_INITIAL.max(2 * used));
         self.limit = match late {
             Late::ThisNode => (limit / 2).max(LIMIT_MIN),
-            // Gently, so that prompt completions outweigh a peer on which little of the work depends.
-            Late::Peer if limit >= LIMIT_LATE_PEER => limit - limit / 8,
+            // Gently, so that prompt completions outweigh peers on which little of the work depends.
+            Late::ManyPeers if limit >= LIMIT_LATE_PEERS => limit - limit / 8,
             _ if limit < LIMIT_INITIAL || (self.has_waiting() && limit < LIMIT_UNPROVEN_MAX) => limit + 1,
             _ => limit,
         };
@@ -196,10 +197,10 @@ mod tests {
     }
 
     #[test]
-    fn stuck_work_widens_the_window_less_while_a_peer_is_late() {
+    fn stuck_work_widens_the_window_less_while_many_peers_are_late() {
         let mut window = Window::default();
         let tickets = enter(&mut window, Work::Sync, 1_000);
-        for (late, expected) in [(Late::Peer, LIMIT_LATE_PEER), (Late::Nobody, LIMIT_UNPROVEN_MAX)] {
+        for (late, expected) in [(Late::ManyPeers, LIMIT_LATE_PEERS), (Late::FewPeers, LIMIT_UNPROVEN_MAX)] {
             for _ in 0..500 {
                 start(&mut window, 0);
                 window.on_sample(late);
@@ -207,7 +208,7 @@ mod tests {
             assert_eq!(window.lanes[Work::Sync as usize].used, expected);
         }
         tickets.into_iter().for_each(|ticket| window.leave(ticket, 0));
-        window.on_sample(Late::Nobody);
+        window.on_sample(Late::FewPeers);
         assert_eq!(window.limit, LIMIT_INITIAL, "the next storm starts small");
     }
 
@@ -233,7 +234,7 @@ mod tests {
             let delay_ms = (busy_until_us / 1_000).saturating_sub(now_ms);
             longest_ms = longest_ms.max(delay_ms);
             if now_ms % 40 == 0 {
-                window.on_sample(if delay_ms >= 50 { Late::ThisNode } else { Late::Nobody });
+                window.on_sample(if delay_ms >= 50 { Late::ThisNode } else { Late::FewPeers });
             }
         }
         (now_ms, longest_ms)
