@@ -1,5 +1,6 @@
 //! A backlog in one node's output slows down the inputs that feed it, on every node.
 
+use std::collections::BTreeSet;
 use std::time::Duration;
 
 use schema::client::{ClientEvent, RoomCommand, Typing};
@@ -22,6 +23,51 @@ async fn flood(cluster: &TestCluster, entry: u64, user: UserId, room: RoomId) ->
         }
     }
     panic!("no post was refused");
+}
+
+/// The nodes to which `sender` has sent a notice of this kind since the last call.
+fn notified(cluster: &TestCluster, sender: u64, notice: &str) -> BTreeSet<u64> {
+    let sent = cluster.node(sender).take_sent().into_iter();
+    sent.filter(|(_, message)| matches!(message, PeerMessage::Notice { kind, .. } if kind == notice)).map(|(to, _)| to.0).collect()
+}
+
+/// Makes the runtime, which all nodes share, late by 100 ms in every turn.
+async fn run_late(seconds: u64) {
+    for _ in 0..10 * seconds {
+        tokio::time::advance(Duration::from_millis(100)).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_runtime_is_reported_only_to_peers_that_sent_work() {
+    let cluster = TestCluster::new(4).await;
+    let ada = cluster.user_owned_by(1);
+    let room = cluster.create_group(1, 2, ada, &[]).await;
+    tokio::time::sleep(Duration::from_secs(40)).await; // poll: paused time, until no peer waits for the set-up
+    run_late(10).await;
+    assert!((1..=4).all(|node| notified(&cluster, node, "node.late").is_empty()));
+
+    for _ in 0..10 {
+        drop(cluster.node(1).submit(ada, header(room, 1), post("work")));
+        run_late(1).await;
+    }
+    assert_eq!(notified(&cluster, 2, "node.late"), BTreeSet::from([1]));
+
+    run_late(40).await;
+    (1..=4).for_each(|node| drop(cluster.node(node).take_sent()));
+    run_late(10).await;
+    assert!((1..=4).all(|node| notified(&cluster, node, "node.late").is_empty()), "a notice is not work");
+}
+
+#[tokio::test(start_paused = true)]
+async fn late_output_is_reported_only_to_owners_that_send_events() {
+    let cluster = TestCluster::new(4).await;
+    let (ada, bob) = (cluster.user_owned_by(1), cluster.user_owned_by(3));
+    let room = cluster.create_group(1, 2, ada, &[bob]).await;
+    cluster.node(3).attach(bob, 1, Vec::new()).await;
+    cluster.node(3).set_output_delay(LATE);
+    flood(&cluster, 1, ada, room).await;
+    assert_eq!(notified(&cluster, 3, "node.pressure"), BTreeSet::from([2]));
 }
 
 #[tokio::test(start_paused = true)]

@@ -22,6 +22,8 @@ pub(crate) const PRESSURE_NOTICE: &str = "node.pressure";
 const REPORT_INTERVAL_MS: u64 = 50;
 /// Short, so that a node that has stopped or recovered holds nobody back.
 const REPORT_LIFETIME_MS: u64 = 150;
+/// How long an owner gets reports after its last event. Without them, an owner with sparse events would never refuse a post.
+const SENDER_LIFETIME_MS: u64 = 1_000;
 /// A process that exhausts its CPU quota early in each period of 100 ms has at least this runtime pressure.
 const RUNTIME_LATE: f32 = 0.5;
 
@@ -34,6 +36,8 @@ pub(crate) struct Pressure {
     /// The last reported delay of each node, and when that report expires.
     remote: NodeMutex<FastMap<NodeId, (u32, u64)>>,
     remote_until_ms: AtomicU64,
+    /// The owners whose events met late output here, and until when each gets reports.
+    senders: NodeMutex<FastMap<NodeId, u64>>,
     next_report_ms: AtomicU64,
     /// Weak, because it holds the node.
     pub tenant_of: OnceLock<Weak<dyn Fn(RoomId) -> Option<RoomId> + Send + Sync>>,
@@ -96,17 +100,22 @@ impl Subscribers {
         self.pressure.commits.leave(waited, self.peers.uptime.elapsed_ms());
     }
 
-    /// Tells the other nodes if this node is late with their rooms' events.
-    pub(super) fn report_pressure(&self) {
+    /// Must be called after events from `owner`. If this node's output is late, tells the owners that have recently sent it events.
+    pub(super) fn report_pressure(&self, owner: NodeId) {
         let delay_ms = self.output_delay_ms();
         if pressure_of(delay_ms) < PRESSURE_MIN {
             return;
         }
         let now_ms = self.peers.uptime.elapsed_ms();
+        self.pressure.senders.lock().insert(owner, now_ms + SENDER_LIFETIME_MS);
         let claim = |due_ms| (now_ms >= due_ms).then_some(now_ms + REPORT_INTERVAL_MS);
         if self.pressure.next_report_ms.fetch_update(Relaxed, Relaxed, claim).is_ok() {
             let notice = PeerMessage::Notice { to: Audience::Nodes, kind: PRESSURE_NOTICE.to_owned(), data: delay_ms.to_string() };
-            self.peers.reachable_nodes().into_iter().for_each(|node| _ = self.peers.send(node, &notice));
+            let mut senders = self.pressure.senders.lock();
+            senders.retain(|_, until_ms| now_ms < *until_ms);
+            let recipients: Vec<NodeId> = senders.keys().copied().collect();
+            drop(senders);
+            recipients.into_iter().for_each(|node| _ = self.peers.send(node, &notice));
         }
     }
 

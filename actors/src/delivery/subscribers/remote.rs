@@ -260,7 +260,7 @@ impl Subscribers {
             // One task receives an owner's messages, so no other broadcast of this room can intervene.
             EventsAction::Show => {
                 self.broadcast(room, &events);
-                self.report_pressure();
+                self.report_pressure(owner);
             }
         }
     }
