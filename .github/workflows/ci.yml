@@ -97,7 +97,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        version: ["6.2", "2025.1", "2026.1"]
+        version: ["6.2", "2025.1", "2026.1", "2026.2"] # The keyspace has tablets from 2025.4 on.
     steps:
       - uses: actions/checkout@v5
       - name: Start ScyllaDB with default settings

@@ -14,3 +14,5 @@ hints_directory: /var/lib/cassandra/hints
 saved_caches_directory: /var/lib/cassandra/saved_caches
 # Sync the commit log before acknowledging a write.
 commitlog_sync: batch
+# Two round trips per lightweight transaction instead of four.
+paxos_variant: v2

@@ -113,10 +113,35 @@ test('migrate explains a keyspace that uses tablets', async () => {
   expect(proxy.violations.splice(0)).toHaveLength(1);
 });
 
-test('verify reports tablets that the database accepts', async () => {
-  expect(await hubbub(['schema', 'verify'], env)).not.toContain('uses tablets');
-  proxy.intercept = ({ text }) => (text.startsWith('SELECT initial_tablets') ? scalar(TYPE.int, int(0)) : undefined);
-  expect(await hubbub(['schema', 'verify'], env)).toContain('uses tablets');
+test('a new keyspace has tablets only if conditional writes work on them, and that is no finding', async () => {
+  expect(proxy.tabletKeyspaces).not.toContain(env.HUBBUB_CQL_KEYSPACE);
+  const recent = await ScyllaProxy.start(db.address);
+  recent.features.push('LWT_WITH_TABLETS');
+  recent.intercept = ({ text }) => (text.startsWith('SELECT initial_tablets') ? scalar(TYPE.int, int(0)) : undefined);
+  try {
+    const onTablets = await db.keyspace(recent.address);
+    expect([...recent.tabletKeyspaces]).toEqual([onTablets.HUBBUB_CQL_KEYSPACE]);
+    expect(await hubbub(['schema', 'verify'], onTablets)).not.toContain('tablets');
+    expect(recent.violations).toEqual([]);
+  } finally {
+    recent.stop();
+  }
+});
+
+test('migrate explains that tablets need a rack for each replica', async () => {
+  const reason = 'Replication factor 3 exceeds the number of racks (1) in dc datacenter1';
+  proxy.intercept = ({ text }) => (text.startsWith('CREATE KEYSPACE') ? error(CODE.invalid, reason) : undefined);
+  const migrated = hubbub(['schema', 'migrate'], { ...env, HUBBUB_CQL_KEYSPACE: `${env.HUBBUB_CQL_KEYSPACE}_racks` });
+  await expect(migrated).rejects.toThrow('give each replica a rack of its own');
+});
+
+test('verify reports a Paxos variant without linearizable reads on Cassandra', async () => {
+  expect(await hubbub(['schema', 'verify'], { ...env, HUBBUB_CQL_CONTACT_POINTS: db.address })).not.toContain('paxos_variant');
+  proxy.intercept = ({ text }) => {
+    if (text.startsWith('SELECT supported_features')) return error(CODE.invalid, 'Undefined column name');
+    return text.includes('paxos_variant') ? scalar(TYPE.text, Buffer.from('v2_without_linearizable_reads')) : undefined;
+  };
+  expect(await hubbub(['schema', 'verify'], env)).toContain('set paxos_variant to v2');
 });
 
 test('a certificate may name the contact point instead of its address', async () => {

@@ -13,6 +13,7 @@ use anyhow::Result;
 
 use crate::{child, doctor};
 pub use jars::fetch as fetch_jars;
+pub use settings::Paxos;
 use supervisor::delete_data;
 pub use supervisor::{Cassandra, Plan, ensure_idle, folder as node_folder, free_port, stored_node_count};
 
@@ -36,6 +37,9 @@ pub struct Options {
     /// Create tables without syncing to disk, and accept nodetool; for tests only, because a killed node loses them
     #[arg(long)]
     quick_tables: bool,
+    /// The implementation of lightweight transactions; the variable also applies to the test stages
+    #[arg(long, value_enum, value_name = "VARIANT", env = "CASSANDRA_PAXOS", default_value_t = Paxos::V2)]
+    paxos: Paxos,
 }
 
 pub fn run(options: &Options) -> Result<()> {
@@ -44,8 +48,8 @@ pub fn run(options: &Options) -> Result<()> {
     if options.fresh {
         delete_data(&options.home)?;
     }
-    let Options { nodes, port, quick_tables, .. } = *options;
-    let plan = Plan { nodes, home: options.home.clone(), port, quick_tables };
+    let Options { nodes, port, quick_tables, paxos, .. } = *options;
+    let plan = Plan { nodes, home: options.home.clone(), port, quick_tables, paxos };
     if let Some(mut cassandra) = Cassandra::start(&plan, &stop)? {
         print_welcome(&cassandra, options);
         let watched = watch(&mut cassandra, &stop);

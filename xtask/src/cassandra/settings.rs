@@ -4,6 +4,13 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::process::Command;
 
+/// Cassandra's `paxos_variant`. The manual recommends v2, while a Cassandra with default settings uses v1.
+#[derive(Clone, Copy, Debug, clap::ValueEnum)]
+pub enum Paxos {
+    V1,
+    V2,
+}
+
 #[derive(Clone, Copy, Debug)]
 pub struct ClusterSettings {
     pub nodes: u16,
@@ -13,6 +20,7 @@ pub struct ClusterSettings {
     pub storage_port: u16,
     /// Creates tables without syncing to disk. A killed node loses those tables and their data.
     pub quick_tables: bool,
+    pub paxos: Paxos,
 }
 
 /// The exports from Cassandra's `jvm17-server.options`, and two more that it needs.
@@ -114,6 +122,10 @@ impl ClusterSettings {
         let token = self.token(number);
         // Tests run with a low limit, so that a read over many tombstones fails there first.
         let tombstones = if self.quick_tables { 100 } else { 100_000 };
+        let paxos = match self.paxos {
+            Paxos::V1 => "v1",
+            Paxos::V2 => "v2",
+        };
         format!(
             "cluster_name: hubbub
 listen_address: {address}
@@ -135,6 +147,7 @@ initial_token: \"{token}\"
 # A write is on disk before it is answered.
 commitlog_sync: batch
 commitlog_segment_size: 8MiB
+paxos_variant: {paxos}
 auto_snapshot: false
 # A test stage's keyspaces overflow the default 10 MiB. A full cache can evict a statement again before the driver's only retry.
 prepared_statements_cache_size: 64MiB
@@ -171,7 +184,7 @@ cas_contention_timeout: 10s
 mod tests {
     use super::*;
 
-    const THREE: ClusterSettings = ClusterSettings { nodes: 3, port: 9042, storage_port: 12_000, quick_tables: false };
+    const THREE: ClusterSettings = ClusterSettings { nodes: 3, port: 9042, storage_port: 12_000, quick_tables: false, paxos: Paxos::V2 };
 
     #[test]
     fn token_ranges_have_equal_size() {

@@ -26,6 +26,7 @@ pub struct Plan {
     pub port: u16,
     /// See [`ClusterSettings`].
     pub quick_tables: bool,
+    pub paxos: settings::Paxos,
 }
 
 /// A running cluster. Dropping it kills the nodes; [`Cassandra::stop`] shuts them down gracefully.
@@ -41,7 +42,7 @@ pub struct Cassandra {
 impl Cassandra {
     /// Starts the nodes and waits until each sees all others. Returns `None` if a stop was requested first.
     pub fn start(plan: &Plan, stop: &mpsc::Receiver<()>) -> Result<Option<Self>> {
-        let Plan { nodes, port, quick_tables, .. } = *plan;
+        let Plan { nodes, port, quick_tables, paxos, .. } = *plan;
         let home = std::path::absolute(&plan.home)?;
         ensure_idle(&home)?;
         ensure_node_count(&home, nodes)?;
@@ -56,7 +57,7 @@ impl Cassandra {
         std::fs::create_dir_all(&home).with_context(|| format!("cannot create {}", home.display()))?;
         let is_free = |port| (1..=nodes).all(|number| ports::is_free_on(settings::address(number), port));
         let storage_port = ports::persistent(&storage_port_file(&home), ports::free()?, is_free)?;
-        let cluster = ClusterSettings { nodes, port, storage_port, quick_tables };
+        let cluster = ClusterSettings { nodes, port, storage_port, quick_tables, paxos };
         println!("starting Cassandra {}: {}", jars::VERSION, if nodes == 1 { "one node".into() } else { format!("{nodes} nodes") });
         let mut cassandra = Self { cluster, jars, home, nodes: Vec::new(), restarts: Vec::new() };
         for number in 1..=nodes {

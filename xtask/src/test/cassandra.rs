@@ -18,14 +18,16 @@ pub fn one_node() -> Result<Tally> {
 
 /// The tests that are too slow for the smoke tier. Snapshots get a node of their own, because a restore runs nodetool per table and node.
 pub fn faults() -> Result<Tally> {
-    let mut tally = three_nodes()?;
+    let mut tally = three_nodes("v2")?;
+    tally.add(three_nodes("v1")?);
     tally.add(with_cluster(1, &["--quick-tables"], |_| service_tests(&["cql::snapshot::"]))?);
     Ok(tally)
 }
 
-fn three_nodes() -> Result<Tally> {
+/// The Paxos variants differ most under contention and failures, so both are tested here.
+fn three_nodes(paxos: &str) -> Result<Tally> {
     // No `--quick-tables` here, because a killed node must still have its tables after a restart.
-    with_cluster(3, &[], |output| {
+    with_cluster(3, &["--paxos", paxos], |output| {
         let kill = output.iter().find_map(|line| line.strip_prefix("kill -9 ")?.split(' ').next());
         let mut test = service_tests(&["cql::cluster::"]);
         test.env("HUBBUB_CQL_VICTIM", kill.unwrap_or_default());

@@ -54,7 +54,13 @@ impl Store {
             0 => 3,
             stored => stored,
         };
-        let plan = cassandra::Plan { nodes, home: home.to_owned(), port: cassandra::free_port(nodes)?, quick_tables: false };
+        let plan = cassandra::Plan {
+            nodes,
+            home: home.to_owned(),
+            port: cassandra::free_port(nodes)?,
+            quick_tables: false,
+            paxos: cassandra::Paxos::V2,
+        };
         let Some(cassandra) = Cassandra::start(&plan, stop)? else { return Ok(None) };
         let store = Self::Cassandra(cassandra);
         let mut migrate = Command::new(program);

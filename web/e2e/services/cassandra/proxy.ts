@@ -23,6 +23,9 @@ export class ScyllaProxy {
     commitlog_sync_period_in_ms: 10_000,
     tombstone_failure_threshold: 100,
   };
+  /** The `supported_features` of `system.local`. Since 2025.4 they include `LWT_WITH_TABLETS`. */
+  features = ['LWT', 'TABLETS'];
+  readonly tabletKeyspaces = new Set<string>();
   /** Statements that ScyllaDB would have rejected. */
   readonly violations: string[] = [];
   /** Reads that Cassandra aborted at its tombstone limit. */
@@ -34,7 +37,6 @@ export class ScyllaProxy {
   /** Sees every statement. If it returns a response, the request does not reach the database. */
   intercept: ((statement: Statement) => Message | undefined) | undefined;
   private readonly prepared = new Map<string, string>();
-  private readonly tabletKeyspaces = new Set<string>();
   private readonly sockets = new Set<Socket>();
   private readonly server: Server;
 
@@ -114,8 +116,8 @@ export class ScyllaProxy {
     const timestamp = at < 0 ? undefined : values[text.slice(0, at).split('?').length - 1];
     let reason: string | undefined;
     if (timestamp && timestamp.readBigInt64BE() / 1_000n > Date.now() + FUTURE_MS_MAX) reason = 'the timestamp is over 3 days ahead';
-    if (/^(INSERT|UPDATE|DELETE) .* IF /.test(text) && this.tabletKeyspaces.has(keyspaceOf(text)))
-      reason = 'LWT is unsupported with tablets';
+    const lacksLwt = this.tabletKeyspaces.has(keyspaceOf(text)) && !this.features.includes('LWT_WITH_TABLETS');
+    if (lacksLwt && /^(INSERT|UPDATE|DELETE) .* IF /.test(text)) reason = 'LWT is unsupported with tablets';
     if (!reason) return undefined;
     this.violations.push(`${reason}: ${text}`);
     return error(CODE.invalid, reason);
@@ -125,7 +127,7 @@ export class ScyllaProxy {
     const setting = /FROM system\.config WHERE name = '(\w+)'/.exec(text)?.[1];
     if (setting) return scalar(TYPE.text, Buffer.from(JSON.stringify(this.config[setting] ?? null)));
     if (text.includes('system_views.')) return error(CODE.invalid, 'unknown keyspace system_views');
-    if (text.startsWith('SELECT supported_features')) return scalar(TYPE.text, Buffer.from('LWT,TABLETS'));
+    if (text.startsWith('SELECT supported_features')) return scalar(TYPE.text, Buffer.from(this.features.join()));
     if (text.startsWith('SELECT gossip_generation')) return scalar(TYPE.int, int(this.generation));
     return undefined;
   }
