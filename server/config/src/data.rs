@@ -74,7 +74,7 @@ pub struct Rooms {
     pub node_tail_bytes_max: usize,
     /// History page cache, half for events and half for encoded pages. Evicts the least used.
     pub pages_bytes_max: usize,
-    /// Idle time before a room is unloaded.
+    /// Idle time before a room is unloaded. Its members and settings stay cached while the memory budget allows it.
     pub room_idle_ms: u32,
     /// Idle time before a session is unloaded.
     pub session_idle_ms: u32,
