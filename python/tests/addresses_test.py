@@ -20,6 +20,13 @@ class AddressesTest(unittest.TestCase):
             moves.add((origin, addresses.current))
         self.assertEqual(moves, set(permutations(URLS, 2)))
 
+    def test_a_move_goes_to_the_named_address_only_if_it_is_another_configured_one(self) -> None:
+        addresses = Addresses(URLS)
+        for named in [*URLS, *reversed(URLS), "elsewhere"] * 5:
+            others = [url for url in URLS if url != addresses.current]
+            self.assertEqual(addresses.moved(0, named), 0)
+            self.assertIn(addresses.current, [named] if named in others else others)
+
     def test_every_failure_doubles_the_delay_and_every_address_gets_its_turn(self) -> None:
         addresses, tried = Addresses(URLS), []
         for base in (0.5, 1, 2, 4, 8, 16, 30, 30):

@@ -29,7 +29,10 @@ final class Addresses {
   }
 
   /// Moves to the node that has waited longest among those that can be tried first. Returns the time until then.
-  Duration advance() {
+  /// The origin that a `reconnect` [named] comes before the others, if it is one of them.
+  Duration advance([String? named]) {
+    final index = _order.indexWhere((url) => '$url'.replaceFirst(RegExp(r'/+$'), '') == named);
+    if (index > 0) _order.insert(1, _order.removeAt(index));
     final now = _clock.elapsed;
     Duration wait(Uri url) => longer((_notBefore[url] ?? now) - now, Duration.zero);
     _order.add(_order.removeAt(0));

@@ -119,7 +119,9 @@ final class Connection {
 
   Future<void> _backOff(HubbubException error, {required bool wasServed}) async {
     if (wasServed && error.code == 'draining') {
-      await _scope.sleep(_addresses.advance(), _wake);
+      final wait = _addresses.advance(_session.namedNode);
+      _session.namedNode = null;
+      await _scope.sleep(wait, _wake);
       _isMoving = true;
       if (!_session.hasWork) await _scope.sleep(error.retryAfter, _wake);
       _isMoving = false;

@@ -49,6 +49,9 @@ final class Session {
   final notices = StreamController<Notice>.broadcast();
   final firstUser = Completer<String>();
 
+  /// The origin that `reconnect` named, until the move.
+  String? namedNode;
+
   /// Called when a socket's handshake is complete.
   void Function(Socket)? onEstablished;
 
@@ -117,6 +120,7 @@ final class Session {
       case 'unsubscribed':
         subscriptions.ended(body.room, body.get('reason'));
       case 'reconnect':
+        namedNode = body.get('node');
         throw HubbubException(
           'draining',
           'the node asked for a move',

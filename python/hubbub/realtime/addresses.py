@@ -41,9 +41,10 @@ class Addresses:
         self._failures += 1
         return self._advance(backoff(self._failures - 1, 0.5, 30), now)
 
-    def moved(self, now: float) -> float:
-        """Return the least number of seconds to wait after the node has sent `reconnect`."""
+    def moved(self, now: float, named: str | None = None) -> float:
+        """Return the least number of seconds to wait after `reconnect`. The node that it `named` is next if it is one of the others."""
         self._restart()
+        self._order[1:] = sorted(self._order[1:], key=lambda url: url != named)
         return self._advance(0, now)
 
     def _restart(self) -> None:

@@ -55,8 +55,9 @@ class Handler(Protocol):
 
 
 class ReconnectRequested(Exception):
-    def __init__(self, delay: float) -> None:
+    def __init__(self, delay: float, node: str | None) -> None:
         self.delay = delay
+        self.node = node
 
 
 class Connection:
@@ -180,7 +181,7 @@ class Connection:
             try:
                 await self._serve(addresses.current)
             except ReconnectRequested as request:
-                await asyncio.sleep(addresses.moved(time.monotonic()))
+                await asyncio.sleep(addresses.moved(time.monotonic(), request.node))
                 await self.until(lambda: self._urgent_calls, request.delay)
             except Exception as cause:
                 error = self._classify(cause)
@@ -227,7 +228,7 @@ class Connection:
 
     def _receive(self, kind: str, frame: Json) -> None:
         if kind == "reconnect":
-            raise ReconnectRequested(frame["delay_ms"] / 1000)
+            raise ReconnectRequested(frame["delay_ms"] / 1000, frame.get("node"))
         self._handler.receive(kind, frame)
         if kind == "ready":
             self.changed.notify()

@@ -15,10 +15,10 @@ export class Addresses {
   /** The one in use, then the others in the order in which they will be tried. */
   private readonly all: Address[];
 
-  constructor(known: readonly Address[]) {
+  constructor(private readonly known: readonly Address[]) {
     this.all = [...known];
     this.own = known[0]!;
-    if (known.length === 0) throw new Error('a client needs the address of a node: pass `base` and `socket`');
+    if (!this.own) throw new Error('`base` must name a node');
   }
 
   get now(): Address { return this.all[0]!; }
@@ -34,8 +34,9 @@ export class Addresses {
     for (const address of this.all.splice(0)) this.all.splice(random() * (this.count + 1), 0, address);
   }
 
-  /** The one that was asked goes away, or does not answer. */
-  next(): void {
-    this.all.push(this.all.shift()!);
+  /** Moves on to another address: to `named` if it was passed to the constructor, and otherwise to the next one. */
+  next(named?: string): void {
+    const index = this.all.indexOf(this.known.find((known) => known.base === named)!);
+    this.all.push(...this.all.splice(0, Math.max(1, index)));
   }
 }

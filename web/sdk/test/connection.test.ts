@@ -202,6 +202,18 @@ test('a node that goes away when it is our turn is left for the next one in the 
   expect(states).not.toContain('waiting');
 });
 
+test('a move goes to the node that `reconnect` names', async () => {
+  client.connection.stop();
+  const c = new Node(cluster, 'c');
+  cluster.nodes.push(c);
+  client = new Client({ base: ['http://a', 'http://b', 'http://c'], device: DEVICE, keep: { load: () => 'r', save: () => undefined }, open: cluster.open });
+  client.connection.start();
+  await passes(0);
+  for (const socket of a.sockets) socket.say({ reconnect: { delay_ms: 0, node: 'http://c' } });
+  await passes(0);
+  expect([a, b, c].map((node) => node.sockets.size)).toEqual([0, 0, 1]);
+});
+
 test('who writes something does not wait until the delay is over', async () => {
   for (const socket of a.sockets) socket.say({ reconnect: { delay_ms: 7_000 } });
   await post('now');

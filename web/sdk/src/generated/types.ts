@@ -2612,6 +2612,8 @@ export interface Receipts {
 /** Close the connection and reconnect after this delay. */
 export interface Reconnect {
   delay_ms: number;
+  /** The origin of a node that has room. Try it first if your application has configured that address, and otherwise ignore it. */
+  node?: string;
 }
 
 /** Single-use codes that replace a TOTP code. They cannot be retrieved later. */

@@ -5,7 +5,7 @@ import type { Address, Addresses } from '../addresses';
 import { backoff } from '../backoff';
 import { mayReconnect, RequestError } from '../codes';
 import { decodeFrame } from '../events';
-import { LEVEL } from '../generated/types';
+import { LEVEL, type Reconnect } from '../generated/types';
 import { ask } from '../rest';
 import { timerTicker, type Ticker } from '../ticker';
 import type { ServerEvent } from '../types';
@@ -97,7 +97,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
   let timer: ReturnType<typeof setTimeout> | undefined;
   let isDelayed = false;
   /** Set from a `reconnect` frame until the socket is dropped. */
-  let moveDelayMs: number | undefined;
+  let moveRequest: Reconnect | undefined;
   let heartbeat: Heartbeat | undefined;
   /** Whether this socket's server sends the heartbeats. */
   let isServerDriven = false;
@@ -122,7 +122,7 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     clearTimeout(timer);
     heartbeat?.stop();
     if (socket && socket.readyState <= 1) socket.close(1000);
-    socket = heartbeat = moveDelayMs = undefined;
+    socket = heartbeat = moveRequest = undefined;
     isDelayed = isServerDriven = false;
     requests.setLimit(0);
   }
@@ -155,13 +155,12 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     let hasOpened = false;
     const onEnd = (code: number): void => {
       if (!isCurrent()) return;
-      const retryAfterMs = socket!.retryAfterMs;
-      avoid(retryAfterMs);
-      if (!hasOpened && !retryAfterMs) detectBlocking(address);
+      avoid(socket!.retryAfterMs);
+      if (!hasOpened && !socket!.retryAfterMs) detectBlocking(address);
       if (isCurrent()) onClose(code);
     };
-    const { count } = addresses;
-    const timeoutMs = count > 1 ? Math.min(HANDSHAKE_MS, FAILOVER_MS * (1 + Math.floor(failures / count))) : HANDSHAKE_MS;
+    const timeoutMs =
+      addresses.count > 1 ? Math.min(HANDSHAKE_MS, FAILOVER_MS * (1 + Math.floor(failures / addresses.count))) : HANDSHAKE_MS;
     const onTimeout = (): void => {
       // The initial sync of a user in many rooms can take longer, so the next attempt gets more time.
       if (hasOpened) readyMs = Math.min(2 * readyMs, READY_MS_MAX);
@@ -205,10 +204,10 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
 
   function onFrame(frame: ServerEvent): void {
     if ('error' in frame && state !== 'open') avoid(frame.error.retry_after_ms);
-    if ('reconnect' in frame && moveDelayMs === undefined) {
+    if ('reconnect' in frame && !moveRequest) {
       // A node that refuses a new connection in this way has failed the attempt.
       if (state !== 'open') return reconnect(frame.reconnect.delay_ms);
-      moveDelayMs = frame.reconnect.delay_ms;
+      moveRequest = frame.reconnect;
       requests.setLimit(0);
       setTimer(move, LEAVE_MS);
     }
@@ -217,12 +216,12 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
     heartbeat?.onFrame();
     requests.onFrame(frame);
     protocol.onFrame(frame);
-    if (moveDelayMs !== undefined && requests.inFlight.size === 0) move();
+    if (moveRequest && requests.inFlight.size === 0) move();
   }
 
   function onClose(code: number): void {
     if (!mayReconnect(code)) protocol.onRefused(code);
-    else if (moveDelayMs !== undefined) move();
+    else if (moveRequest) move();
     else if (code !== CLOSE_EVICTED) reconnect();
     else {
       reconnect(backoff(EVICTED_STEP, random()));
@@ -233,9 +232,9 @@ export function connectionCore(options: CoreOptions, protocol: Protocol, firstSt
 
   /** Follows a `reconnect` frame. Queued requests go to the next socket, unless that would let them overtake an unanswered one. */
   function move(): void {
-    const delayMs = requests.inFlight.size + requests.queued.length > 0 ? 0 : moveDelayMs!;
-    if (requests.inFlight.size > 0) requests.rejectAll();
-    addresses.next();
+    const delayMs = requests.inFlight.size + requests.queued.length > 0 ? 0 : moveRequest!.delay_ms;
+    if (requests.inFlight.size) requests.rejectAll();
+    addresses.next(moveRequest!.node);
     if (avoidedMs() > 0) reconnect();
     else delay(delayMs, 'moving');
   }

@@ -3,6 +3,7 @@
 package hubbub
 
 import okhttp3.HttpUrl
+import okhttp3.HttpUrl.Companion.toHttpUrlOrNull
 import kotlin.random.Random
 
 internal const val QUICK_RETRY_MS = 250L
@@ -37,9 +38,11 @@ internal class Addresses(urls: List<HttpUrl>, private val now: () -> Long) {
         return advance(backoff(500, 30_000, failures++))
     }
 
-    /** The node has sent `reconnect`. */
-    fun moved(): Long {
+    /** The node has sent `reconnect`. The node that it [named] is next if it is one of the others. */
+    fun moved(named: String? = null): Long {
         restart()
+        val index = order.indexOfFirst { it == named?.toHttpUrlOrNull() }
+        if (index > 0) order.add(1, order.removeAt(index))
         return advance(0)
     }
 

@@ -128,7 +128,8 @@ internal class Connection(
     }
 
     private suspend fun move(delayMs: Long) {
-        val leastMs = addresses.moved()
+        val leastMs = addresses.moved(session.namedNode)
+        session.namedNode = null
         sleep(leastMs)
         isMoving = true
         if (urgentCalls == 0 && session.outbox.isEmpty) sleep(delayMs - leastMs)

@@ -39,6 +39,9 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
     /** A server time before any join that the client has not been told about. */
     private var joinsSince: Long? = null
 
+    /** The origin that `reconnect` named, until the move. */
+    var namedNode: String? = null
+
     @Volatile
     var user: String? = null
         private set
@@ -193,7 +196,11 @@ internal class Session(val isAnonymous: Boolean, saved: Positions?, private val 
             "viewer_options" -> views.options(body.decode())
             "signal" -> body.decode<SignalFrame>().toSignal()?.let { signals.tryEmit(it) }
             "unsubscribed" -> body.decode<UnsubscribedFrame>().let { subscriptions.ended(it.room, it.reason) }
-            "reconnect" -> throw HubbubException("draining", "the node asked for a move", true, body.decode<ReconnectFrame>().delayMs)
+            "reconnect" -> {
+                val request = body.decode<ReconnectFrame>()
+                namedNode = request.node
+                throw HubbubException("draining", "the node asked for a move", true, request.delayMs)
+            }
         }
         pump()
     }

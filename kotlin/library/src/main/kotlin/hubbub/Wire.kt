@@ -237,7 +237,7 @@ internal class ReadFrame(val room: String, val marks: List<ReadMark>)
 internal class ReadMark(val user: String, val seq: Long)
 
 @Serializable
-internal class ReconnectFrame(@SerialName("delay_ms") val delayMs: Long)
+internal class ReconnectFrame(@SerialName("delay_ms") val delayMs: Long, val node: String? = null)
 
 /** The fields that responses have in common. */
 @Serializable

@@ -26,6 +26,16 @@ class AddressesTest {
     }
 
     @Test
+    fun `a move goes to the named address only if it is another configured one`() {
+        repeat(50) { turn ->
+            val named = "http://node${turn * turn % 7}.invalid"
+            val others = urls - addresses.current
+            assertEquals(0L, addresses.moved(named))
+            assertTrue(addresses.current in others.filter { it == named.toHttpUrl() }.ifEmpty { others })
+        }
+    }
+
+    @Test
     fun `every failure doubles the delay, and every address gets its turn`() {
         val tried = listOf(500L, 1_000L, 2_000L, 4_000L, 8_000L, 16_000L, 30_000L, 30_000L).map { base ->
             assertTrue(addresses.failed(down, 0) in (base / 2)..(base * 3 / 2))
