@@ -19,13 +19,14 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use metrics::{Counter, Gauge, counter, gauge};
 use schema::SlotId;
-use schema::record::{Key, Watermark};
+use schema::record::{Key, Table, Watermark};
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, MissedTickBehavior};
 
 use crate::breaker::Breaker;
 use crate::locks::NodeMutex;
+use crate::records::RowPages;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
 pub use crate::compat::aliases::limited::*;
@@ -223,6 +224,9 @@ impl Records for LimitedRecords {
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         self.records.partitions(after, limit)
+    }
+    fn table_pages(&self, table: Table) -> Option<RowPages<'_>> {
+        self.records.table_pages(table)
     }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(self.run(self.records.put(key, value, expect)))

@@ -2,13 +2,17 @@
 
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use schema::record::{Key, Record, RoomHead, RoomSummary};
+use futures_util::stream::BoxStream;
+use schema::record::{Key, Record, RoomHead, RoomSummary, Table};
 
 use crate::{Error, StoreFuture};
 
 /// Resolves when the plain writes made between its creation and its first poll are durable, which can take many seconds.
 /// After an error any of them may be lost, and the caller must repeat them.
 pub type Barrier<'a> = StoreFuture<'a, Result<(), Error>>;
+
+#[doc(hidden)]
+pub type RowPages<'a> = BoxStream<'a, Result<Vec<Row>, Error>>;
 
 /// Untyped access to rows; `RecordsExt` adds types. A row above `op::{KEY_BYTES_MAX, VALUE_BYTES_MAX}` fails the whole call with
 /// `Unusable`. A read with an oversized key finds nothing.
@@ -30,6 +34,13 @@ pub trait Records: Send + Sync + 'static {
     /// This reads a whole table, so it is meant for migrations. A decorator must forward this call.
     fn partitions(&self, _after: Key, _limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         Box::pin(async { Err(Error::Unusable("this store cannot list the partitions of a table".into())) })
+    }
+
+    /// All rows of a table, if the backend can read across partitions. Only the rows of one partition are in order. Failed reads are
+    /// retried, and a row that cannot be decrypted has an empty value. A decorator should forward this call.
+    #[doc(hidden)]
+    fn table_pages(&self, _table: Table) -> Option<RowPages<'_>> {
+        None
     }
 
     /// Conditional tables only.

@@ -17,6 +17,7 @@ use super::request_keys::{own_partition, relocate};
 use super::tombstones::{is_marker, marker_key};
 use crate::clock::now_ms;
 use crate::op::{Op, fits};
+use crate::records::RowPages;
 use crate::{Barrier, Error, Expect, Put, Range, Records, Row, StoreFuture, Write};
 
 /// The size limit for a batch of rows of one partition.
@@ -204,6 +205,9 @@ impl Records for Cql {
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         Box::pin(self.list_partitions(after, limit))
+    }
+    fn table_pages(&self, table: Table) -> Option<RowPages<'_>> {
+        Some(self.concurrent_pages(table))
     }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         Box::pin(async move {

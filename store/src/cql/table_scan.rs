@@ -4,6 +4,7 @@
 use std::ops::ControlFlow;
 
 use bytes::Bytes;
+use futures_util::{StreamExt, stream};
 use schema::cql::table_name;
 use schema::record::{Key, Mode, Table};
 use scylla::response::{PagingState, PagingStateResponse};
@@ -13,11 +14,15 @@ use scylla::value::CqlValue;
 use super::Cql;
 use super::records::row;
 use super::reply::{is_tombstone_overflow, root_message};
+use super::request_keys::logical;
 use super::scan::{midpoint, successor};
+use crate::records::RowPages;
 use crate::{Error, Row, retry_bulk};
 
 /// Rows per page. The largest rows have 64 KiB.
 const PAGE_ROWS: usize = 500;
+/// The token ranges that `concurrent_pages` reads at the same time.
+const CONCURRENT_RANGES: i128 = 16;
 
 /// A token, a partition key, a sort key, a value, and its stamp or version.
 type RawRow = (i64, Bytes, Bytes, Option<Bytes>, Option<i64>);
@@ -143,6 +148,14 @@ impl<'a> TableScan<'a> {
         Ok(None)
     }
 
+    fn into_pages(self) -> RowPages<'a> {
+        Box::pin(stream::try_unfold(self, |mut scan| async move {
+            let Some(stored) = scan.next_page().await? else { return Ok(None) };
+            let rows: Vec<Row> = stored.into_iter().map(|row| Row { key: logical(row.key), ..row }).collect();
+            Ok::<_, Error>(Some((rows, scan)))
+        }))
+    }
+
     /// Returns `None` if the page has too many tombstones. Resets the paging state.
     async fn read(&mut self, part: &Part) -> Result<Option<(Vec<RawRow>, PagingStateResponse)>, Error> {
         let cql = self.cql;
@@ -160,6 +173,13 @@ impl<'a> TableScan<'a> {
 }
 
 impl Cql {
+    /// The rows have their logical keys.
+    pub(super) fn concurrent_pages(&self, table: Table) -> RowPages<'_> {
+        let bound = |index: i128| (i128::from(i64::MIN) + index * i128::from(u64::MAX) / CONCURRENT_RANGES) as i64;
+        let scans = (0..CONCURRENT_RANGES).map(|index| TableScan::of_tokens(self, table, bound(index) + 1, bound(index + 1)));
+        stream::select_all(scans.map(TableScan::into_pages)).boxed()
+    }
+
     /// In token order.
     pub(super) async fn list_partitions(&self, after: Key, limit: usize) -> Result<Vec<Key>, Error> {
         let table = after.table;

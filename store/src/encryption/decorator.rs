@@ -3,10 +3,12 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use futures_util::TryStreamExt;
 use schema::SlotId;
 use schema::record::{BackupHold, BackupStatus, Installation, Key, Keyring, KnownStorage, Restored, StoredLevel, Table};
 
 use super::cipher::Keys;
+use crate::records::RowPages;
 use crate::{Append, Appended, Error, Expect, Fenced, Journal, Put, Range, Records, Row, StoreFuture, StoredBlock, Write};
 
 /// Values and blocks must leave [`OVERHEAD`](super::OVERHEAD) bytes below the backend's limits.
@@ -86,6 +88,10 @@ impl<S: Records + ?Sized> Records for Encrypted<S> {
     }
     fn partitions(&self, after: Key, limit: usize) -> StoreFuture<'_, Result<Vec<Key>, Error>> {
         self.inner.partitions(after, limit)
+    }
+    fn table_pages(&self, table: Table) -> Option<RowPages<'_>> {
+        let decrypt = move |row: Row| self.decrypt(row.clone()).unwrap_or(Row { value: Bytes::new(), ..row });
+        Some(Box::pin(self.inner.table_pages(table)?.map_ok(move |rows| rows.into_iter().map(decrypt).collect::<Vec<Row>>())))
     }
     fn put(&self, key: Key, value: Bytes, expect: Expect) -> StoreFuture<'_, Result<Put, Error>> {
         let value = self.encrypt(&key, value);
