@@ -172,7 +172,11 @@ pub enum StoreCommand {
         dry_run: bool,
     },
     /// Accept a store that has gone back in time, such as to a disk or database snapshot, and give it a new installation ID; stop all nodes first
-    Resume,
+    Resume {
+        /// Rebuild every room, and not only those whose tables disagree; this takes far longer
+        #[arg(long)]
+        full: bool,
+    },
     /// Run a store process for nodes with store.backend = "remote", until SIGTERM or Ctrl-C
     Serve {
         /// Data directory; a single node's existing data directory also works

@@ -180,9 +180,9 @@ async fn execute(cli: Cli) -> anyhow::Result<()> {
             logs::start(&loaded.config.log.quiet())?;
             return Box::pin(repair::repair(&loaded.config, dry_run, cli.json)).await;
         }
-        Command::Store { command: StoreCommand::Resume } => {
+        Command::Store { command: StoreCommand::Resume { full } } => {
             logs::start(&loaded.config.log.quiet())?;
-            return Box::pin(repair::resume(&loaded.config, additions.privacy.edit_history, cli.json)).await;
+            return Box::pin(repair::resume(&loaded.config, additions.privacy.edit_history, full, cli.json)).await;
         }
         Command::Apikey { command } => return api_keys::run(command, &loaded.config, cli.json).await,
         Command::Files { command } => return Box::pin(sync::run(command, cli.json)).await,

@@ -1,8 +1,10 @@
 //! `hubbub store repair`, `store resume` and `room repair`: bring a store or room that lost data back into service, and say what is lost.
 
+use std::cell::Cell;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
-use actors::history::project::{RepairReport, Resumed, Resumption};
+use actors::history::project::{RepairReport, ResumeOptions, ResumeWork, Resumed, Resumption};
 use actors::node::{RepairRequest, RepairStatus};
 use anyhow::{Context, bail, ensure};
 use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
@@ -32,6 +34,11 @@ const UNDETECTED: [&str; 4] = [
     "unfinished clean-up after a room was deleted or a user left a workspace during the snapshot",
     "thread counts and notifications that lack messages sent during the snapshot",
 ];
+/// In the data directory.
+const CHECKPOINT_FILE: &str = "resume.checkpoint";
+const CHECKPOINT_INTERVAL: Duration = Duration::from_secs(2);
+/// Between two lines of progress, when there is no terminal.
+const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 const NEWEST_WRITES: &str = "the newest events of any room may be lost as well";
 
 pub async fn repair(config: &Config, is_dry_run: bool, json: bool) -> anyhow::Result<()> {
@@ -95,24 +102,35 @@ fn progress_bar() -> anyhow::Result<ProgressBar> {
     Ok(ProgressBar::new(0).with_style(style).with_finish(ProgressFinish::AndClear))
 }
 
-pub async fn resume(config: &Config, keeps_edit_history: bool, json: bool) -> anyhow::Result<()> {
+pub async fn resume(config: &Config, keeps_edit_history: bool, is_full: bool, json: bool) -> anyhow::Result<()> {
     let shown = client::display_path(&config.node.data_dir);
     let has_store = data::embedded_store_dir(config).is_none_or(|folder| folder.exists());
     ensure!(has_store, "there is no embedded store in {shown}; run the command with a node's configuration");
     let opened = data::open(config).await?;
-    let resumed = resume_opened(config, &opened, keeps_edit_history).await;
+    let checkpoint = config.node.data_dir.join(CHECKPOINT_FILE);
+    if checkpoint.exists() {
+        eprintln!("found {}; if you have loaded any table since the last attempt, stop and delete this file", checkpoint.display());
+    }
+    let options = ResumeOptions { is_full, checkpoint: Some(&checkpoint), checkpoint_interval: CHECKPOINT_INTERVAL };
+    let resumed = resume_opened(config, &opened, keeps_edit_history, options).await;
     // Closing an embedded store blocks.
     tokio::task::spawn_blocking(move || drop(opened)).await?;
-    let Resumed { installation, lost_events, uncertain_members } = resumed?;
+    let (Resumed { installation, lost_events, uncertain_members }, work) = resumed?;
+    let ResumeWork { skipped_rooms, rebuilt_rooms, is_continued } = work;
     claim_storage(config, installation).await;
     let mut lines: Vec<String> = lost_events.iter().map(describe_lost).collect();
     lines.extend(uncertain_members.iter().map(describe_uncertain_members));
+    lines.extend(is_continued.then(|| "continued an interrupted run".to_owned()));
+    lines.push(format!("rooms rebuilt: {rebuilt_rooms}; skipped because their tables agree: {skipped_rooms}"));
     lines.push(NEWEST_WRITES.into());
     lines.extend(UNDETECTED.map(|what| format!("cannot detect: {what}")));
     lines.push(format!("start the nodes; clients will reload their data (installation {installation})"));
     let line = json!({
         "lost_events": lost_events,
         "uncertain_members": uncertain_members,
+        "rebuilt_rooms": rebuilt_rooms,
+        "skipped_rooms": skipped_rooms,
+        "continued": is_continued,
         "undetected": UNDETECTED,
         "installation": installation,
     });
@@ -120,7 +138,12 @@ pub async fn resume(config: &Config, keeps_edit_history: bool, json: bool) -> an
     Ok(())
 }
 
-async fn resume_opened(config: &Config, opened: &data::Opened, keeps_edit_history: bool) -> anyhow::Result<Resumed> {
+async fn resume_opened(
+    config: &Config,
+    opened: &data::Opened,
+    keeps_edit_history: bool,
+    options: ResumeOptions<'_>,
+) -> anyhow::Result<(Resumed, ResumeWork)> {
     // The first steps halt the installation and fence every journal. An embedded store is locked instead.
     if config.store.backend != Backend::Embedded
         && let Some((identity, _)) = StoreIdentity::read(&*opened.records).await?
@@ -137,9 +160,11 @@ async fn resume_opened(config: &Config, opened: &data::Opened, keeps_edit_histor
     }
     let epoch = (data::highest_grant(&*journal, opened.slots).await? + 1) << 16;
     let bar = progress_bar()?;
+    let printed = Cell::new(Instant::now());
     let on_progress = &|step: &'static str, done: usize, total: usize| {
-        if bar.is_hidden() && bar.message() != step {
-            eprintln!("{step}");
+        if bar.is_hidden() && (bar.message() != step || printed.get().elapsed() >= PROGRESS_INTERVAL) {
+            eprintln!("{step}: {done} of {total}");
+            printed.set(Instant::now());
         }
         bar.set_message(step);
         bar.set_length(total as u64);
@@ -147,9 +172,9 @@ async fn resume_opened(config: &Config, opened: &data::Opened, keeps_edit_histor
     };
     let resumption = Resumption { journal: &*journal, records: &*opened.records, epoch, keeps_edit_history, on_progress };
     // The replicas of a snapshot have different ages too, so a quorum can lack a row.
-    match on_all_replicas(resumption.run()).await {
+    match on_all_replicas(resumption.run_with(options)).await {
         Err(error @ store::Error::Unknown(_)) => {
-            Err(error).context("cannot finish; check that every store node is up, and run the command again")
+            Err(error).context("cannot finish; check that every store node is up, and run the command again to continue")
         }
         resumed => Ok(resumed?),
     }

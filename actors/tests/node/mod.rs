@@ -28,6 +28,7 @@ mod restart;
 mod rooms;
 mod session_cache;
 mod snapshot;
+mod snapshot_work;
 mod store_timeouts;
 mod subscribers;
 mod unsaved;

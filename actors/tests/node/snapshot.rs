@@ -37,21 +37,21 @@ struct Scenario {
     events: BTreeMap<RoomId, Vec<Event>>,
 }
 
-async fn events_of(node: &TestNode, room: RoomId) -> Vec<Event> {
+pub async fn events_of(node: &TestNode, room: RoomId) -> Vec<Event> {
     node.node.reader().page_after(room, 0, 1_000).await.unwrap().map_or_else(Vec::new, |page| page.events)
 }
 
-fn create(kind: RoomKind, workspace: Option<RoomId>, members: &[UserId]) -> RoomCommand {
+pub fn create(kind: RoomKind, workspace: Option<RoomId>, members: &[UserId]) -> RoomCommand {
     let name = if kind == RoomKind::Direct { "" } else { "name" }.into();
     RoomCommand::Create { kind, settings: RoomSettings { name, workspace, ..RoomSettings::default() }, members: members.to_vec() }
 }
 
-fn rename(name: &str) -> RoomCommand {
+pub fn rename(name: &str) -> RoomCommand {
     RoomCommand::Settings { settings: RoomSettings { name: name.into(), ..RoomSettings::default() } }
 }
 
 /// Drops the room's first message, as retention does.
-async fn expire_first_message(node: &TestNode, room: RoomId) {
+pub async fn expire_first_message(node: &TestNode, room: RoomId) {
     let events = node.node.reader().events(room, 1, 2).await.unwrap();
     let mut described = DroppedEvents { room, ..DroppedEvents::default() };
     let mut requests = DroppedRequests { room, ..DroppedRequests::default() };

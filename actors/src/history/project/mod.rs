@@ -21,7 +21,7 @@ use schema::record::{Key, MentionRow, RequestKey, RoomHead, RoomHeadExtra, Store
 use schema::{Event, SlotId};
 use store::{Error, Journal, Write};
 #[doc(hidden)]
-pub use {authors::author_spans, repair::RepairReport, resume::Resumed, resume::Resumption};
+pub use {authors::author_spans, repair::RepairReport, resume::ResumeOptions, resume::ResumeWork, resume::Resumed, resume::Resumption};
 
 #[doc(hidden)]
 pub use crate::compat::resume::resume;

@@ -13,10 +13,26 @@ use super::{Resumption, in_use};
 use crate::history::project::repair::{StoredRoom, write_all};
 use crate::history::project::{erasure, journal_events, project};
 
-/// Returns the watermark to store once the rows are durable.
-pub async fn replay(resumption: Resumption<'_>, slot: SlotId) -> Result<Watermark, Error> {
+/// Returns the watermark to store once the rows are durable. `is_projected` means that an interrupted attempt has stored those rows.
+pub async fn replay(resumption: Resumption<'_>, slot: SlotId, is_projected: bool) -> Result<Watermark, Error> {
     let Resumption { journal, records, epoch, .. } = resumption;
     let Fenced::Ok { head } = journal.fence(slot, epoch).await? else { return Err(in_use()) };
+    if !is_projected {
+        project_blocks(resumption, slot).await?;
+    }
+    // A watermark cannot fall, so empty blocks raise the head to it.
+    let watermark = records.get(Watermark::key_of(slot)).await?.map_or(0, |row| row.stamp);
+    for head in head..watermark {
+        let block = Block { events: Vec::new() }.encode();
+        if journal.append(Append { slot, epoch, head, batch: Uuid::now_v7(), block }).await? != Appended::Applied {
+            return Err(in_use());
+        }
+    }
+    Ok(Watermark { slot, block: head.max(watermark) })
+}
+
+async fn project_blocks(resumption: Resumption<'_>, slot: SlotId) -> Result<(), Error> {
+    let Resumption { journal, records, .. } = resumption;
     let mut floors: HashMap<RoomId, u64> = HashMap::new();
     let mut from = 1;
     while let Some(mut events) = journal_events(journal, slot, &mut from).await? {
@@ -32,13 +48,5 @@ pub async fn replay(resumption: Resumption<'_>, slot: SlotId) -> Result<Watermar
         write_all(records, writes).await?;
         erasure::apply(records, &events, resumption.keeps_edit_history).await?;
     }
-    // A watermark cannot fall, so empty blocks raise the head to it.
-    let watermark = records.get(Watermark::key_of(slot)).await?.map_or(0, |row| row.stamp);
-    for head in head..watermark {
-        let block = Block { events: Vec::new() }.encode();
-        if journal.append(Append { slot, epoch, head, batch: Uuid::now_v7(), block }).await? != Appended::Applied {
-            return Err(in_use());
-        }
-    }
-    Ok(Watermark { slot, block: head.max(watermark) })
+    Ok(())
 }

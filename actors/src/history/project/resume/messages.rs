@@ -50,12 +50,12 @@ pub async fn reproject(room: StoredRoom<'_>, end: u64) -> Result<u64, Error> {
 }
 
 /// Whether retention has recorded the message as expired. A range may stay `pending` after its deletion, so no sweep need return to it.
-fn is_swept(retention: &RetentionRow, seq: u64) -> bool {
+pub fn is_swept(retention: &RetentionRow, seq: u64) -> bool {
     retention.expired.iter().any(|range| range.after < seq && seq <= range.seq)
 }
 
 /// The other row that `Reader::redact` wrote with this event.
-fn redacted_copy(event: &Event, stamp: u64) -> Option<Write> {
+pub fn redacted_copy(event: &Event, stamp: u64) -> Option<Write> {
     match &event.body {
         EventBody::Delete { .. } => Some(Write::put(&Annotation(event.clone()), stamp)),
         EventBody::Created { settings, .. } | EventBody::Settings(settings) => {

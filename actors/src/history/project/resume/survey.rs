@@ -1,35 +1,37 @@
-//! Reads the tables that refer to events, to find every room and the highest seq that it has used.
+//! Reads the tables that refer to events, to find every room, the highest seq that it has used, and a checksum of its rows.
 
 use std::collections::BTreeMap;
 
-use schema::record::{ERASURE_STAMP, Key, MemberRow, RoomSummary, Table};
+use schema::record::{Annotation, ERASURE_STAMP, HistoryRow, Key, MemberRow, MentionRow, RetentionRow, RoomFloor, RoomSummary, Table};
 use schema::wire::from_msgpack;
 use schema::{RoomId, UserId};
-use serde::Deserialize;
+use serde::{Deserialize, Serialize};
+use store::records::decode;
 use store::recovery::{LostEvents, Position};
 use store::{Error, Range, Records, Row, Write, retry_bulk};
+use uuid::Uuid;
 
 use super::Resumption;
+use super::checksum::{Checksum, SummaryContent, key_hash};
+use super::pages::TablePages;
 use crate::history::damage::scan_readable;
-use crate::history::project::repair::{PAGE_ROWS, next_page};
 
-/// A row in one of these proves that its room existed.
-const ROOM_TABLES: [Table; 10] = [
-    Table::RoomHeads,
-    Table::History,
-    Table::Annotations,
+/// In the order of reading. `Rooms` has the floors, which decide what a checksum covers. `History` and `Markers` are compared with what
+/// the tables before them show.
+pub const TABLES: [Table; 20] = [
     Table::Rooms,
+    Table::RoomHeads,
+    Table::Annotations,
     Table::RoomSettings,
     Table::RoomSizes,
     Table::Members,
     Table::RoomList,
     Table::Channels,
     Table::RequestKeys,
-];
-/// `Markers` comes last, because its rows are compared with what the others show.
-const OTHER_TABLES: [Table; 9] = [
+    Table::History,
     Table::Removals,
     Table::Mentions,
+    Table::AuthorSpans,
     Table::DroppedEvents,
     Table::FeedCursors,
     Table::Threads,
@@ -38,35 +40,74 @@ const OTHER_TABLES: [Table; 9] = [
     Table::Retention,
     Table::Markers,
 ];
+/// A row in one of these proves that its room existed.
+const ROOM_TABLES: &[Table] = TABLES.split_at(10).0;
+const PAGE_PARTITIONS: usize = 512;
 /// Clients choose their read markers, so one that is further ahead of all other rows is ignored.
 const MARKER_LEAD_MAX: u64 = 4_096;
-/// The partition of a request key: a room and a user. A database lists it with the sort key appended.
-const REQUEST_PARTITION_BYTES: usize = 32;
 
-/// What the tables reveal about one room.
-#[derive(Clone, Copy, Default)]
+/// What the tables reveal about one room. One is in memory for every room.
+#[derive(Clone, Copy, Default, Serialize, Deserialize)]
 pub struct Extent {
-    last: Position,
+    seq: u64,
+    ordinal: u64,
+    at: u64,
     last_read: u64,
     pub user: Option<UserId>,
+    pub floor: u64,
+    pub has_retention: bool,
+    pub checksum: Checksum,
+    /// 0 if the room has no summary.
+    pub summary_stamp: u64,
+    /// The checksum of the summary's content.
+    pub summary: u32,
 }
+
+// The manual states the memory per room.
+const _: () = assert!(size_of::<Extent>() <= 96);
 
 impl Extent {
     pub fn end(self) -> Position {
-        Position { seq: self.last.seq.max(self.last_read), ..self.last }
+        Position { seq: self.seq.max(self.last_read), ordinal: self.ordinal, at: self.at }
+    }
+
+    /// The survey leaves history's last row to the rebuild if another table refers to the same bucket.
+    pub async fn with_last_event(mut self, records: &dyn Records, room: RoomId) -> Result<Self, Error> {
+        let rows = scan_readable(records, vec![last_row(HistoryRow::key_of(room, self.seq))]).await?;
+        for reference in rows.iter().flatten().filter_map(Reference::of) {
+            self.include(Table::History, &reference);
+        }
+        Ok(self)
     }
 
     fn include(&mut self, table: Table, reference: &Reference) {
         if table != Table::Markers {
-            self.last.seq = self.last.seq.max(reference.seq);
-        } else if (self.last.seq + 1..=self.last.seq + MARKER_LEAD_MAX).contains(&reference.seq) {
+            self.seq = self.seq.max(reference.seq);
+        } else if (self.seq + 1..=self.seq + MARKER_LEAD_MAX).contains(&reference.seq) {
             self.last_read = self.last_read.max(reference.seq);
         } else {
             return;
         }
-        self.last.ordinal = self.last.ordinal.max(reference.ordinal);
-        self.last.at = self.last.at.max(reference.at);
+        self.ordinal = self.ordinal.max(reference.ordinal);
+        self.at = self.at.max(reference.at);
         self.user = self.user.or(reference.user.filter(|user| *user != UserId::SYSTEM));
+    }
+
+    /// Whether the row is of a kind that the audit derives from history.
+    fn is_derived(&self, row: &Row, reference: &Reference) -> bool {
+        match row.key.table {
+            Table::Rooms => row.key.partition.len() == size_of::<RoomId>(),
+            Table::RoomHeads | Table::RoomSettings | Table::RoomSizes | Table::Members | Table::RoomList => true,
+            Table::Channels | Table::Removals | Table::AuthorSpans => true,
+            Table::Mentions => reference.seq > self.floor && !MentionRow::is_legacy_key(&row.key),
+            Table::RequestKeys => reference.seq > self.floor,
+            // An erased edit leaves a blank row, and history no longer says which message it belongs to.
+            Table::Annotations if row.stamp >= ERASURE_STAMP => {
+                decode::<Annotation>(row).ok().and_then(|Annotation(event)| event.body.edited()).is_none_or(|target| target <= self.floor)
+            }
+            Table::Annotations => true,
+            _ => false,
+        }
     }
 }
 
@@ -90,7 +131,6 @@ impl Reference {
             Table::History | Table::Mentions | Table::RoomFiles | Table::Retention => false,
             // Viewer settings share the table.
             Table::Rooms => row.key.partition.len() == size_of::<RoomId>(),
-            Table::RoomHeads if RoomSummary::is_key(&row.key) => false,
             _ => row.stamp < 2 * ERASURE_STAMP,
         };
         if is_stamped_with_seq {
@@ -100,20 +140,84 @@ impl Reference {
     }
 }
 
-pub async fn rooms(resumption: Resumption<'_>) -> Result<BTreeMap<RoomId, Extent>, Error> {
-    let mut rooms: BTreeMap<RoomId, Extent> = BTreeMap::new();
-    for (done, table) in ROOM_TABLES.into_iter().chain(OTHER_TABLES).enumerate() {
-        let mut pages = TablePages::new(resumption.records, table);
-        while let Some(rows) = pages.read().await? {
-            (resumption.on_progress)("reading tables", done, ROOM_TABLES.len() + OTHER_TABLES.len());
-            for reference in rows.iter().filter_map(Reference::of) {
-                if ROOM_TABLES.contains(&table) || rooms.contains_key(&reference.room) {
-                    rooms.entry(reference.room).or_default().include(table, &reference);
-                }
-            }
-        }
+/// Adds one of [`TABLES`] to `rooms`.
+pub async fn read_table(
+    records: &dyn Records,
+    table: Table,
+    rooms: &mut BTreeMap<RoomId, Extent>,
+    on_page: impl Fn(),
+) -> Result<(), Error> {
+    on_page();
+    if table == Table::History {
+        return list_history(records, rooms, on_page).await;
     }
-    Ok(rooms)
+    let mut pages = TablePages::new(records, table);
+    while let Some(rows) = pages.read().await? {
+        rows.iter().for_each(|row| add(rooms, row));
+        on_page();
+    }
+    Ok(())
+}
+
+/// Reads the last row of each partition that lies beyond what the other tables know.
+async fn list_history(records: &dyn Records, rooms: &mut BTreeMap<RoomId, Extent>, on_page: impl Fn()) -> Result<(), Error> {
+    let mut after = Key::new(Table::History, &[], &[]);
+    loop {
+        let mut partitions = retry_bulk(|| records.partitions(after.clone(), PAGE_PARTITIONS)).await?;
+        let Some(last) = partitions.last() else { return Ok(()) };
+        after = last.clone();
+        // The partitions of one room compare as their buckets do.
+        partitions.retain(|key| {
+            let known = room_in(&key.partition).and_then(|room| Some(HistoryRow::key_of(room, rooms.get(&room)?.seq)));
+            known.is_none_or(|known| key.partition > known.partition)
+        });
+        let ranges: Vec<Range> = partitions.into_iter().map(last_row).collect();
+        if !ranges.is_empty() {
+            retry_bulk(|| scan_readable(records, ranges.clone())).await?.iter().flatten().for_each(|row| add(rooms, row));
+        }
+        on_page();
+    }
+}
+
+fn last_row(partition: Key) -> Range {
+    Range::all(partition, 1).newest_first()
+}
+
+/// The room whose ID starts this part of a key.
+fn room_in(part: &[u8]) -> Option<RoomId> {
+    Uuid::from_slice(part.get(..size_of::<RoomId>())?).ok().map(RoomId)
+}
+
+fn add(rooms: &mut BTreeMap<RoomId, Extent>, row: &Row) {
+    let table = row.key.table;
+    if RoomSummary::is_key(&row.key) {
+        if let Some(extent) = room_in(&row.key.sort).and_then(|room| rooms.get_mut(&room)) {
+            extent.summary_stamp = row.stamp;
+            extent.summary = decode::<RoomSummary>(row).map_or(0, |summary| SummaryContent::of(summary).checksum());
+        }
+        return;
+    }
+    if table == Table::Retention
+        && let Some(room) = room_in(&row.key.partition).filter(|room| row.key == RetentionRow::key_of(*room))
+        && let Some(extent) = rooms.get_mut(&room)
+    {
+        extent.has_retention = true;
+    }
+    let Some(reference) = Reference::of(row) else { return };
+    if !ROOM_TABLES.contains(&table) && !rooms.contains_key(&reference.room) {
+        return;
+    }
+    let extent = rooms.entry(reference.room).or_default();
+    // A span names no event.
+    if table != Table::AuthorSpans {
+        extent.include(table, &reference);
+    }
+    if table == Table::Rooms && row.key == RoomFloor::key_of(reference.room) {
+        extent.floor = decode::<RoomFloor>(row).map_or(0, |floor| floor.through);
+    }
+    if extent.is_derived(row, &reference) {
+        extent.checksum.add(table, key_hash(&row.key), row.stamp);
+    }
 }
 
 /// Deletes the rows of lost events that would do harm: a request key acknowledges a retry without running it, and a room list entry
@@ -140,40 +244,4 @@ pub async fn remove_lost_references(resumption: Resumption<'_>, lost: &[LostEven
         }
     }
     Ok(())
-}
-
-/// All rows of a table. Of history, only the last row of each partition.
-struct TablePages<'a> {
-    records: &'a dyn Records,
-    last_partition: Key,
-    pending: Vec<Range>,
-}
-
-impl<'a> TablePages<'a> {
-    fn new(records: &'a dyn Records, table: Table) -> Self {
-        Self { records, last_partition: Key::new(table, &[], &[]), pending: Vec::new() }
-    }
-
-    async fn read(&mut self) -> Result<Option<Vec<Row>>, Error> {
-        if self.pending.is_empty() {
-            let partitions = retry_bulk(|| self.records.partitions(self.last_partition.clone(), PAGE_ROWS)).await?;
-            let Some(last) = partitions.last() else { return Ok(None) };
-            self.last_partition = last.clone();
-            self.pending = partitions.into_iter().map(first_page).collect();
-        }
-        let pages = retry_bulk(|| scan_readable(self.records, self.pending.clone())).await?;
-        self.pending = pages.iter().filter_map(|page| next_page(page)).collect();
-        Ok(Some(pages.into_iter().flatten().collect()))
-    }
-}
-
-fn first_page(mut key: Key) -> Range {
-    match key.table {
-        Table::History => Range::all(key, 1).newest_first(),
-        Table::RequestKeys if key.partition.len() > REQUEST_PARTITION_BYTES => {
-            key.sort = key.partition.split_off(REQUEST_PARTITION_BYTES);
-            Range::one(key)
-        }
-        _ => Range::all(key, PAGE_ROWS),
-    }
 }
