@@ -196,6 +196,7 @@ response_bodies! {
         user: UserId,
         login: LoginId,
         access: String,
+        /// When to refresh `access`. It is random, from 480 to the token's lifetime of 600, so that clients do not refresh together.
         expires_in_s: u32,
         #[serde(default, skip_serializing_if = "Option::is_none")]
         refresh: Option<String>,

@@ -35,7 +35,7 @@ async fn ensure_one(auth: &Auth, spec: UserSpec, label: Option<&str>) -> Result<
         let device = DeviceId(Uuid::now_v7());
         let origin = Origin { address: IpAddr::V4(Ipv4Addr::LOCALHOST), device, label: label.to_owned() };
         let auth::SignedIn { identity, access, refresh } = auth.start_login(user.id, origin).await?;
-        signed_in = Some(SignedInEntry { device, login: identity.login, access, expires_in_s: auth::ACCESS_S, refresh });
+        signed_in = Some(SignedInEntry { device, login: identity.login, access, expires_in_s: auth::refresh_after_s().into(), refresh });
     }
     Ok(EnsuredUser { id: user.id, name: user.name, made: is_new, signed_in })
 }

@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::grants::grant_of;
 use super::logins::logins_of;
-use super::{ACCESS_S, Auth, Delegation, Error, Identity, Origin};
+use super::{Auth, Delegation, Error, Identity, Origin, refresh_after_s};
 
 /// No token has this hash.
 pub(super) const NO_REFRESH_TOKEN: [u8; 32] = [0; 32];
@@ -39,7 +39,7 @@ impl Auth {
             None => self.add_issued_login(user, &origin, grant).await?,
         };
         let access = self.sign_resumable(Identity { user, login, device: origin.device }, now, resume_until_s)?;
-        Ok(Tokens { user, login, access, expires_in_s: u32::try_from(ACCESS_S).unwrap_or(u32::MAX), refresh: None })
+        Ok(Tokens { user, login, access, expires_in_s: refresh_after_s(), refresh: None })
     }
 
     async fn reuse_login(&self, user: UserId, origin: &Origin, grant: Grant) -> Result<Option<LoginId>, Error> {

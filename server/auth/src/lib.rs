@@ -88,6 +88,8 @@ pub use sign_up::NewUser;
 pub use ticket::LIFE_S as TICKET_S;
 pub use token::LIFE_S as ACCESS_S;
 #[doc(hidden)]
+pub use token::refresh_after_s;
+#[doc(hidden)]
 pub use users::profile as profile_of;
 
 use compat::construction::LateDependencies;

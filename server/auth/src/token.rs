@@ -23,11 +23,20 @@ pub const LIFE_S: u64 = 600;
 pub const LEEWAY_S: u64 = 5;
 /// How long a newly issued token can be accepted, including the leeway and one second for rounding.
 pub const ACCEPTED_FOR_MS: u64 = (LIFE_S + LEEWAY_S + 1) * 1000;
+/// See [`refresh_after_s`].
+const REFRESH_SPREAD_S: u32 = 120;
 pub const AUDIENCE: &str = "hubbub";
 /// RFC 9068, 2.1: the type keeps any other signed object from being accepted as an access token.
 const TYPE: &str = "at+jwt";
 const BYTES_MAX: usize = 2048;
 const SIGNING_FAILED: Error = Error::Broken("a token could not be signed");
+
+/// The `expires_in_s` of a new access token. It ends up to two minutes before the token does, so that clients that signed in together
+/// spread their refreshes and renewals.
+#[doc(hidden)]
+pub fn refresh_after_s() -> u32 {
+    LIFE_S as u32 - rand::random_range(0..=REFRESH_SPREAD_S)
+}
 
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Claims {
@@ -210,6 +219,12 @@ mod tests {
     use jsonwebtoken::EncodingKey;
 
     use super::*;
+
+    #[test]
+    fn tokens_that_are_issued_together_are_refreshed_apart_and_before_they_expire() {
+        let times: std::collections::BTreeSet<u32> = (0..1_000).map(|_| refresh_after_s()).collect();
+        assert!(times.len() > 60 && times.iter().all(|time| (480..=LIFE_S).contains(&u64::from(*time))), "{times:?}");
+    }
 
     #[test]
     fn signing_again_accepts_only_tokens_that_the_library_accepts() {

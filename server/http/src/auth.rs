@@ -8,7 +8,7 @@ use axum::extract::{FromRequestParts, State};
 use axum::http::request::Parts;
 use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use hubbub_auth::{ACCESS_S, Error, Origin, SignedIn, TICKET_S, is_link_code};
+use hubbub_auth::{Error, Origin, SignedIn, TICKET_S, is_link_code, refresh_after_s};
 use schema::rest::{ChangePassword, PasswordLogIn, PasswordResetDone, Reauthentication, Refresh, ResetPassword, SignUp, Ticket, Tokens};
 use schema::{DeviceId, ErrorCode};
 
@@ -172,7 +172,7 @@ pub(super) fn tokens(http: &Http, client: &ClientInfo, signed_in: SignedIn, as_c
         user: identity.user,
         login: identity.login,
         access,
-        expires_in_s: u32::try_from(ACCESS_S).unwrap_or(u32::MAX),
+        expires_in_s: refresh_after_s(),
         refresh: (!as_cookie).then_some(refresh),
     };
     let mut response = Json(tokens).into_response();

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use features::tenants::{issuer_in, split_issuer};
-use hubbub_auth::{ACCESS_S, Delegation, ExternalUser, Origin, PushDays, SERVER_API_LABEL, check_password_hash};
+use hubbub_auth::{Delegation, ExternalUser, Origin, PushDays, SERVER_API_LABEL, check_password_hash, refresh_after_s};
 use schema::record::User;
 use schema::rest::{ApiScope, CustomData, ServerUser, TokenOptions, Tokens, UserUpsert};
 use schema::{DeviceId, ErrorCode, UserId};
@@ -121,7 +121,7 @@ pub(super) async fn tokens(http: &Http, delegation: Delegation, user: UserId, re
         user,
         login: signed_in.identity.login,
         access: signed_in.access,
-        expires_in_s: ACCESS_S as u32,
+        expires_in_s: refresh_after_s(),
         refresh: Some(signed_in.refresh),
     })
 }
