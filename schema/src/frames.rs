@@ -39,7 +39,23 @@ pub enum ExtraServerEvent {
     ViewerPage(Box<ViewerPage>),
 }
 
+/// The `reconnect` frame with the fields that its released type lacks. `ServerEvent` decodes it without them.
+#[doc(hidden)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ReconnectFrame {
+    Reconnect(ReconnectTo),
+}
+
 server_events! {
+    /// Close the connection and reconnect after this delay.
+    #[doc(hidden)]
+    ReconnectTo {
+        delay_ms: u32,
+        /// The origin of a node that has room. Try it first if your application has configured that address, and otherwise ignore it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        node: Option<String>,
+    }
     /// Follows the `ok` for `subscribe` at level 5, in place of `subscribed`: the room's state as of `head`.
     ViewerSnapshot {
         room: RoomId,
@@ -153,6 +169,20 @@ pub fn heartbeat(format: Format) -> &'static [u8] {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::ServerEvent;
+    use crate::server::Reconnect;
+
+    #[test]
+    fn a_reconnect_that_names_a_node_is_an_ordinary_one_for_the_released_type() {
+        let released = ServerEvent::Reconnect(Reconnect { delay_ms: 7 });
+        let frame = |node: Option<&str>| ReconnectFrame::Reconnect(ReconnectTo { delay_ms: 7, node: node.map(str::to_owned) });
+        for format in [Format::Json, Format::MessagePack] {
+            let named = format.encode(&frame(Some("https://a.example")));
+            assert_eq!(ServerEvent::decode(format, &named).unwrap(), released);
+            assert_eq!(format.decode::<ReconnectFrame>(&named).unwrap(), frame(Some("https://a.example")));
+            assert_eq!(format.encode(&frame(None)), format.encode(&released));
+        }
+    }
 
     #[test]
     fn the_constant_is_the_encoding_of_both_directions() {

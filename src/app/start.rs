@@ -272,7 +272,9 @@ impl Startup<'_> {
 
     fn start_balancing(&self, node: &Node, budget: ConnectionBudget, workers: &Arc<IoWorkers>, additions: &Additions) {
         let membership = self.cluster.member.membership().clone();
-        let balancing = Balancing { node: node.clone(), membership, health: self.health.clone(), budget, workers: Arc::downgrade(workers) };
+        let origin = Some(additions.cluster.client_origin.clone()).filter(|origin| !origin.is_empty());
+        let workers = Arc::downgrade(workers);
+        let balancing = Balancing { node: node.clone(), membership, health: self.health.clone(), budget, workers, origin };
         balancing.start(additions.cluster.balance_connections);
     }
 

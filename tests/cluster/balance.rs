@@ -5,7 +5,7 @@ use schema::wire::Format;
 use serde_json::{Value, json};
 
 use crate::support::cluster::{Node, ProcessCluster, until};
-use crate::support::ws_client::Client;
+use crate::support::ws_client::{Client, Received};
 
 const CLIENTS: usize = 200;
 
@@ -25,6 +25,11 @@ fn connect(node: &Node, access: &Value) -> (Client, Vec<String>) {
     panic!("the node keeps refusing:\n{}", node.log());
 }
 
+fn next_frame(client: &mut Client) -> Value {
+    let Received::Text(frame) = client.next() else { panic!("expected a text frame") };
+    serde_json::from_slice(&frame).unwrap()
+}
+
 fn moves(node: &Node) -> u64 {
     node.get("/metrics").lines().find_map(|line| line.strip_prefix("hubbub_edge_moves_total ")?.parse().ok()).unwrap_or(0)
 }
@@ -34,6 +39,8 @@ fn a_crowded_node_asks_some_clients_to_reconnect_and_keeps_serving_them() {
     let folder = tempfile::tempdir().unwrap();
     let cluster = ProcessCluster::start_with(folder.path(), 3, |node| {
         node.set_env("HUBBUB_EDGE_NODES", "https://a.example,https://b.example".into());
+        let origin = format!("http://{}", node.http);
+        node.set_env("HUBBUB_CLUSTER_CLIENT_ORIGIN", origin);
         node.set_env("HUBBUB_LIMITS_HEARTBEAT_MS", "600000".into());
         node.set_env("HUBBUB_LIMITS_CONNECTIONS_PER_USER_MAX", "1000".into());
         node.set_env("HUBBUB_LIMITS_CONNECTIONS_PER_ADDRESS_MAX", "1000".into());
@@ -48,11 +55,15 @@ fn a_crowded_node_asks_some_clients_to_reconnect_and_keeps_serving_them() {
 
     // The first request can go to the canary.
     until("clients are asked to move", || moves(crowded) >= 4);
+    let emptier: Vec<Value> = cluster.nodes[1..].iter().map(|node| json!(format!("http://{}", node.http))).collect();
     let mut asked = 0;
     for client in &mut clients {
         client.send_text(r#"{"ping":{"id":1}}"#);
-        let events = std::iter::repeat_with(|| client.event()).take_while(|event| !matches!(event, ServerEvent::Pong(_)));
-        asked += events.filter(|event| matches!(event, ServerEvent::Reconnect(_))).count();
+        let frames = std::iter::repeat_with(|| next_frame(client)).take_while(|frame| frame.get("pong").is_none());
+        for frame in frames.filter(|frame| frame.get("reconnect").is_some()) {
+            assert!(emptier.contains(&frame["reconnect"]["node"]), "{frame}");
+            asked += 1;
+        }
     }
     assert!((1..CLIENTS / 2).contains(&asked), "{asked}");
     assert!(cluster.nodes[1..].iter().all(|node| moves(node) == 0));

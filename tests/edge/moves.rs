@@ -29,7 +29,7 @@ fn only_idle_clients_are_asked_and_they_are_still_served() {
     let deadline = Instant::now() + TIMEOUT;
     let mut asked = 0;
     for seq in 1.. {
-        edge.workers.move_idle_clients(2);
+        edge.workers.move_idle_clients(2, Some("https://b.example"));
         edge.broadcast(room(1), vec![message(room(1), seq, "still served")]);
         assert!(!was_asked(&mut waiting, seq), "its request has no response yet");
         asked += u32::from(was_asked(&mut idle, seq));

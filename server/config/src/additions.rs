@@ -50,6 +50,10 @@ pub struct ClusterAdditions {
     ///
     /// Shares follow `cluster.weight`. With `false`, the node moves no clients, and no other node moves clients for its sake.
     pub balance_connections: bool,
+    /// The origin at which clients reach this node alone, such as `https://chat3.example.org`.
+    ///
+    /// Nodes with too many connections then send clients here. A client follows only if its application has listed that address.
+    pub client_origin: String,
     /// Slots of a new cluster, fixed for the life of the data: a power of two up to 16,384.
     ///
     /// 256 suit up to about 100 nodes. More slots divide more evenly among the nodes, but batch less and take longer to start and fail over
@@ -70,6 +74,7 @@ impl Default for ClusterAdditions {
         Self {
             address: String::new(),
             balance_connections: true,
+            client_origin: String::new(),
             slots: 256,
             scale_url: String::new(),
             scale_hosts: String::new(),

@@ -28,7 +28,7 @@ impl Config {
         self.encryption.master_key().map_err(|error| ("encryption.key".to_owned(), error.to_string()))?;
         self.cluster.check()?;
         self.edge.origins.iter().try_for_each(|entry| check_allowed_origin(entry))?;
-        self.edge.nodes.iter().try_for_each(|entry| check_node_origin(entry))?;
+        self.edge.nodes.iter().try_for_each(|entry| check_node_origin("edge.nodes", entry))?;
         reject_if(self.edge.nodes.len() > NODES_MAX, "edge.nodes", "at most 64 entries are allowed")?;
         self.check_auth()?;
         self.jwt.check()?;
@@ -142,10 +142,10 @@ fn check_allowed_origin(entry: &str) -> Result<(), Problem> {
     reject_if(!is_valid, "edge.origins", &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
 }
 
-fn check_node_origin(entry: &str) -> Result<(), Problem> {
+pub(super) fn check_node_origin(key: &str, entry: &str) -> Result<(), Problem> {
     let is_http = entry.starts_with("http://") || entry.starts_with("https://");
     let expected = r#""https://chat.example.org", without a path or wildcard"#;
-    reject_if(!is_http || !is_origin(entry), "edge.nodes", &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
+    reject_if(!is_http || !is_origin(entry), key, &format!("\"{entry}\" is not an origin; expected a form such as {expected}"))
 }
 
 /// Accepts an origin only as a browser sends it: scheme, host and any non-default port.

@@ -60,6 +60,10 @@ pub fn load_with_additions(file: Option<&Path>, environment: impl Iterator<Item 
     if !additions.cluster.slots.is_power_of_two() || additions.cluster.slots > cluster::state::SLOTS_MAX {
         return Err(loader.invalid_key("cluster.slots", "must be a power of two between 1 and 16,384".to_owned()));
     }
+    if !additions.cluster.client_origin.is_empty() {
+        let checked = super::check::check_node_origin("cluster.client_origin", &additions.cluster.client_origin);
+        checked.map_err(|(path, problem)| loader.invalid_key(&path, problem))?;
+    }
     if additions.cql.append_gap_ms > 250 {
         return Err(loader.invalid_key("cql.append_gap_ms", "must be at most 250".to_owned()));
     }
@@ -386,6 +390,8 @@ mod tests {
         for slots in [0, 100, 32_768] {
             assert!(load_error(&format!("[cluster]\nslots = {slots}\n"), &[]).contains("cluster.slots: must be a power of two"));
         }
+        let error = load_error("[cluster]\nclient_origin = \"https://a.example/chat\"\n", &[]);
+        assert!(error.contains("cluster.client_origin: ") && error.contains("is not an origin"), "{error}");
         assert!(load_error("[cql]\nappend_gap_ms = 251\n", &[]).contains("cql.append_gap_ms: must be at most 250"));
         let error = load_error("[cluster]\nbalance_connections = 1\n", &[]);
         assert!(error.starts_with("hubbub.toml:2: cluster.balance_connections: invalid type"), "{error}");

@@ -75,6 +75,8 @@ pub(super) struct WorkerHandle {
     pub new_connections: Mutex<Vec<NewConnection>>,
     /// The number of idle clients that the worker must ask to reconnect.
     pub moves: AtomicU32,
+    /// The origin to which it sends them.
+    pub move_target: Mutex<Option<String>>,
     pub wakeup: Wake,
 }
 
@@ -99,7 +101,12 @@ impl IoWorkers {
         let mut prepared = Prepared { limits: limits.clone(), polls: Vec::new(), handles: Vec::new(), queues: Vec::new() };
         for worker in 0..count.max(1) {
             let poll = Poll::new()?;
-            let handle = Arc::new(WorkerHandle { new_connections: Mutex::default(), moves: AtomicU32::new(0), wakeup: Wake::new(&poll)? });
+            let handle = Arc::new(WorkerHandle {
+                new_connections: Mutex::default(),
+                moves: AtomicU32::new(0),
+                move_target: Mutex::default(),
+                wakeup: Wake::new(&poll)?,
+            });
             let waker = handle.clone();
             let wake = move || waker.wake_after_ready_tasks();
             prepared.queues.push(WorkerQueue::new(worker, limits.lot_inbox_bytes_max, wake));
@@ -145,9 +152,13 @@ impl IoWorkers {
         }
     }
 
-    /// Asks up to `count` idle clients to reconnect, taken evenly from all workers. It closes no connection.
+    /// Asks up to `count` idle clients to reconnect, at `origin` if they know it. They are taken evenly from all workers. It closes no
+    /// connection.
     #[doc(hidden)]
-    pub fn move_idle_clients(&self, count: u32) {
+    pub fn move_idle_clients(&self, count: u32, origin: Option<&str>) {
+        for handle in &self.handles {
+            *handle.move_target.lock() = origin.map(str::to_owned);
+        }
         let first = rand::random_range(0..self.handles.len());
         for handle in self.handles.iter().cycle().skip(first).take(count as usize) {
             if handle.moves.fetch_add(1, Ordering::Relaxed) == 0 {

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use schema::frames::{ExtraClientEvent, ExtraServerEvent};
+use schema::frames::{ExtraClientEvent, ExtraServerEvent, ReconnectTo};
 use schema::routes::{Body, ROUTES};
 use schema::{client::ClientEvent, rest, server::ServerEvent};
 use schemars::generate::{SchemaGenerator, SchemaSettings};
@@ -55,6 +55,7 @@ impl Types {
         let server = definitions(SchemaSettings::draft2020_12().for_serialize(), |g| {
             g.subschema_for::<ServerEvent>();
             g.subschema_for::<ExtraServerEvent>();
+            g.subschema_for::<ReconnectTo>();
             for body in ROUTES.iter().filter_map(|route| route.response) {
                 (body.register)(g);
             }
@@ -72,6 +73,9 @@ impl Types {
         }
         merge_extra_variants(&mut types.all, "ClientEvent");
         merge_extra_variants(&mut types.all, "ServerEvent");
+        // Only Rust needs a second type for a released frame that has gained a field.
+        let reconnect = types.all.remove("ReconnectTo").expect("ReconnectTo was collected");
+        types.all.insert("Reconnect".to_owned(), reconnect);
         // The crate uses a string so that it can hold a newer node's code, but the value is always an `ErrorCode`.
         types.all.get_mut("Problem").expect("Problem was collected")["properties"]["code"] =
             serde_json::json!({ "$ref": format!("{REF_PREFIX}ErrorCode") });

@@ -6,6 +6,7 @@ use schema::frames::{ExtraClientEvent, heartbeat};
 use schema::server::{Pong, Refusal};
 use schema::wire::Format;
 use schema::{CloseCode, ErrorCode, ServerEvent};
+use serde::Serialize;
 
 use super::IoWorker;
 use crate::decode::{decode, decode_extra, event_policy};
@@ -135,13 +136,13 @@ impl IoWorker {
     }
 
     /// Sends an event from the worker itself to one connection.
-    pub(super) fn send_event(&mut self, index: u32, event: &ServerEvent) {
+    pub(super) fn send_event(&mut self, index: u32, event: &impl Serialize) {
         let frame = encode_frame(self.slab.at(index).format, event);
         self.send_frame(index, frame.into());
     }
 }
 
-pub(super) fn encode_frame(format: Format, event: &ServerEvent) -> Vec<u8> {
+pub(super) fn encode_frame(format: Format, event: &impl Serialize) -> Vec<u8> {
     frame_of(opcode(format), &format.encode(event))
 }
 

@@ -85,7 +85,7 @@ pub(super) struct IoWorker {
     draining: Option<Tick>,
     /// Set until every connection has been told to reconnect.
     staggered_drain: Option<StaggeredDrain>,
-    /// The slab index at which the next search for idle clients starts.
+    /// The position at which the next search for idle clients starts.
     next_move: u32,
     scratch: Vec<u8>,
     /// A spare buffer that `take_inbox` swaps with the contents of `commands`. It is empty between calls.

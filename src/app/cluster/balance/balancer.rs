@@ -1,7 +1,8 @@
 //! Pure. Decides how many clients each node asks to reconnect in a round.
 //!
-//! The nodes cannot choose where a client goes. An attempt therefore starts with a few moves, and runs at full speed only while the nodes
-//! below their share gain connections. If they stop gaining, the emptiest are no targets for a time that grows with each failure.
+//! A node can name a target, but a load balancer or an older client decides by itself where the client goes. An attempt therefore starts
+//! with a few moves, and runs at full speed only while enough of them reach the nodes below their share. Otherwise the emptiest nodes are
+//! no targets for a time that grows with each failure.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,7 @@ use cluster::NodeId;
 use schema::timing::Backoff;
 use serde::{Deserialize, Serialize};
 
-use super::pace::Pace;
+use super::pace::{LIMIT_MIN, Pace};
 use super::shares::{Load, shares};
 
 /// A node with this many connections reports without being asked, which starts the rounds.
@@ -17,20 +18,21 @@ pub const REPORTED_MIN: u32 = 50;
 /// A cluster with fewer connections moves none.
 const BALANCED_MIN: f64 = 200.0;
 /// An attempt starts when a node is further from its share than this, and ends when all are within `EVEN`.
-const UNEVEN: Tolerance = Tolerance { part: 0.15, connections: 8.0 };
-const EVEN: Tolerance = Tolerance { part: 0.08, connections: 4.0 };
-/// A node that exceeds its share by a smaller part moves nobody. Behind a round-robin balancer, filling one node of `n` costs `n` moves for
-/// each connection, which is not worth it in a large cluster.
-const EXCESS_MIN: f64 = 0.01;
+const UNEVEN: Tolerance = Tolerance { part: 0.15, connections: 8.0, deviations: 4.0 };
+const EVEN: Tolerance = Tolerance { part: 0.08, connections: 4.0, deviations: 0.0 };
+/// Behind a round-robin balancer, filling one node of `n` costs `n` moves for each connection. That is worth it up to this `n`. A larger
+/// cluster must gain a connection for at most this many moves.
+const SMALL_CLUSTER_MAX: usize = 8;
+/// The part of its share that a node should gain in a round. All other nodes together could send it more clients than it can synchronize.
+const INTAKE_PART: f64 = 0.075;
 /// The part of its connections that a node moves in a round, without and with progress in the previous one.
 const PROBING_PART: f64 = 0.03;
 const FULL_SPEED_PART: f64 = 0.15;
 const MOVES_MIN: f64 = 4.0;
 const MOVES_MAX: f64 = 3_000.0;
-/// An attempt fails after one round without progress per node, within these limits: a client with a fixed list of addresses goes to the
-/// next one, so an excess advances by one node per round.
-const STALLED_ROUNDS_MIN: usize = 4;
-const STALLED_ROUNDS_MAX: usize = 12;
+/// An attempt fails after this many rounds without progress. A small cluster gets at least one per node: a client with a fixed list of
+/// addresses goes to the next one, so an excess advances by one node per round.
+const STALLED_ROUNDS: usize = 4;
 /// The length of a node's successive pauses.
 const PAUSE_ROUNDS: Backoff<u64> = Backoff::new(12, 12 * 1_024).with_factor(4);
 /// A pause ends early once the node's connections have doubled and reached this number.
@@ -60,6 +62,8 @@ pub struct Report {
 #[derive(Debug, Default)]
 pub struct Round {
     pub moves: Moves,
+    /// The nodes below their share, and how many clients each can take in this round.
+    pub targets: Vec<(NodeId, u32)>,
     /// The nodes that stopped being targets in this round, because moved clients did not reach them.
     pub paused: Vec<NodeId>,
 }
@@ -95,10 +99,12 @@ struct Attempt {
     moves: u32,
 }
 
-/// The larger of a part of the share and a number of connections.
+/// The largest of three distances from the share.
 struct Tolerance {
     part: f64,
     connections: f64,
+    /// Standard deviations of a node's connections when clients choose nodes at random. Among many nodes, one is always off by two.
+    deviations: f64,
 }
 
 struct Position {
@@ -117,13 +123,20 @@ impl Position {
     }
 
     fn is_within(&self, tolerance: &Tolerance) -> bool {
-        self.excess().abs() <= (self.share * tolerance.part).max(tolerance.connections)
+        let by_chance = self.share.sqrt() * tolerance.deviations;
+        self.excess().abs() <= (self.share * tolerance.part).max(tolerance.connections).max(by_chance)
     }
 
     fn moves(&self, part: f64) -> Option<(NodeId, u32)> {
         let limit = (f64::from(self.report.connections) * part).clamp(MOVES_MIN, MOVES_MAX);
         let count = self.excess().round().min(limit) as u32;
-        (count > 0 && self.relative_excess() >= EXCESS_MIN).then_some((self.report.node, count))
+        (count > 0).then_some((self.report.node, count))
+    }
+
+    fn intake(&self) -> Option<(NodeId, u32)> {
+        let limit = (self.share * INTAKE_PART).max(LIMIT_MIN.into());
+        let count = (-self.excess()).min(limit).round() as u32;
+        (count > 0).then_some((self.report.node, count))
     }
 }
 
@@ -181,27 +194,35 @@ impl Balancer {
 
     fn advance(&mut self, positions: &[Position], total: f64) -> Round {
         let live = positions.iter().map(|position| position.report.connections.saturating_sub(position.report.connecting)).sum();
-        let Some(limit) = self.pace.limit(live) else { return Round::default() };
+        let Some(pace_limit) = self.pace.limit(live) else { return Round::default() };
         let tolerance = if self.attempt.is_some() { EVEN } else { UNEVEN };
         if positions.iter().all(|position| position.is_within(&tolerance)) {
             self.finish();
             return Round::default();
         }
         let deficit = positions.iter().map(|position| (-position.excess()).max(0.0)).sum::<f64>() / total;
+        let targets: Vec<_> = positions.iter().filter_map(Position::intake).collect();
+        let is_small = positions.len() <= SMALL_CLUSTER_MAX;
         let mut attempt = Attempt { deficit, moves: 0 };
         let mut part = PROBING_PART;
+        let mut limit = LIMIT_MIN;
         if let Some(previous) = self.attempt.take() {
-            // A quarter of what a round-robin balancer would send to one node.
-            let required = f64::from(previous.moves) / (4 * positions.len()) as f64;
-            if (previous.deficit - deficit) * total >= required.max(0.5) {
+            let gained = (previous.deficit - deficit) * total;
+            // A small cluster may be four times less efficient than round robin, because its samples are small too.
+            let moves_per_gain_max = if is_small { 4 * positions.len() } else { SMALL_CLUSTER_MAX };
+            let required = f64::from(previous.moves) / moves_per_gain_max as f64;
+            if gained >= required.max(0.5) {
                 self.stalled_rounds = 0;
                 part = FULL_SPEED_PART;
+                let moves_per_gain = (f64::from(previous.moves) / gained).max(1.0);
+                limit = pace_limit.min((f64::from(count(&targets)) * moves_per_gain) as u32);
             } else {
                 attempt = previous;
             }
         }
-        if self.stalled_rounds >= positions.len().clamp(STALLED_ROUNDS_MIN, STALLED_ROUNDS_MAX) {
-            return Round { moves: Moves::new(), paused: self.pause_emptiest(positions) };
+        let stalled_rounds_max = if is_small { positions.len().max(STALLED_ROUNDS) } else { STALLED_ROUNDS };
+        if self.stalled_rounds >= stalled_rounds_max {
+            return Round { paused: self.pause_emptiest(positions), ..Round::default() };
         }
         let moves = scale_down(positions.iter().filter_map(|position| position.moves(part)).collect(), limit);
         if !moves.is_empty() {
@@ -210,7 +231,7 @@ impl Balancer {
             self.attempt = Some(attempt);
             self.stalled_rounds += 1;
         }
-        Round { moves, paused: Vec::new() }
+        Round { moves, targets, paused: Vec::new() }
     }
 
     /// Only a completed attempt shows that moved clients reach its targets.
@@ -236,8 +257,20 @@ impl Balancer {
     }
 }
 
-fn count(moves: &Moves) -> u32 {
-    moves.iter().map(|(_, count)| count).sum()
+/// Chooses among `targets` in proportion to their counts. `random` is uniform over all its values.
+pub fn choose_target<T>(targets: &[(T, u32)], random: u32) -> Option<&T> {
+    let mut position = random.checked_rem(count(targets))?;
+    for (target, count) in targets {
+        match position.checked_sub(*count) {
+            Some(rest) => position = rest,
+            None => return Some(target),
+        }
+    }
+    None
+}
+
+fn count<T>(counts: &[(T, u32)]) -> u32 {
+    counts.iter().map(|(_, count)| count).sum()
 }
 
 /// Reduces all nodes' moves in proportion, to about `limit` in total.

@@ -1,6 +1,6 @@
-//! Spreads client connections over the nodes. The owner of one slot coordinates, in rounds of two best-effort notices per node:
+//! Spreads client connections over the nodes. The owner of one slot coordinates, in rounds of best-effort notices:
 //!
-//! 1. The coordinator's [`Balancer`] tells all nodes how many clients each must move.
+//! 1. The coordinator's [`Balancer`] tells all nodes how many clients each must move, and to which origins if the targets have any.
 //! 2. Each node asks that many idle clients to reconnect, waits for them to arrive elsewhere, and sends its [`Report`].
 //!
 //! A node that hears no coordinator reports only if it has many connections, so a cluster with few clients exchanges nothing.
@@ -11,24 +11,28 @@ mod shares;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeMap;
 use std::sync::Weak;
 use std::time::Duration;
 
 use actors::Node;
-use cluster::{Membership, Status};
+use cluster::{Membership, NodeId, Status};
 use hubbub_edge::ConnectionBudget;
 use schema::SlotId;
 use schema::peer::Audience;
+use serde::{Deserialize, Serialize};
 use tokio::sync::broadcast::Receiver;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::edge::IoWorkers;
 use crate::telemetry::health::Health;
-use balancer::{Balancer, Moves, REPORTED_MIN, Report};
+use balancer::{Balancer, Moves, REPORTED_MIN, Report, choose_target};
 
 const COORDINATOR_SLOT: SlotId = SlotId(0);
 const REPORT_TOPIC: &str = "connections.report";
 const MOVES_TOPIC: &str = "connections.moves";
+/// Directly precedes the moves. It is a notice of its own, because 0.5.0 would reject moves in any other form.
+const TARGETS_TOPIC: &str = "connections.targets";
 const ROUND: Duration = Duration::from_secs(5);
 /// A round's moves are spread over this many steps.
 const STEPS: u32 = 30;
@@ -38,6 +42,17 @@ const REPORT_AFTER: Duration = Duration::from_secs(4);
 /// Longer than a round.
 const COORDINATOR_TIMEOUT: Duration = Duration::from_secs(6);
 
+/// Each target's `cluster.client_origin`, and how many clients it can take.
+type Targets = Vec<(Option<String>, u32)>;
+
+#[derive(Debug, Serialize, Deserialize)]
+struct ReportNotice {
+    #[serde(flatten)]
+    report: Report,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    origin: Option<String>,
+}
+
 /// Its tasks end when the I/O workers have been dropped.
 #[derive(Clone)]
 pub struct Balancing {
@@ -46,13 +61,15 @@ pub struct Balancing {
     pub health: Health,
     pub budget: ConnectionBudget,
     pub workers: Weak<IoWorkers>,
+    /// `cluster.client_origin`.
+    pub origin: Option<String>,
 }
 
 impl Balancing {
     /// A node that does not take part still coordinates the others.
     pub fn start(self, takes_part: bool) {
         if takes_part {
-            features::task::spawn(self.clone().take_part(self.node.subscribe(MOVES_TOPIC)));
+            features::task::spawn(self.clone().take_part(self.node.subscribe(MOVES_TOPIC), self.node.subscribe(TARGETS_TOPIC)));
         }
         let reports = self.node.subscribe(REPORT_TOPIC);
         features::task::spawn(self.coordinate(reports));
@@ -60,21 +77,24 @@ impl Balancing {
 
     async fn coordinate(self, mut reports: Receiver<String>) {
         let mut balancer = Balancer::default();
+        let mut origins = BTreeMap::new();
         let mut rounds = actors::tick::interval(ROUND);
         while self.workers.strong_count() > 0 {
             tokio::select! {
                 Ok(notice) = reports.recv() => {
-                    if let Ok(report) = serde_json::from_str(&notice) {
+                    if let Ok(ReportNotice { report, origin }) = serde_json::from_str(&notice) {
+                        origins.insert(report.node, origin);
                         balancer.on_report(report);
                     }
                 }
-                _ = rounds.tick() => self.start_round(&mut balancer),
+                _ = rounds.tick() => self.start_round(&mut balancer, &mut origins),
             }
         }
     }
 
-    fn start_round(&self, balancer: &mut Balancer) {
+    fn start_round(&self, balancer: &mut Balancer, origins: &mut BTreeMap<NodeId, Option<String>>) {
         let state = self.membership.state();
+        origins.retain(|node, _| state.nodes.contains_key(node));
         if state.slot(COORDINATOR_SLOT).is_none_or(|placement| placement.owner != self.membership.node()) {
             *balancer = Balancer::default();
             return;
@@ -83,37 +103,46 @@ impl Balancing {
         for node in round.paused {
             tracing::warn!(
                 node = node.0,
-                "reconnecting clients do not reach a node, so fewer are moved; check the load balancer and edge.nodes, or set \
-                 cluster.balance_connections to false"
+                "reconnecting clients do not reach a node, so fewer are moved; use a least-connections load balancer, or set \
+                 cluster.client_origin on every node, or set cluster.balance_connections to false"
             );
+        }
+        let targets: Targets = round.targets.iter().map(|(node, count)| (origins.get(node).cloned().flatten(), *count)).collect();
+        if targets.iter().any(|(origin, _)| origin.is_some()) {
+            let notice = serde_json::to_string(&targets).expect("targets have a JSON form");
+            self.node.send_notice(Audience::Nodes, TARGETS_TOPIC.to_owned(), notice);
         }
         let notice = serde_json::to_string(&round.moves).expect("numbers have a JSON form");
         self.node.send_notice(Audience::Nodes, MOVES_TOPIC.to_owned(), notice);
     }
 
-    async fn take_part(self, mut rounds: Receiver<String>) {
+    async fn take_part(self, mut rounds: Receiver<String>, mut target_notices: Receiver<String>) {
         while self.workers.strong_count() > 0 {
             let notice = timeout(COORDINATOR_TIMEOUT, rounds.recv()).await.ok().and_then(Result::ok);
             let moves = notice.and_then(|notice| serde_json::from_str::<Moves>(&notice).ok());
             if let Some(moves) = &moves {
                 let own = moves.iter().find(|(node, _)| *node == self.membership.node());
-                self.move_clients(own.map_or(0, |(_, count)| *count)).await;
+                let latest = std::iter::from_fn(|| target_notices.try_recv().ok()).last();
+                let targets: Targets = latest.and_then(|notice| serde_json::from_str(&notice).ok()).unwrap_or_default();
+                self.move_clients(own.map_or(0, |(_, count)| *count), &targets).await;
             }
             if let Some(report) = self.report().filter(|report| moves.is_some() || report.connections >= REPORTED_MIN) {
-                let notice = serde_json::to_string(&report).expect("a report has a JSON form");
+                let notice =
+                    serde_json::to_string(&ReportNotice { report, origin: self.origin.clone() }).expect("a report has a JSON form");
                 self.node.send_notice_to_owners(&[COORDINATOR_SLOT], REPORT_TOPIC, &notice);
             }
         }
     }
 
     /// Returns when the round's report is due.
-    async fn move_clients(&self, count: u32) {
+    async fn move_clients(&self, count: u32, targets: &Targets) {
         let started = Instant::now();
         for step in 0..STEPS {
             let due = count * (step + 1) / STEPS - count * step / STEPS;
             if due > 0 {
                 sleep_until(started + STEP * step).await;
-                self.workers.upgrade().into_iter().for_each(|workers| workers.move_idle_clients(due));
+                let origin = choose_target(targets, rand::random()).and_then(Option::as_deref);
+                self.workers.upgrade().into_iter().for_each(|workers| workers.move_idle_clients(due, origin));
             }
         }
         sleep_until(started + REPORT_AFTER).await;

@@ -4,7 +4,7 @@
 //! therefore doubles while the moved clients arrive in time, and otherwise falls to the number that did.
 
 /// Also the first limit, because the clients of a round that is too large are refused and stay offline.
-const LIMIT_MIN: u32 = 500;
+pub const LIMIT_MIN: u32 = 500;
 /// So few missing clients are ordinary turnover.
 const MISSING_IGNORED: u32 = 20;
 

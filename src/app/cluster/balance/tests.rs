@@ -2,7 +2,8 @@
 
 use cluster::NodeId;
 
-use super::balancer::{Balancer, Report};
+use super::ReportNotice;
+use super::balancer::{Balancer, Report, choose_target};
 
 /// In rounds. Three more pass before a new node has reported.
 const TWO_MINUTES: usize = 21;
@@ -17,6 +18,8 @@ enum Route {
     /// The next address of a fixed list.
     Next,
     Sticky,
+    /// The node that `reconnect` names.
+    Named,
 }
 
 const SPREADING: [Route; 4] = [Route::RoundRobin, Route::Random, Route::LeastConnections, Route::Next];
@@ -49,12 +52,14 @@ impl Simulation {
         Self { balancer: Balancer::default(), nodes, route, listed: counts.len(), routed: seed << 32, syncs_per_round: u32::MAX }
     }
 
-    fn reconnect(&mut self, from: usize) {
+    fn reconnect(&mut self, from: usize, targets: &[(NodeId, u32)]) {
         self.nodes[from].connections -= 1;
         self.routed += 1;
+        let random = xxhash_rust::xxh3::xxh3_64(&self.routed.to_le_bytes());
         let to = match self.route {
             Route::RoundRobin => self.routed as usize,
-            Route::Random => xxhash_rust::xxh3::xxh3_64(&self.routed.to_le_bytes()) as usize,
+            Route::Random => random as usize,
+            Route::Named => choose_target(targets, random as u32).map_or(from, |node| node.0 as usize),
             Route::LeastConnections => (0..self.listed).min_by_key(|index| self.nodes[*index].connections).unwrap(),
             Route::Next => from + 1,
             Route::Sticky => from,
@@ -69,10 +74,11 @@ impl Simulation {
         for _ in 0..rounds {
             self.nodes.iter().for_each(|report| self.balancer.on_report(*report));
             let before = self.counts();
-            for (node, count) in self.balancer.plan(|_| true).unwrap_or_default().moves {
+            let round = self.balancer.plan(|_| true).unwrap_or_default();
+            for (node, count) in round.moves {
                 let from = node.0 as usize;
                 assert!(count <= (before[from] * 15 / 100).clamp(4, 3_000), "{count} of {}", before[from]);
-                (0..count).for_each(|_| self.reconnect(from));
+                (0..count).for_each(|_| self.reconnect(from, &round.targets));
                 moved += count;
             }
             self.nodes.iter_mut().for_each(|report| report.connecting = report.connecting.saturating_sub(self.syncs_per_round));
@@ -94,7 +100,7 @@ impl Simulation {
 
 #[test]
 fn a_larger_or_restarted_cluster_is_even_within_two_minutes_and_then_moves_nobody() {
-    for (route, mean) in SPREADING.into_iter().flat_map(|route| [(route, 100), (route, 1_000)]) {
+    for (route, mean) in SPREADING.into_iter().chain([Route::Named]).flat_map(|route| [(route, 100), (route, 1_000)]) {
         let grown = [2 * mean, 2 * mean, 2 * mean, 0, 0, 0];
         let restarted = [0, 1, 1, 1, 1, 1].map(|stayed| stayed * mean * 6 / 5);
         for (seed, counts) in (0..5).flat_map(|seed| [(seed, grown), (seed, restarted)]) {
@@ -114,10 +120,65 @@ fn a_large_node_moves_a_limited_number_per_round() {
     assert_eq!(simulation.run(2), 6_000);
 }
 
-/// Twelve full nodes and an empty one.
+/// The share of each of 60 nodes.
+const SHARE: u32 = 16_666;
+
+/// A million connections on 59 nodes, and an empty one.
+fn large_cluster(route: Route) -> Simulation {
+    let mut counts = [16_949; 60];
+    counts[59] = 0;
+    Simulation::new(route, 1, &counts)
+}
+
+#[test]
+fn clients_that_reach_the_new_node_of_a_large_cluster_fill_it_gradually_and_no_others_move() {
+    for route in [Route::Named, Route::LeastConnections] {
+        let mut simulation = large_cluster(route);
+        let rounds: Vec<u32> = (0..TWO_MINUTES).map(|_| simulation.run(1)).collect();
+        assert!(rounds.iter().all(|moved| *moved <= SHARE / 10), "{route:?}: {rounds:?}");
+        assert!(rounds.iter().sum::<u32>() <= SHARE, "{route:?}: {rounds:?}");
+        simulation.assert_near(&[SHARE; 60]);
+        assert_eq!(simulation.run(100), 0, "{route:?}");
+    }
+}
+
+#[test]
+fn a_large_cluster_gives_up_if_few_moved_clients_reach_the_new_node() {
+    for route in [Route::RoundRobin, Route::Random, Route::Next, Route::Sticky] {
+        let moved = large_cluster(route).run(HOUR);
+        assert!((1..SHARE).contains(&moved), "{route:?}: {moved}");
+    }
+}
+
+#[test]
+fn a_large_cluster_that_is_filling_at_random_moves_nobody() {
+    // Chance alone puts one of 60 nodes this far from a mean of 50.
+    let mut counts = [50; 60];
+    counts[..2].copy_from_slice(&[32, 68]);
+    assert_eq!(Simulation::new(Route::Random, 0, &counts).run(100), 0);
+}
+
+#[test]
+fn targets_are_chosen_in_proportion_to_what_they_can_take() {
+    let chosen: String = (0..8).filter_map(|random| choose_target(&[('a', 1), ('b', 0), ('c', 3)], random).copied()).collect();
+    assert_eq!(chosen, "acccaccc");
+    assert_eq!(choose_target::<char>(&[], 1), None);
+}
+
+#[test]
+fn reports_are_readable_with_and_without_an_origin() {
+    let report = large_cluster(Route::Named).nodes[3];
+    let with_origin = serde_json::to_string(&ReportNotice { report, origin: Some("https://a.example".to_owned()) }).unwrap();
+    assert_eq!(serde_json::from_str::<Report>(&with_origin).unwrap().node, report.node);
+    assert_eq!(serde_json::from_str::<ReportNotice>(&with_origin).unwrap().origin.as_deref(), Some("https://a.example"));
+    let from_older_node: ReportNotice = serde_json::from_str(&serde_json::to_string(&report).unwrap()).unwrap();
+    assert_eq!((from_older_node.report.node, from_older_node.origin), (report.node, None));
+}
+
+/// Seven full nodes and an empty one.
 fn joined(syncs_per_round: u32) -> Simulation {
-    let mut counts = [16_666; 13];
-    counts[12] = 0;
+    let mut counts = [16_666; 8];
+    counts[7] = 0;
     Simulation { syncs_per_round, ..Simulation::new(Route::Random, 1, &counts) }
 }
 
@@ -128,9 +189,9 @@ fn moves_do_not_outrun_the_reconnects() {
         for _ in 0..HOUR / 2 {
             simulation.run(1);
             let waiting: u32 = simulation.nodes.iter().map(|report| report.connecting).sum();
-            assert!(waiting <= 3 * 13 * syncs_per_round, "{waiting} clients wait for {syncs_per_round} syncs per node and round");
+            assert!(waiting <= 3 * 8 * syncs_per_round, "{waiting} clients wait for {syncs_per_round} syncs per node and round");
         }
-        assert!(simulation.counts()[12] >= 12_000, "{syncs_per_round}: {:?}", simulation.counts());
+        assert!(simulation.counts()[7] >= 12_000, "{syncs_per_round}: {:?}", simulation.counts());
     }
 }
 
@@ -145,7 +206,7 @@ fn moves_start_slowly_and_speed_up_while_the_clients_arrive_in_time() {
 fn clients_that_leave_do_not_stop_the_moves() {
     let mut simulation = joined(u32::MAX);
     simulation.run(2);
-    simulation.nodes[..12].iter_mut().for_each(|report| report.connections -= 1_000);
+    simulation.nodes[..7].iter_mut().for_each(|report| report.connections -= 1_000);
     assert_eq!(simulation.run(1), 0, "the missing clients may be the moved ones");
     assert!(simulation.run(1) > 0);
 }
