@@ -188,6 +188,10 @@ impl LocalCluster {
         let (mut launch, address) = self.launch_options(host)?;
         launch.http = http.unwrap_or(launch.http);
         let mut keys: Vec<Key<'_>> = self.spec.keys.iter().map(|(section, key, value)| (&**section, &**key, value.clone())).collect();
+        let has_tls = keys.iter().any(|(section, key, _)| *section == "listen" && *key == "tls_cert");
+        // A variable rather than a key, which earlier releases would reject.
+        let origin = format!("{}://{}", if has_tls { "https" } else { "http" }, launch.http);
+        launch.environment.push(("HUBBUB_CLUSTER_CLIENT_ORIGIN", origin));
         keys.extend(self.store.lock().await.keys.clone());
         keys.push(("cluster", "listen", format!("\"{address}\"")));
         if let Some(weight) = self.spec.weights.get(host - 1) {

@@ -23,6 +23,7 @@ pub struct Accounts {
     /// An account's position selects its lock.
     renewing: [Mutex<()>; CONCURRENT_RENEWALS],
     targets: Targets,
+    refreshes: Cell<u64>,
 }
 
 struct Account {
@@ -35,7 +36,7 @@ impl Accounts {
     /// Takes each account with its number, in ascending order. Methods other than `contains` panic for any other number.
     pub fn new(accounts: Vec<(u32, TestUser)>, targets: Targets) -> Self {
         let account = |(number, user)| Account { number, user: RefCell::new(user), issued_at: Cell::new(Instant::now()) };
-        Self { accounts: accounts.into_iter().map(account).collect(), renewing: Default::default(), targets }
+        Self { accounts: accounts.into_iter().map(account).collect(), renewing: Default::default(), targets, refreshes: Cell::new(0) }
     }
 
     pub fn numbers(&self) -> impl Iterator<Item = u32> {
@@ -52,6 +53,11 @@ impl Accounts {
     }
     pub fn access_token(&self, account: u32) -> String {
         self.accounts[self.position(account)].user.borrow().tokens.access.clone()
+    }
+
+    /// Returns the number of renewals since the last call.
+    pub fn take_refreshes(&self) -> u64 {
+        self.refreshes.take()
     }
 
     /// Renews the tokens, unless another task renewed them while this one waited for the lock. It is not cancel-safe: the node may have
@@ -84,6 +90,7 @@ impl Accounts {
         };
         self.accounts[position].user.borrow_mut().tokens = renewed;
         self.accounts[position].issued_at.set(Instant::now());
+        self.refreshes.update(|count| count + 1);
         Ok(())
     }
 
@@ -123,6 +130,7 @@ mod tests {
         let renew = || accounts.token_valid_for(7, Target::new(address), 1);
         let (first, second) = tokio::join!(renew(), renew());
         assert_eq!([first.unwrap(), second.unwrap()], ["a2", "a2"]);
+        assert_eq!(accounts.take_refreshes(), 1);
         for request in node.join().unwrap() {
             assert!(request.contains("\"r1\"") && request.contains(&device.0.to_string()), "{request}");
         }

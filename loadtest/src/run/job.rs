@@ -10,6 +10,7 @@ use schema::{DeviceId, RoomId};
 use serde::{Deserialize, Serialize};
 
 use super::accounting::Counts;
+use super::disconnects::Disconnects;
 use super::displaced::DisplacedUsers;
 use super::targets::TargetConfig;
 use super::violations::Violations;
@@ -189,6 +190,8 @@ pub struct Outcome {
     pub unfinished: Option<String>,
     /// Set at a checkpoint, for the time since the previous one.
     pub displaced: DisplacedUsers,
+    #[serde(default)]
+    pub disconnects: Disconnects,
 }
 
 impl Outcome {
@@ -196,6 +199,7 @@ impl Outcome {
         self.counts.merge(other.counts);
         self.offences.merge(other.offences);
         self.displaced = self.displaced.merge(other.displaced);
+        self.disconnects = other.disconnects.merge(&self.disconnects);
         self.unknown += other.unknown;
         self.due += other.due;
         self.delivered += other.delivered;

@@ -9,6 +9,7 @@ use tokio::time::timeout;
 
 use super::build_report::{api_version, build_report, write_faults};
 use super::clock::RunClock;
+use super::disconnects::Disconnects;
 use super::displaced::DisplacedUsers;
 use super::fleet::{Fleet, WorkerOptions};
 use super::lock_times::LockTimes;
@@ -41,6 +42,7 @@ pub struct Connected<'a> {
     monitor: ResourceMonitor,
     /// As of the last checkpoint.
     pub displaced: DisplacedUsers,
+    pub disconnects: Disconnects,
 }
 
 /// A run whose phases are over. Its users are still connected.
@@ -78,6 +80,7 @@ impl<'a> Connected<'a> {
             fleet,
             monitor,
             displaced: DisplacedUsers::default(),
+            disconnects: Disconnects::default(),
         })
     }
 
@@ -129,10 +132,11 @@ impl<'a> Loaded<'a> {
         let outcomes = converge(heads, &mut fleet, &mut results, true).await?;
         let sampled = outcomes.iter().map(|outcome| outcome.rooms_audited.len()).sum();
         let displaced = outcomes.iter().map(|outcome| outcome.displaced).fold(DisplacedUsers::default(), DisplacedUsers::merge);
+        let disconnects = outcomes.iter().map(|outcome| &outcome.disconnects).fold(Disconnects::default(), Disconnects::merge);
         let monitor = results.monitor.clone();
         let total = results.collector.total();
         let report = build_report(&scenario, &setup, results, outcomes, sampled);
-        Ok((report, total, Connected { setup, fleet, monitor, displaced }))
+        Ok((report, total, Connected { setup, fleet, monitor, displaced, disconnects }))
     }
 
     /// Waits for all deliveries, audits every room and judges the run.

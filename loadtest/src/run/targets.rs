@@ -54,6 +54,13 @@ impl Targets {
         current.map_or(target, |current| Target { node: nodes[(current + rand::random_range(1..nodes.len())) % nodes.len()], ..target })
     }
 
+    /// Returns the target for the origin that a `reconnect` named, if that is another of the cluster's known nodes.
+    pub fn named(&self, target: Target, origin: &str) -> Option<Target> {
+        let scheme = if self.tls.is_some() { "https://" } else { "http://" };
+        let node: SocketAddr = origin.strip_prefix(scheme)?.parse().ok()?;
+        (self.config.together && node != target.node && self.config.nodes.contains(&node)).then_some(Target { node, ..target })
+    }
+
     pub fn node(&self, address: SocketAddr) -> Target {
         Target { node: address, source: None, tls: self.tls }
     }
@@ -64,6 +71,16 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
+
+    #[test]
+    fn only_a_known_node_can_be_named() {
+        let nodes = vec![SocketAddr::from(([127, 0, 0, 1], 1)), SocketAddr::from(([127, 0, 0, 1], 2))];
+        let first = Target::new(nodes[0]);
+        let targets = TargetConfig { nodes, together: true, sources: None, trust: None }.build().unwrap();
+        let port = |origin: &str| targets.named(first, origin).map(|target| target.node.port());
+        assert_eq!(port("http://127.0.0.1:2"), Some(2));
+        assert_eq!(["http://127.0.0.1:1", "http://127.0.0.1:3", "https://127.0.0.1:2", ""].map(port), [None; 4]);
+    }
 
     #[test]
     fn clients_of_a_failed_node_spread_over_all_the_others() {

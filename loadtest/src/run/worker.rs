@@ -22,7 +22,7 @@ use super::ticker::Ticker;
 use super::user::{Core, SdkTimers, Shared, Timing, User};
 use super::viewers::Viewers;
 use crate::history::Recorder;
-use crate::measure::own;
+use crate::measure::{ActionKind, ActionStats, own};
 use crate::plan::{Activity, Headcount, Plan, PlannedAction};
 use crate::report::Offending;
 use crate::scenario::{Codec, Scenario};
@@ -93,6 +93,7 @@ impl Worker {
             last_error: RefCell::new(None),
             victim: job.settings.victim,
             displaced: RefCell::default(),
+            disconnects: RefCell::default(),
         });
         let population = plan.population();
         let targets = &shared.targets;
@@ -225,6 +226,7 @@ impl Worker {
         self.start_us = at_us;
         self.seconds = 0;
         self.take_cpu_us();
+        self.start_counting_reconnects();
         let start = Instant::from_std(self.shared.clock.at(at_us));
         let mut second_timer = interval_at(start + Duration::from_secs(1), Duration::from_secs(1));
         let mut end = start + Duration::from_micros(to_us - from_us);
@@ -264,6 +266,13 @@ impl Worker {
                 }
             }
         }
+    }
+
+    /// The first second's statistics include the set-up, for its connects. Its reconnects must not appear to belong to the phases.
+    fn start_counting_reconnects(&self) {
+        *self.shared.accounting.borrow_mut().tally.of_mut(ActionKind::Resume) = ActionStats::default();
+        self.shared.disconnects.borrow_mut().start_stage();
+        self.shared.accounts.take_refreshes();
     }
 
     fn dispatch(&self, action: &PlannedAction) {
@@ -368,6 +377,8 @@ impl Worker {
         let mut outcome = self.outcome(&heads, self.unanswered());
         outcome.receivers -= unsettled;
         outcome.displaced = self.shared.displaced.borrow_mut().take();
+        outcome.disconnects = self.shared.disconnects.take();
+        outcome.disconnects.token_refreshes = self.shared.accounts.take_refreshes();
         outcome.unfinished = (unsettled > 0).then(|| "not all users are connected and up to date".to_owned());
         match audited {
             Ok(rooms) => outcome.rooms_audited = rooms,

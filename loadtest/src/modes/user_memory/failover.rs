@@ -29,7 +29,7 @@ use crate::process;
 use crate::realistic;
 use crate::report::Figure;
 use crate::report::file::ReportFile;
-use crate::run::{self, Connected, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
+use crate::run::{self, Connected, Disconnects, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
 use crate::scenario::{Scenario, Span};
 use crate::view::View;
 
@@ -279,6 +279,8 @@ impl Run<'_> {
                 Err(error) => results.fail(format!("{name}: {error:#}")),
             }
         }
+        let disconnects = connected.iter().map(|batch| &batch.disconnects).fold(Disconnects::default(), Disconnects::merge);
+        usage.push(Figure::cost("disconnects", disconnects.total() as f64, "connections").with_detail(disconnects.to_string()));
         let displaced = connected.iter().map(|batch| batch.displaced).fold(DisplacedUsers::default(), DisplacedUsers::merge);
         own.extend(self.killed_us.take().and_then(|killed_us| clients_back(displaced, killed_us, run::unix_us())));
         self.check_nodes(name != "hold", results).await;

@@ -25,6 +25,7 @@ use crate::report::Offending;
 use crate::run::account::Accounts;
 use crate::run::accounting::Accounting;
 use crate::run::clock::{RunClock, unix_us};
+use crate::run::disconnects::{Cause, Disconnects};
 use crate::run::displaced::DisplacedUsers;
 use crate::run::targets::Targets;
 
@@ -50,6 +51,7 @@ pub struct Shared {
     /// The node that the run kills.
     pub victim: Option<SocketAddr>,
     pub displaced: RefCell<DisplacedUsers>,
+    pub disconnects: RefCell<Disconnects>,
 }
 
 pub struct User {
@@ -110,12 +112,24 @@ impl Open<'_> {
 }
 
 pub(super) enum DisconnectReason {
-    Lost,
+    Lost(Cause),
     /// The node asked the device to reconnect after this delay.
     ReconnectAfter(Duration),
     Unauthenticated,
     /// The node sent this close code, which forbids reconnecting.
     Fatal(u16),
+}
+
+impl DisconnectReason {
+    pub(super) fn cause(&self, has_named_target: bool) -> Cause {
+        match self {
+            Self::Lost(cause) => *cause,
+            Self::ReconnectAfter(_) if has_named_target => Cause::SentToNode,
+            Self::ReconnectAfter(_) => Cause::AskedToReconnect,
+            Self::Unauthenticated => Cause::CloseCode(CloseCode::Unauthenticated.number()),
+            Self::Fatal(code) => Cause::CloseCode(*code),
+        }
+    }
 }
 
 impl User {
@@ -136,6 +150,12 @@ impl User {
 
     pub fn core(&self) -> std::cell::Ref<'_, Core> {
         self.core.borrow()
+    }
+
+    /// Returns the node that a `reconnect` named, if the user knows it.
+    pub(super) fn take_named_target(&self, shared: &Shared) -> Option<Target> {
+        let origin = self.core.borrow_mut().requested_node.take()?;
+        shared.targets.named(self.target.get(), &origin)
     }
 
     fn wake(&self) {
@@ -201,7 +221,7 @@ impl User {
         let was_ready = self.core().is_ready();
         if open.permit.is_none() {
             shared.connections.update(|count| count - 1);
-            if matches!(reason, DisconnectReason::Lost) && !self.is_cut() && shared.victim == Some(self.target.get().node) {
+            if matches!(reason, DisconnectReason::Lost(_)) && !self.is_cut() && shared.victim == Some(self.target.get().node) {
                 self.is_displaced.set(true);
                 shared.displaced.borrow_mut().offline += 1;
             }
@@ -254,14 +274,14 @@ impl User {
                 open.deadline = Instant::now() + DRAIN_TIMEOUT;
             }
             if self.has_ended() || self.is_cut() || self.is_absent() {
-                return Poll::Ready(DisconnectReason::Lost);
+                return Poll::Ready(DisconnectReason::Lost(Cause::Scenario));
             }
             let is_due = open.poll_timer(self.core().due_us().map(|us| shared.clock.at(us).into()), context).is_ready();
             if is_due && let Some(reason) = self.on_timer(open, shared) {
                 return Poll::Ready(reason);
             }
             match self.connection.borrow_mut().poll_io(&mut open.incoming, context) {
-                Poll::Ready(Err(_)) => return Poll::Ready(DisconnectReason::Lost),
+                Poll::Ready(Err(_)) => return Poll::Ready(DisconnectReason::Lost(Cause::Reset)),
                 Poll::Ready(Ok(())) => self.core.borrow_mut().liveness.on_input(shared.clock.now_us()),
                 Poll::Pending if !is_due => break,
                 Poll::Pending => {}
@@ -280,9 +300,9 @@ impl User {
                 return Some(DisconnectReason::ReconnectAfter(delay));
             }
             if open.permit.is_some() {
-                return Some(DisconnectReason::Lost);
+                return Some(DisconnectReason::Lost(Cause::Silent));
             }
-            let Some(must_ping) = self.core.borrow_mut().liveness.check(now_us) else { return Some(DisconnectReason::Lost) };
+            let Some(must_ping) = self.core.borrow_mut().liveness.check(now_us) else { return Some(DisconnectReason::Lost(Cause::Silent)) };
             if must_ping {
                 self.core.borrow_mut().ping(&mut fx);
             }
@@ -315,14 +335,14 @@ impl User {
                 Err(error) => {
                     let description = format!("user {}: {error}", self.core().number);
                     shared.accounting.borrow_mut().ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
-                    break Some(DisconnectReason::Lost);
+                    break Some(DisconnectReason::Lost(Cause::Reset));
                 }
             }
         };
         self.apply_effects(fx, shared);
         let core = self.core();
         match (disconnect, core.reconnect_delay()) {
-            (Some(DisconnectReason::Lost), Some(delay)) => Err(DisconnectReason::ReconnectAfter(delay)),
+            (Some(DisconnectReason::Lost(_)), Some(delay)) => Err(DisconnectReason::ReconnectAfter(delay)),
             (Some(reason), _) => Err(reason),
             (None, Some(delay)) if !core.awaits_response() => Err(DisconnectReason::ReconnectAfter(delay)),
             (None, _) => Ok(core.is_ready()),
@@ -364,6 +384,6 @@ fn reason_for_close_code(code: u16) -> DisconnectReason {
     match CloseCode::ALL.iter().find(|close_code| close_code.number() == code) {
         Some(CloseCode::Unauthenticated) => DisconnectReason::Unauthenticated,
         Some(close_code) if !close_code.may_reconnect() => DisconnectReason::Fatal(code),
-        _ => DisconnectReason::Lost,
+        _ => DisconnectReason::Lost(Cause::CloseCode(code)),
     }
 }

@@ -41,6 +41,8 @@ pub struct Core {
     pub(super) ready: bool,
     /// Set when a draining or busy node asks the device to reconnect after this delay. No new requests are sent to that node.
     pub(super) requested_delay: Option<Duration>,
+    /// The origin that the last `reconnect` named, until the user has chosen the next node.
+    pub(super) requested_node: Option<Box<str>>,
     pub(super) page_max: u16,
     pub liveness: Liveness,
     /// Set while a new connection has not yet received everything that it missed.
@@ -140,6 +142,7 @@ impl Core {
             queries: HashMap::new(),
             ready: false,
             requested_delay: None,
+            requested_node: None,
             page_max: 200,
             liveness: Liveness::default(),
             catch_up: None,

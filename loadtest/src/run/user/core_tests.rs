@@ -176,6 +176,16 @@ fn draining_node_gets_no_new_requests_and_pending_ones_skip_the_delay() {
 }
 
 #[test]
+fn the_node_that_reconnect_names_is_remembered_after_the_disconnect() {
+    let mut fixture = Fixture::new();
+    let frame = br#"{"reconnect":{"delay_ms":0,"node":"http://127.0.0.1:2"}}"#;
+    fixture.core.on_frame(fixture.now_us, frame, &mut fixture.accounting, &mut Effects::default());
+    assert_eq!(fixture.core.reconnect_delay(), Some(Duration::ZERO));
+    fixture.disconnect();
+    assert_eq!(fixture.core.requested_node.as_deref(), Some("http://127.0.0.1:2"));
+}
+
+#[test]
 fn post_is_timed_from_its_scheduled_and_actual_send_time() {
     let mut fixture = Fixture::new();
     let sent = fixture.act(ActionKind::Post);

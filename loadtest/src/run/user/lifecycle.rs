@@ -38,7 +38,7 @@ impl User {
             if self.has_ended() {
                 return;
             }
-            let (outcome, try_next_node) = match self.connect(backoff.intended_us, &shared).await {
+            let (outcome, next_target) = match self.connect(backoff.intended_us, &shared).await {
                 Ok((DisconnectReason::Fatal(code), _)) => {
                     let description = format!("user {} was disconnected with {code}, which forbids reconnecting", self.core().number);
                     shared.accounting.borrow_mut().ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
@@ -54,11 +54,16 @@ impl User {
                         true => AttemptOutcome::Established { requested_delay },
                         false => AttemptOutcome::Failed { retry_after: requested_delay.unwrap_or_default() },
                     };
-                    (outcome, !is_unauthenticated && !self.is_cut())
+                    let named = self.take_named_target(&shared);
+                    if was_ready && !self.has_ended() {
+                        shared.disconnects.borrow_mut().record(reason.cause(named.is_some()));
+                    }
+                    let stays = is_unauthenticated || self.is_cut();
+                    (outcome, if stays { self.target.get() } else { named.unwrap_or_else(|| shared.targets.next(self.target.get())) })
                 }
                 Err(error) => {
                     shared.last_error.replace(Some(describe(&error)));
-                    (AttemptOutcome::Failed { retry_after: Duration::ZERO }, true)
+                    (AttemptOutcome::Failed { retry_after: Duration::ZERO }, shared.targets.next(self.target.get()))
                 }
             };
             match outcome {
@@ -67,14 +72,13 @@ impl User {
                 AttemptOutcome::Failed { .. } => {
                     let mut accounting = shared.accounting.borrow_mut();
                     accounting.tally.failed_connects += 1;
+                    shared.disconnects.borrow_mut().failed_attempts += 1;
                     accounting.tally.of_mut(ActionKind::Connect).put_off += 1;
                 }
                 AttemptOutcome::Established { requested_delay: None } => shared.accounting.borrow_mut().tally.lost_connections += 1,
                 AttemptOutcome::Established { .. } => {}
             }
-            if try_next_node {
-                self.target.set(shared.targets.next(self.target.get()));
-            }
+            self.target.set(next_target);
             let wait = backoff.next_delay(shared.clock.now_us(), outcome, rand::random());
             if !self.is_cut() && !wait.is_zero() {
                 // If the node asked for the delay, a user with pending requests stops waiting early.

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use schema::client::Resume;
-use schema::frames::HEARTBEAT_LEVEL;
+use schema::frames::{HEARTBEAT_LEVEL, ReconnectFrame};
 use schema::server::{History, Ready, Refusal, RoomState};
 use schema::{Cmid, Event, EventBody, RoomId, ServerEvent};
 
@@ -37,7 +37,14 @@ impl Core {
         match peek_frame(body, self.format) {
             PeekedFrame::Delivered { room, seq, hash } => self.on_delivered(now_us, room, seq, hash, body, accounting, fx),
             PeekedFrame::Acked { id, seq } => self.on_ok(now_us, id, seq, accounting, fx),
-            PeekedFrame::Other(event) => self.on_server_event(now_us, *event, accounting, fx),
+            PeekedFrame::Other(event) => {
+                if matches!(*event, ServerEvent::Reconnect(_))
+                    && let Ok(ReconnectFrame::Reconnect(request)) = self.format.decode::<ReconnectFrame>(body)
+                {
+                    self.requested_node = request.node.map(String::into_boxed_str);
+                }
+                self.on_server_event(now_us, *event, accounting, fx);
+            }
             PeekedFrame::Malformed(reason) => {
                 let description = format!("user {} received a malformed message: {reason}", self.number);
                 accounting.ledger.violations.add(Offending::Wrong, RoomId::default(), None, description);
