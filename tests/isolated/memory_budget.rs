@@ -56,6 +56,34 @@ async fn idle_rooms_unload_under_pressure_and_still_recognise_a_retry() {
     assert_eq!(submit(&node, room, Cmid(Uuid::now_v7()), post()).await, 12);
 }
 
+#[tokio::test(start_paused = true)]
+async fn dormant_rooms_hold_no_text_and_give_way_to_the_budget() {
+    const ROOMS: u64 = 3_000;
+    if crate::ran_in_subprocess() {
+        return;
+    }
+    let store = Arc::new(SimStore::default());
+    let node = Node::start(Config { slots: 4, ..Config::default() }, store.clone(), store, Vec::new()).await.unwrap();
+    let before = held(Kind::Caches);
+    let rooms: Vec<RoomId> = (0..ROOMS).map(|_| RoomId(Uuid::now_v7())).collect();
+    let post = || RoomCommand::Post { text: "x".repeat(3_000), reply: None, origin: None };
+    for room in &rooms {
+        let create = RoomCommand::Create { kind: RoomKind::Group, settings: RoomSettings::default(), members: Vec::new() };
+        submit(&node, *room, Cmid(Uuid::now_v7()), create).await;
+        submit(&node, *room, Cmid(Uuid::now_v7()), post()).await;
+    }
+    tokio::time::sleep(Duration::from_secs(120)).await; // poll: paused time
+    let dormant = held(Kind::Caches) - before;
+    assert_eq!(held(Kind::Rooms), 0);
+    assert!((700..2_000).contains(&(dormant / ROOMS)), "{dormant} bytes");
+
+    Holdings::measure().divide(0);
+    assert!(held(Kind::Caches) < before + dormant);
+    for room in &rooms {
+        assert_eq!(submit(&node, *room, Cmid(Uuid::now_v7()), post()).await, 3);
+    }
+}
+
 #[tokio::test]
 async fn memtables_are_flushed_under_pressure() {
     if crate::ran_in_subprocess() {

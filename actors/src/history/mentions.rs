@@ -97,9 +97,16 @@ impl Reader {
         Ok(found)
     }
 
-    /// The seq of the newest message that ever had a mention, or 0, and the expired ranges, which share its partition.
-    async fn latest_mention(&self, room: RoomId, head: u64) -> Result<(u64, Vec<ExpiredRange>), Error> {
+    /// The seq of the newest message that ever had a mention, or 0, and the expired ranges, which share its partition. The room's
+    /// owner remembers the result, and sends it with a prefetched tail.
+    pub(crate) async fn latest_mention(&self, room: RoomId, head: u64) -> Result<(u64, Vec<ExpiredRange>), Error> {
+        let prefetched = self.prefetched_through(room, head);
+        if let Some(latest) = prefetched.and_then(|tail| tail.last_mention).or_else(|| self.known(room)?.last_mention) {
+            return Ok((latest, Vec::new()));
+        }
         let read = async {
+            // A prefetched tail is older than the ticket.
+            let ticket = self.ticket(room).filter(|_| prefetched.is_none());
             let tail = self.outline_through(room, head).await?;
             let mut stored = 0;
             let mut expired = Vec::new();
@@ -109,7 +116,11 @@ impl Reader {
                     false => expired = decode::<ExpiredRanges>(&row)?.ranges,
                 }
             }
-            Ok((tail.iter().filter_map(|event| Mentions::of(event)).map(|mentions| mentions.seq).fold(stored, u64::max), expired))
+            let latest = tail.iter().filter_map(|event| Mentions::of(event)).map(|mentions| mentions.seq).fold(stored, u64::max);
+            if expired.is_empty() {
+                self.remember(room, ticket, |known| known.last_mention = Some(latest));
+            }
+            Ok((latest, expired))
         };
         self.mentions.latest.get_or_insert_async(&(room, head), read).await
     }

@@ -298,7 +298,7 @@ impl Reader {
         self.slot_tail(slot).find_request(room, self.local_grant(slot)?, cmid)
     }
 
-    fn local_grant(&self, slot: SlotId) -> Option<u64> {
+    pub(super) fn local_grant(&self, slot: SlotId) -> Option<u64> {
         let placement = self.ring.placement(slot);
         (placement.owner == self.ring.node()).then_some(placement.grant)
     }

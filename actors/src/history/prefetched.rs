@@ -20,6 +20,8 @@ pub(crate) struct PrefetchedTail {
     pub after: Option<u64>,
     /// The outline, and the messages in [`replayed_range`].
     pub events: Vec<Arc<Event>>,
+    /// As in `JoinedRoom`.
+    pub last_mention: Option<u64>,
 }
 
 /// The seqs that an initial sync replays to a client that resumes from `after`.
@@ -75,7 +77,7 @@ mod tests {
     #[test]
     fn prefetched_tail_serves_no_read_beyond_its_head_or_before_its_messages() {
         let ring = Arc::new(Ring::new(NodeId(1), Table::single_node(NodeId(1), 1, 4)));
-        let (room, tail) = (RoomId::default(), PrefetchedTail { head: 9, after: Some(7), events: Vec::new() });
+        let (room, tail) = (RoomId::default(), PrefetchedTail { head: 9, after: Some(7), events: Vec::new(), last_mention: None });
         let reader = Reader::new(Arc::new(SimStore::default()), ring).with_prefetched([(room, tail)].into_iter().collect());
         let is_served = |(from, to)| reader.prefetched_excerpt(room, from, to).is_some();
         assert_eq!([(8, 9), (8, 10), (7, 9)].map(is_served), [true, false, false]);

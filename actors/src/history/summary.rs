@@ -26,12 +26,21 @@ pub(super) struct Assembled {
     pub is_storable: bool,
 }
 
+/// A room as of its last projection.
+pub(super) struct StoredView {
+    pub view: View,
+    /// Its summary is stored, or is being stored.
+    pub has_summary: bool,
+}
+
 /// The deletion that the event requires, if it changes what a summary holds.
 pub(super) fn deletion(slot: SlotId, event: &Event) -> Option<Write> {
+    changes_summary(event).then(|| Write::delete(RoomSummary::key_of(slot, event.room), RoomSummary::deletion_stamp(event.seq)))
+}
+
+pub(crate) fn changes_summary(event: &Event) -> bool {
     match event.body {
-        EventBody::Settings(_) | EventBody::Member { .. } | EventBody::EncryptionEnabled {} | EventBody::RoomDeleted { .. } => {
-            Some(Write::delete(RoomSummary::key_of(slot, event.room), RoomSummary::deletion_stamp(event.seq)))
-        }
+        EventBody::Settings(_) | EventBody::Member { .. } | EventBody::EncryptionEnabled {} | EventBody::RoomDeleted { .. } => true,
         EventBody::Created { .. }
         | EventBody::Message(_)
         | EventBody::Edit { .. }
@@ -43,7 +52,7 @@ pub(super) fn deletion(slot: SlotId, event: &Event) -> Option<Write> {
         | EventBody::DevicesChanged { .. }
         | EventBody::HistoryDropped { .. }
         | EventBody::AccessChanged(_)
-        | EventBody::Erased => None,
+        | EventBody::Erased => false,
     }
 }
 
@@ -112,20 +121,21 @@ impl Reader {
 
     /// The room as of its last projection. `is_durable` means that its tail was just found empty. Only then is a missing summary stored,
     /// because a power cut can keep a head and lose the rows below it until the tail is projected again.
-    pub(super) async fn read_stored_view(&self, room: RoomId, is_durable: bool) -> Result<Option<View>, Error> {
+    pub(super) async fn read_stored_view(&self, room: RoomId, is_durable: bool) -> Result<Option<StoredView>, Error> {
         // The head is read first. If the other rows are newer, the events after this head set the same values again.
         let Some((head, summary)) = self.head_and_summary(room).await? else { return Ok(None) };
         if let Some(summary) = summary {
-            return Ok(Some(view_of(head, summary)));
+            return Ok(Some(StoredView { view: view_of(head, summary), has_summary: true }));
         }
         let Some(Assembled { summary, is_storable }) = assemble(&*self.records, head.slot, room, head.head).await? else {
             self.report_damage(room, &Error::Corrupt("the room has a head but no row".into()));
             return Ok(None);
         };
-        if is_storable && is_durable {
+        let has_summary = is_storable && is_durable;
+        if has_summary {
             self.store_in_background(&summary, head.head);
         }
-        Ok(Some(view_of(head, summary)))
+        Ok(Some(StoredView { view: view_of(head, summary), has_summary }))
     }
 
     /// A read must not wait for a write, and must work on a full disk.

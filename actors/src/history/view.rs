@@ -10,7 +10,7 @@ use schema::server::RoomState;
 use schema::{Event, EventBody, Role, RoomId, RoomKind, RoomSettings, UserId};
 use store::{Range, RecordsExt};
 
-use super::summary::view_of;
+use super::summary::{StoredView, changes_summary, view_of};
 use super::{Confirmation, Reader, TailSource};
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ impl View {
             _ => {}
         }
     }
-    fn created(event: &Event) -> Option<Self> {
+    pub(crate) fn created(event: &Event) -> Option<Self> {
         let EventBody::Created { kind, settings, members } = &event.body else { return None };
         let pair = (*kind == RoomKind::Direct).then(|| (members[0].user, members[members.len() - 1].user));
         let head = event.seq;
@@ -97,13 +97,21 @@ pub(super) fn last_membership(user: UserId, tail: &[Arc<Event>]) -> Option<(Opti
 impl Reader {
     /// Returns `None` if the room does not exist.
     pub async fn view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
+        let ticket = self.ticket(room);
         let tail = self.tail_outline(room).await?;
+        if let Some(view) = self.known(room).and_then(|known| known.view) {
+            return Ok(Some(view));
+        }
         let stored = match tail.first().map(|e| &e.body) {
             Some(EventBody::Created { .. }) => None,
             _ => self.checked_stored_view(room, tail.is_empty()).await?,
         };
+        // Without a summary, the room is deleted or damaged, or a later read has to store one.
+        let keeps_summary = stored.as_ref().is_some_and(|stored| stored.has_summary) && !tail.iter().any(|event| changes_summary(event));
         let mut events = tail.iter();
-        let Some(mut view) = stored.or_else(|| events.next().and_then(|e| View::created(e))) else { return Ok(None) };
+        let Some(mut view) = stored.map(|stored| stored.view).or_else(|| events.next().and_then(|e| View::created(e))) else {
+            return Ok(None);
+        };
         // A power cut can keep the stored head and lose rows below it, so the whole tail is applied again.
         if let (Some(first), Some(last)) = (events.as_slice().first(), tail.last())
             && (first.seq..=last.seq).contains(&view.head)
@@ -111,6 +119,9 @@ impl Reader {
             view.head = first.seq - 1;
         }
         events.for_each(|event| view.apply(event));
+        if keeps_summary {
+            self.remember(room, ticket, |known| known.view = Some(view.clone()));
+        }
         Ok(Some(view))
     }
 
@@ -143,10 +154,10 @@ impl Reader {
 
     /// The room as of its last projection. It needs no owner.
     pub(crate) async fn stored_view(&self, room: RoomId) -> Result<Option<View>, store::Error> {
-        self.checked_stored_view(room, false).await
+        Ok(self.checked_stored_view(room, false).await?.map(|stored| stored.view))
     }
 
-    async fn checked_stored_view(&self, room: RoomId, is_durable: bool) -> Result<Option<View>, store::Error> {
+    async fn checked_stored_view(&self, room: RoomId, is_durable: bool) -> Result<Option<StoredView>, store::Error> {
         boxed(self.read_stored_view(room, is_durable)).await.inspect_err(|error| self.report_damage(room, error))
     }
 
@@ -173,8 +184,8 @@ impl Reader {
         user: UserId,
         membership: Option<(Option<Role>, u64)>,
     ) -> Result<Option<Role>, store::Error> {
-        match membership {
-            Some((role, _)) => Ok(role),
+        match membership.map(|(role, _)| role).or_else(|| self.known(room)?.role(user)) {
+            Some(role) => Ok(role),
             None => Ok(self.records.fetch::<MemberRow>(MemberRow::key_of(room, user)).await?.map(|(row, _)| row.role)),
         }
     }

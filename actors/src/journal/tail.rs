@@ -19,6 +19,7 @@ use super::block::weight;
 use super::budget::TailBudget;
 use super::failures::LastFailure;
 use super::heads::HeadCache;
+use super::known::{KnownRoom, KnownRooms, Ticket};
 use super::memberships::Memberships;
 use super::room_tail::RoomTail;
 
@@ -32,6 +33,8 @@ pub struct Tail {
     slot: SlotId,
     memberships: Arc<Memberships>,
     budget: Arc<TailBudget>,
+    /// Unset in a reader that belongs to no node.
+    pub(crate) known_rooms: OnceLock<Arc<KnownRooms>>,
     /// Lets concurrent ownership confirmations share one store call.
     confirmation_lock: tokio::sync::Mutex<()>,
     /// See [`Self::take_reported`].
@@ -46,6 +49,8 @@ pub struct Tail {
 struct Inner {
     /// The grant under which this node serves the slot and holds its complete tail. `None` if it does not serve the slot.
     grant: Option<u64>,
+    /// Rises whenever the rooms may have changed other than through this tail.
+    tenure: u64,
     /// The request time of the last store call that showed no higher grant. `None` if there was none under this grant.
     confirmed: Option<Instant>,
     /// The grant and request time of the last fence.
@@ -68,6 +73,12 @@ struct Inner {
     bytes: usize,
 }
 
+impl Inner {
+    fn ticket(&self, room: RoomId) -> Ticket {
+        Ticket { tenure: self.tenure, head: self.heads.get(room), generation: self.heads.generation() }
+    }
+}
+
 impl Tail {
     pub fn new(slot: SlotId, memberships: Arc<Memberships>, budget: Arc<TailBudget>) -> Self {
         Self {
@@ -76,6 +87,7 @@ impl Tail {
             slot,
             memberships,
             budget,
+            known_rooms: OnceLock::new(),
             confirmation_lock: tokio::sync::Mutex::default(),
             reported: Mutex::default(),
             projection_failure: LastFailure::default(),
@@ -160,7 +172,8 @@ impl Tail {
     /// Returns the room's cached head if the slot is served under this grant, and the generation to pass to `cache_head`.
     pub fn head(&self, room: RoomId, grant: u64) -> (Option<u64>, u64) {
         let inner = self.inner.read();
-        (inner.heads.get(room).filter(|_| inner.grant == Some(grant)), inner.heads.generation())
+        let head = inner.heads.get(room).or_else(|| Some(self.known_rooms.get()?.get(room, inner.tenure)?.view?.head));
+        (head.filter(|_| inner.grant == Some(grant)), inner.heads.generation())
     }
     /// Caches a head that was read from the store after `head` returned `generation`.
     pub fn cache_head(&self, grant: u64, generation: u64, (room, head): (RoomId, u64)) {
@@ -169,6 +182,33 @@ impl Tail {
             inner.heads.insert_loaded(room, head, generation);
         }
     }
+
+    /// Returns what is remembered of the room, if the slot is served under this grant.
+    pub(crate) fn known(&self, room: RoomId, grant: u64) -> Option<KnownRoom> {
+        let inner = self.inner.read();
+        self.known_rooms.get().filter(|_| inner.grant == Some(grant))?.get(room, inner.tenure)
+    }
+    /// Returns `None` unless the slot is served under this grant.
+    pub(crate) fn ticket(&self, room: RoomId, grant: u64) -> Option<Ticket> {
+        let inner = self.inner.read();
+        (inner.grant == Some(grant)).then(|| inner.ticket(room))
+    }
+    /// Remembers the result of a read that began after `ticket` was taken, unless it may be outdated.
+    pub(crate) fn remember(&self, room: RoomId, ticket: Ticket, change: impl FnOnce(&mut KnownRoom)) {
+        let inner = self.inner.read();
+        if let Some(known_rooms) = self.known_rooms.get().filter(|_| inner.ticket(room) == ticket) {
+            known_rooms.update(room, ticket.tenure, change);
+        }
+    }
+    /// Starts a new tenure, because the room's rows have changed without an event.
+    pub(crate) fn forget(&self, room: RoomId) {
+        let mut inner = self.inner.write();
+        inner.tenure += 1;
+        if let Some(known_rooms) = self.known_rooms.get() {
+            known_rooms.remove(room);
+        }
+    }
+
     /// Returns the heads and the watermark for the slot's next owner.
     pub fn handover_state(&self) -> PeerResponse {
         let inner = self.inner.read();
@@ -237,6 +277,9 @@ impl Tail {
             self.memberships.add(event);
             inner.heads.raise(event.room, event.seq);
             inner.rooms.entry(event.room).or_default().push(event);
+        }
+        if let Some(known_rooms) = self.known_rooms.get() {
+            known_rooms.apply(inner.tenure, &events);
         }
         inner.upto = inner.upto.max(block);
         inner.blocks.insert(block, events);
@@ -313,8 +356,8 @@ impl Tail {
 
     fn clear(&self, inner: &mut Inner) {
         self.memberships.mark_unserved(self.slot);
-        let Inner { blocks, bytes, upto, heads, watermark, closed, fenced, .. } = std::mem::take(inner);
-        *inner = Inner { upto, heads, watermark, closed, fenced, ..Inner::default() };
+        let Inner { blocks, bytes, upto, heads, watermark, closed, fenced, tenure, .. } = std::mem::take(inner);
+        *inner = Inner { upto, heads, watermark, closed, fenced, tenure: tenure + 1, ..Inner::default() };
         blocks.into_values().flatten().for_each(|event| self.memberships.remove(&event));
         self.budget.release(bytes);
     }
@@ -336,6 +379,32 @@ mod tests {
         assert_eq!((tail.room_events(room, 7), tail.room_events(room, 8)), (Some(Vec::new()), None));
         tail.close();
         assert_eq!(tail.room_events(room, 7), None);
+    }
+
+    #[test]
+    fn a_read_is_remembered_only_if_neither_an_event_nor_a_new_tenure_came_in_between() {
+        fn push(tail: &Tail, rooms: Range<u128>) {
+            let event = |n: u128| {
+                let (room, body) = (RoomId::from_bytes(n.to_be_bytes()), schema::EventBody::Erased);
+                Arc::new(Event { room, seq: 2, ordinal: 0, at: 0, user: Default::default(), cmid: Cmid::default(), body })
+            };
+            tail.push(1, rooms.map(event).collect());
+        }
+        let room = RoomId::from_bytes([0; 16]);
+        let is_remembered = |meanwhile: &dyn Fn(&Tail)| {
+            let tail = Tail::new(SlotId(0), Arc::default(), Arc::default());
+            tail.known_rooms.get_or_init(Arc::default);
+            tail.open(7, 0, Vec::new());
+            let ticket = tail.ticket(room, 7).unwrap();
+            meanwhile(&tail);
+            tail.remember(room, ticket, |known| known.last_mention = Some(1));
+            tail.known(room, 7).is_some()
+        };
+        assert!(is_remembered(&|tail| push(tail, 1..2)), "another room's event");
+        assert!(!is_remembered(&|tail| push(tail, 0..1)));
+        assert!(!is_remembered(&|tail| push(tail, 0..2_000)), "the room's new head was evicted");
+        assert!(!is_remembered(&|tail| tail.open(7, 0, Vec::new())));
+        assert!(!is_remembered(&|tail| tail.forget(room)));
     }
 
     #[test]

@@ -100,7 +100,12 @@ impl Repairs {
     }
 
     async fn run(self: Arc<Self>, request: RepairRequest, status: watch::Sender<RepairStatus>) {
-        let outcome = match self.repair(request, &status).await {
+        let result = self.repair(request, &status).await;
+        // A repair that fails may have written rows too.
+        if !request.is_dry_run {
+            self.reader.forget_room(request.room);
+        }
+        let outcome = match result {
             Ok(mut report) => {
                 let unlisted_ranges = report.lost_events.len().saturating_sub(LISTED_RANGES_MAX);
                 report.lost_events.truncate(LISTED_RANGES_MAX);

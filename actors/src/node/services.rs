@@ -57,8 +57,10 @@ impl Services {
     ) -> Self {
         let config = Arc::new(config);
         let slots = ring.slots();
-        let reader =
-            Reader::new(records, ring.clone()).with_peers(peers.clone()).with_page_cache(config.pages_bytes_max, config.cache.clone());
+        let reader = Reader::new(records, ring.clone())
+            .with_peers(peers.clone())
+            .with_known_rooms()
+            .with_page_cache(config.pages_bytes_max, config.cache.clone());
         // A standalone node owns all slots, so its reads need no ownership confirmation.
         let reader = if peers.is_clustered() { reader.with_journal(journal.clone()) } else { reader };
         let projector_wakeup = Arc::new(Notify::new());

@@ -98,7 +98,10 @@ pub struct State {
     /// `None` until the room has loaded.
     core: Option<Core>,
     pending: FastMap<u64, PendingRequest>,
+    /// The slot's tenure before the room was loaded.
+    tenure: Option<u64>,
     has_moved: bool,
+    has_passivated: bool,
     next_token: u64,
     activated_at: Instant,
     last_used: Instant,
@@ -132,7 +135,9 @@ impl Actor for RoomActor {
             slot,
             core: None,
             pending,
+            tenure: None,
             has_moved: false,
+            has_passivated: false,
             next_token: 1,
             activated_at: last_used,
             last_used,
@@ -141,8 +146,13 @@ impl Actor for RoomActor {
     }
 
     async fn post_start(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
+        let ticket = state.ctx.reader.ticket(state.room);
+        state.tenure = ticket.map(|ticket| ticket.tenure);
         let mut tries = 0;
         let loaded = loop {
+            if let Some(dormant) = state.ctx.memory.dormant.take(state.room, state.tenure) {
+                break Some(dormant);
+            }
             match load::load_room(&state.ctx.reader, state.room).await {
                 Ok(loaded) => break loaded,
                 Err(error) if tries >= LOAD_RETRIES_MAX => {
@@ -158,6 +168,9 @@ impl Actor for RoomActor {
             state.has_moved = true;
             return Ok(());
         };
+        if loaded.head > 0 {
+            state.ctx.reader.remember_members(state.room, ticket, loaded.members.iter());
+        }
         let core = Core::new(state.room, loaded);
         state.core = Some(if state.ctx.peers.is_clustered() { core.clustered() } else { core });
         state.usage.set(state.memory_bytes());
@@ -166,9 +179,12 @@ impl Actor for RoomActor {
     }
 
     async fn post_stop(&self, _: ActorRef<RoomMessage>, state: &mut State) -> Result<(), ActorProcessingErr> {
-        if state.core.is_some() {
-            metrics().rooms_active.decrement(1.0);
+        let Some(core) = state.core.take() else { return Ok(()) };
+        // The slot starts the room's next actor only after this has returned.
+        if let Some(tenure) = state.tenure.filter(|_| state.has_passivated) {
+            state.ctx.memory.dormant.put(state.room, tenure, core.into_state());
         }
+        metrics().rooms_active.decrement(1.0);
         Ok(())
     }
 
@@ -203,6 +219,7 @@ impl Actor for RoomActor {
             RoomMessage::Park => {
                 let idle = state.core.as_ref().is_some_and(Core::is_idle);
                 if state.ctx.directory.finish_passivation(state.room, idle) {
+                    state.has_passivated = true;
                     myself.stop(None);
                 }
             }

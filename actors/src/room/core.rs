@@ -173,6 +173,9 @@ impl Core {
     pub fn state(&self) -> &State {
         &self.state
     }
+    pub(super) fn into_state(self) -> State {
+        self.state
+    }
     /// Drops older applied events, except the newest. While a request waits for a fact they stay, to show what changed since its read.
     #[doc(hidden)]
     pub fn evict_before(&mut self, before_ms: u64) {

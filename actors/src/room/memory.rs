@@ -10,6 +10,7 @@ use parking_lot::Mutex;
 use store::memory::{Holder, Kind, Share};
 use tokio::time::Instant;
 
+use super::dormant::DormantRooms;
 use super::recent::AGE_MS;
 use super::{RoomMessage, Rooms};
 
@@ -31,11 +32,13 @@ pub(crate) struct RoomMemory {
     /// The age limit, and when it was set.
     age: Mutex<Option<(Duration, Instant)>>,
     sweeping: Arc<tokio::sync::Mutex<()>>,
+    /// It takes part in the budget by itself.
+    pub dormant: DormantRooms,
 }
 
 impl Default for RoomMemory {
     fn default() -> Self {
-        Self { share: Share::new(Kind::Rooms), age: Mutex::default(), sweeping: Arc::default() }
+        Self { share: Share::new(Kind::Rooms), age: Mutex::default(), sweeping: Arc::default(), dormant: DormantRooms::default() }
     }
 }
 

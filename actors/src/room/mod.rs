@@ -1,8 +1,8 @@
 //! The room actor: assigns each event its seq exactly once, and authorises requests.
 //!
-//! A room always exists by its ID, and its actor lives while it is in use. It loads its state from the slot's tail and from history. It
-//! needs no clean-up when the slot stops, because everything it has broadcast is durable. A room that moves sends a snapshot to its new
-//! owner, which then need not read the store.
+//! A room always exists by its ID, and its actor lives while it is in use. It loads its state from the slot's tail and from history,
+//! unless the node has kept that state since the room passivated. It needs no clean-up when the slot stops, because everything it has
+//! broadcast is durable. A room that moves sends a snapshot to its new owner, which then need not read the store.
 //!
 //! An event is *admitted* when the room has assigned its seq, and *applied* (committed) when the journal has it.
 //!
@@ -11,6 +11,7 @@
 pub mod actor;
 mod budget;
 pub mod core;
+mod dormant;
 mod encryption;
 mod exactly_once;
 pub mod facts;

@@ -23,6 +23,8 @@ const IMPORTED_EVENTS_MAX: usize = 512;
 /// The limits on evicted events that stay indexed. Each takes about 80 bytes.
 pub(super) const EVICTED_MAX: usize = 32_768;
 pub(super) const EVICTED_AGE_MS: u64 = 120_000;
+/// A dormant room keeps this many cmids, as many as a load would find. They stay indexed until newer events take their place.
+const DORMANT_CMIDS: usize = 64;
 
 #[derive(Debug)]
 struct Evicted {
@@ -38,15 +40,34 @@ pub struct Recent {
     evicted: VecDeque<Evicted>,
     /// Covers `events` and `evicted`.
     by_cmid: FastMap<Cmid, u64>,
+    /// The seq of the newest event, retained or evicted.
+    head: u64,
     bytes: usize,
 }
 
 impl Recent {
+    /// An index without events. `cmids` are those of the events up to `head`, oldest first.
+    pub fn from_cmids(cmids: &[Cmid], head: u64, at: u64) -> Self {
+        let first = head + 1 - cmids.len() as u64;
+        let evicted = cmids.iter().map(|&cmid| Evicted { cmid, at }).collect();
+        Self { evicted, by_cmid: cmids.iter().copied().zip(first..).collect(), head, ..Self::default() }
+    }
+
+    pub fn newest_cmids(&self) -> Box<[Cmid]> {
+        let cmids = self.evicted.iter().map(|evicted| evicted.cmid).chain(self.events.iter().map(|event| event.cmid));
+        cmids.skip(self.indexed_count().saturating_sub(DORMANT_CMIDS)).collect()
+    }
+
+    fn indexed_count(&self) -> usize {
+        self.evicted.len() + self.events.len()
+    }
+
     /// Evicts the oldest events while a limit is exceeded, but never an unapplied one.
     pub fn push(&mut self, event: Arc<Event>, applied: u64, indexes_evicted: bool) {
-        if let Some(last) = self.events.back() {
-            assert_eq!(event.seq, last.seq + 1, "a room's events are contiguous");
+        if self.indexed_count() > 0 {
+            assert_eq!(event.seq, self.head + 1, "a room's events are contiguous");
         }
+        self.head = event.seq;
         let now_ms = event.at;
         self.bytes += weight(&event);
         self.by_cmid.insert(event.cmid, event.seq);
@@ -78,17 +99,16 @@ impl Recent {
             + self.by_cmid.capacity() * size_of::<(Cmid, u64)>()
     }
 
-    /// The oldest event, if it is applied. The newest event stays, because the seqs of `evicted` are counted from it.
+    /// The oldest event, if it is applied. The newest event stays, because a handover snapshot needs one.
     fn evictable(&self, applied: u64) -> Option<&Arc<Event>> {
         self.events.front().filter(|event| self.events.len() > 1 && event.seq <= applied)
     }
 
     fn expire_index(&mut self, now_ms: u64, indexes_evicted: bool) {
-        while self
-            .evicted
-            .front()
-            .is_some_and(|oldest| !indexes_evicted || self.evicted.len() > EVICTED_MAX || oldest.at.abs_diff(now_ms) > EVICTED_AGE_MS)
-        {
+        while self.evicted.front().is_some_and(|oldest| match indexes_evicted {
+            true => self.evicted.len() > EVICTED_MAX || oldest.at.abs_diff(now_ms) > EVICTED_AGE_MS,
+            false => self.indexed_count() > DORMANT_CMIDS,
+        }) {
             let seq = self.indexed_first().expect("an event remains");
             let oldest = self.evicted.pop_front().expect("the queue is not empty");
             self.unindex(oldest.cmid, seq);
@@ -117,7 +137,8 @@ impl Recent {
 
     /// `seq_of` knows all events from this seq to the head.
     pub fn indexed_first(&self) -> Option<u64> {
-        Some(self.first()? - self.evicted.len() as u64)
+        let count = self.indexed_count() as u64;
+        (count > 0).then(|| self.head + 1 - count)
     }
 
     fn is_over_limit(&self) -> bool {

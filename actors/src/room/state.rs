@@ -134,6 +134,17 @@ impl State {
         self.recent.evict_before(before_ms, applied, self.has_active_viewers());
         self.forget_evicted_deletions();
     }
+    /// Drops all events, which must be applied, and what was derived from them. Returns the cmids for `restore_index`.
+    pub(super) fn drop_events(&mut self) -> Box<[Cmid]> {
+        self.deletions = VecDeque::new();
+        self.deleted = HashSet::new();
+        self.reaction_targets = HashSet::new();
+        self.members.prune_former_members();
+        std::mem::take(&mut self.recent).newest_cmids()
+    }
+    pub(super) fn restore_index(&mut self, cmids: &[Cmid]) {
+        self.recent = Recent::from_cmids(cmids, self.head, self.at);
+    }
     pub(super) fn memory_bytes(&self) -> usize {
         self.recent.memory_bytes() + self.members.memory_bytes() + self.settings.name.len() + self.settings.topic.len()
     }

@@ -184,6 +184,7 @@ async fn slow_store_adds_no_request() {
     let cluster = &fixture.cluster;
     // Activates the session, so that only the rooms' owners read the store.
     cluster.node(1).node.rooms(fixture.ada).await.unwrap();
+    cluster.nodes.iter().for_each(|node| fixture.rooms.iter().for_each(|room| node.node.reader().forget_room(*room)));
     cluster.store.stall_reads(true);
     let slow_store = async {
         pass(Duration::from_secs(6)).await;

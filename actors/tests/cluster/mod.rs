@@ -18,6 +18,7 @@ mod presence;
 mod reasons;
 mod receipts;
 mod reconnects;
+mod remembered;
 mod repairs;
 mod rereads;
 mod rooms;

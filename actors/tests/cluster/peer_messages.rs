@@ -121,6 +121,7 @@ async fn repeated_subscribe_requests_share_one_read_and_response() {
     let cluster = TestCluster::new(2).await;
     let room = cluster.create_group(2, 2, cluster.user_owned_by(2), &[]).await;
     cluster.node(2).take_sent();
+    cluster.node(2).node.reader().forget_room(room);
     cluster.store.stall_reads(true);
     let subscribe = |ask| cluster.node(1).send(2, &PeerMessage::Follow { room, known: None, ask, view: None });
     (0..5).for_each(|_| subscribe(7));

@@ -303,6 +303,7 @@ async fn hello_waits_for_a_slow_room_whose_owner_responds() {
     let (cluster, ada, _, room) = two_rooms().await;
     // Activates the session, so that only the subscriptions read the store.
     cluster.node(2).node.rooms(ada).await.unwrap();
+    cluster.nodes.iter().for_each(|node| node.node.reader().forget_room(room));
     cluster.store.stall_reads(true);
     let slow_store = async {
         pass(2).await;

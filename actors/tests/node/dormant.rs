@@ -57,7 +57,9 @@ async fn summary(store: &SimStore, room: RoomId) -> Option<(RoomSummary, u64)> {
     store.fetch(RoomSummary::key_of(SLOT, room)).await.unwrap()
 }
 
+/// Reads the stored rows, whatever the node remembers.
 async fn view(node: &TestNode, room: RoomId) -> View {
+    node.node.reader().forget_room(room);
     let view = node.node.reader().view(room).await.unwrap().unwrap();
     settle().await;
     view
@@ -171,7 +173,8 @@ async fn repair_and_resume_remove_a_summary_that_missed_a_change() {
     let node = start(&with_old_summary()).await;
     assert_eq!(view(&node, room).await.settings.name, "");
     assert_eq!(repair(&node, room).await, 1);
-    assert_eq!(view(&node, room).await.settings.name, "renamed");
+    assert_eq!(node.node.reader().view(room).await.unwrap().unwrap().settings.name, "renamed", "the owner has forgotten the old view");
+    settle().await;
     assert_eq!(repair(&node, room).await, 0);
 
     let store = with_old_summary();

@@ -70,6 +70,8 @@ async fn scenario(mut seed: u64, kind: BarrierKind) -> Result<(), String> {
         sleep(Duration::from_millis(below(12_000))).await; // poll: paused time
         if below(5) == 0 {
             store.cut_power(|_| below(2) == 0);
+            // Makes the room load what is left.
+            node.reader().forget_room(room());
             check_recoverable(&store, step + 1).await?;
             node.reader().events(room(), 1, step + 1).await.map_err(|error| error.to_string())?;
         }

@@ -84,6 +84,9 @@ pub struct RoomJoin {
     /// The client's resume position.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<u64>,
+    /// The user's read marker. If the room has later messages, the owner looks up `last_mention`. Release 0.5.0 omits it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub read_ordinal: Option<u64>,
 }
 
 #[doc(hidden)]
@@ -100,4 +103,7 @@ pub struct JoinedRoom {
     /// Confirms `subscribe`. All events after `head` are sent as `Shown`, and may overtake this response.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub view: Option<Box<RoomView>>,
+    /// No message after this seq and up to `head` ever had a mention, and the room has no expired ranges. `None`: unknown.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub last_mention: Option<u64>,
 }

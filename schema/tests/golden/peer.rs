@@ -228,7 +228,7 @@ fn extra_messages() -> Vec<(&'static str, ExtraMessage)> {
 }
 
 fn extra_requests() -> Vec<(&'static str, ExtraRequest)> {
-    let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40) };
+    let join = RoomJoin { room: room(), subscribe: true, unmute: true, after: Some(40), read_ordinal: None };
     samples!(ExtraRequest {
         Join "join" => ExtraRequest::Join { rooms: vec![join] },
         ConfirmChanges "confirm_changes" => ExtraRequest::ConfirmChanges { changes: vec![(ann(), room(), 5)], slots: vec![SlotId(7)] },
@@ -236,7 +236,8 @@ fn extra_requests() -> Vec<(&'static str, ExtraRequest)> {
 }
 
 fn extra_responses() -> Vec<(&'static str, ExtraResponse)> {
-    let joined = JoinedRoom { head: 41, online: 2, tail: vec![event(41, 30, EventBody::Erased)], view: Some(Box::new(view())) };
+    let tail = vec![event(41, 30, EventBody::Erased)];
+    let joined = JoinedRoom { head: 41, online: 2, tail, view: Some(Box::new(view())), last_mention: None };
     samples!(ExtraResponse {
         Unavailable "unavailable" => ExtraResponse::Unavailable,
         Join "join" => ExtraResponse::Join { rooms: vec![Some(joined), None] },

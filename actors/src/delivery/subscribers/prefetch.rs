@@ -1,5 +1,5 @@
 //! Prepares the joins of an initial sync with one RPC per owner, which subscribes this node to the rooms that it lacks and returns each
-//! room's head and tail.
+//! room's head, tail and last mention.
 //!
 //! The response is not ordered with the owner's peer messages. A view from it is therefore used only if nothing has arrived for the room
 //! since the request: whatever the owner sent after that view then still follows it.
@@ -34,8 +34,11 @@ const ROUTE_TIMEOUT: Duration = Duration::from_secs(1);
 /// An owner responds with the rooms that are ready this long before the caller's deadline.
 const RESPONSE_MARGIN: Duration = Duration::from_secs(1);
 const CONCURRENT_SLOTS: usize = 64;
+/// The caller reads the last mentions that the owner has not found in this time.
+const MENTIONS_TIMEOUT: Duration = Duration::from_millis(500);
+const CONCURRENT_MENTIONS: usize = 64;
 /// The usual encoded size of a room in a response, and of its view without the name and topic. The largest are below twice these.
-const ROOM_BYTES: usize = 32;
+const ROOM_BYTES: usize = 48;
 const VIEW_BYTES: usize = 192;
 
 /// Must be held until the joins have ended.
@@ -100,7 +103,9 @@ impl Subscribers {
             let has_asked = !batches.is_empty();
             if has_asked {
                 let positions: HashMap<RoomId, u64> = resume.iter().map(|position| (position.room, position.seq)).collect();
-                let fetches: Vec<_> = batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions)).collect();
+                let read_ordinals: FastMap<RoomId, u64> = rooms.iter().map(|entry| (entry.room, entry.mark.ordinal)).collect();
+                let fetches: Vec<_> =
+                    batches.iter().map(|(owner, joins)| self.prefetch(reader, *owner, joins, &positions, &read_ordinals)).collect();
                 let responses = join_all(fetches).await;
                 for ((owner, joins), (fetched, omission)) in batches.into_iter().zip(responses) {
                     tails.extend(fetched);
@@ -129,6 +134,7 @@ impl Subscribers {
         owner: NodeId,
         joins: &[PendingJoin<'_>],
         positions: &HashMap<RoomId, u64>,
+        read_ordinals: &FastMap<RoomId, u64>,
     ) -> (Vec<(RoomId, PrefetchedTail)>, Omission) {
         let started = Instant::now();
         let mut tails = Vec::with_capacity(joins.len());
@@ -141,7 +147,8 @@ impl Subscribers {
                 let view = pending.await_view(reader, owner);
                 let muted_at = pending.with(|entry| entry.is_muted().then_some(entry.broadcasts));
                 let after = positions.get(&pending.room).copied();
-                requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), unmute: muted_at.is_some(), after });
+                let read_ordinal = read_ordinals.get(&pending.room).copied();
+                requested.push(RoomJoin { room: pending.room, subscribe: view.is_some(), unmute: muted_at.is_some(), after, read_ordinal });
                 awaited.push((view, muted_at));
             }
             let rooms = match self.peers.rpc_extra(owner, &ExtraRequest::Join { rooms: requested }).await {
@@ -151,7 +158,7 @@ impl Subscribers {
             };
             done += rooms.len();
             for ((pending, (awaited, muted_at)), joined) in batch.iter().zip(awaited).zip(rooms) {
-                let Some(JoinedRoom { head, online, tail, view }) = joined else { continue };
+                let Some(JoinedRoom { head, online, tail, view, last_mention }) = joined else { continue };
                 if let Some(broadcasts) = muted_at {
                     pending.with(|entry| entry.accept_count(online, broadcasts));
                 }
@@ -159,7 +166,7 @@ impl Subscribers {
                     pending.accept_view(reader, owner, awaited, View::from(*view));
                 }
                 let events = tail.into_iter().map(Arc::new).collect();
-                tails.push((pending.room, PrefetchedTail { head, after: positions.get(&pending.room).copied(), events }));
+                tails.push((pending.room, PrefetchedTail { head, after: positions.get(&pending.room).copied(), events, last_mention }));
             }
         }
         (tails, if started.elapsed() < LATE_RESPONSE { Omission::Refused } else { Omission::Late })
@@ -219,6 +226,18 @@ impl Subscribers {
         let loads: Vec<_> = unready.iter().map(|(slot, joins)| load_slot(reader, *slot, table, joins)).collect();
         let _ = timeout_at(until - RESPONSE_MARGIN, stream::iter(loads).buffer_unordered(CONCURRENT_SLOTS).count()).await;
 
+        let mut lookups = Vec::new();
+        for (pending, request) in entries.iter().zip(rooms) {
+            if let Some(head) = pending.head_if_unread(request)
+                && reader.is_ownership_confirmed_for(reader.slot(request.room), arrived)
+                && reader.known(request.room).is_none_or(|known| known.last_mention.is_none())
+            {
+                lookups.push(reader.latest_mention(request.room, head));
+            }
+        }
+        let deadline = (until - RESPONSE_MARGIN).min(Instant::now() + MENTIONS_TIMEOUT);
+        let _ = timeout_at(deadline, stream::iter(lookups).buffer_unordered(CONCURRENT_MENTIONS).count()).await;
+
         let mut response = Vec::with_capacity(rooms.len());
         let mut bytes = 0;
         for (pending, request) in entries.iter().zip(rooms) {
@@ -248,6 +267,11 @@ async fn load_slot(reader: &Reader, slot: SlotId, table: u64, joins: &[&PendingJ
 }
 
 impl PendingJoin<'_> {
+    fn head_if_unread(&self, request: &RoomJoin) -> Option<u64> {
+        let read_ordinal = request.read_ordinal?;
+        self.with(|entry| entry.view.as_deref().filter(|view| view.ordinal > read_ordinal).map(|view| view.head))
+    }
+
     fn serve(&self, reader: &Reader, subscriber: NodeId, request: &RoomJoin, arrived: Instant) -> Option<JoinedRoom> {
         if !reader.is_ownership_confirmed_for(reader.slot(self.room), arrived) {
             return None;
@@ -264,7 +288,8 @@ impl PendingJoin<'_> {
             Some((view.head, view.online, Some(Box::new(view.clone().into()))))
         })?;
         let tail = reader.local_excerpt(self.room, &replayed_range(request.after, head))?;
-        Some(JoinedRoom { head, online, tail: tail.into_iter().map(Arc::unwrap_or_clone).collect(), view })
+        let last_mention = reader.known(self.room).and_then(|known| known.last_mention);
+        Some(JoinedRoom { head, online, tail: tail.into_iter().map(Arc::unwrap_or_clone).collect(), view, last_mention })
     }
 }
 

@@ -103,9 +103,26 @@ impl Run {
                     _ = if role.is_some() { members.insert(user) } else { members.remove(&user) }
                 });
             }
+            self.check_remembered(room, head, &members).await?;
             rooms.insert(room, TrueRoom { head, members });
         }
         Ok(rooms)
+    }
+
+    /// The owner answers from its memory, and the other nodes from the store.
+    async fn check_remembered(&self, room: RoomId, head: u64, members: &BTreeSet<UserId>) -> Result<(), String> {
+        let users: Vec<UserId> = self.users.iter().map(|sim_user| sim_user.user).collect();
+        for node in &self.cluster.nodes {
+            let (reader, at) = (node.node.reader(), node.id.0);
+            let view = reader.view(room).await.map_err(|error| format!("the view of {room} at {at}: {error}"))?;
+            let roles = reader.roles(room, &users).await.map_err(|error| format!("the roles in {room} at {at}: {error}"))?;
+            let listed: BTreeSet<UserId> = users.iter().zip(roles).filter_map(|(user, role)| role.map(|_| *user)).collect();
+            let found = view.map(|view| (view.head, view.members as usize));
+            if found != Some((head, members.len())) || listed != *members {
+                return Err(format!("node {at} remembers {room} as {found:?} with {listed:?}, expected {head} with {members:?}"));
+            }
+        }
+        Ok(())
     }
 
     /// The devices go first, because a REST call activates the session, which might repair them.

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use actors::Config;
 use cluster::NodeId;
 use schema::client::RoomCommand;
 use schema::server::Refusal;
@@ -14,7 +15,7 @@ use uuid::Builder;
 use super::edge::Edge;
 use super::updates::{Expected, Update};
 use crate::sim::rng::Rng;
-use crate::support::{TestCluster, header, user};
+use crate::support::{SLOTS, TestCluster, header, user};
 
 const NODES: u64 = 4;
 const USERS: usize = 6;
@@ -23,6 +24,10 @@ const ROOMS: usize = 4;
 const STALE_TABLE_MAX: Duration = Duration::from_secs(4);
 /// With odd seeds, a node handles about 50 frames a second.
 const SLOW_CPU_PER_BYTE: Duration = Duration::from_micros(100);
+/// With half of the seeds, rooms become dormant between their requests.
+const SHORT_ROOM_IDLE: Duration = Duration::from_secs(1);
+/// After this many steps, the owner of one room forgets it.
+const STEPS_PER_EVICTION: usize = 16;
 /// The possible pauses after a step, in milliseconds.
 const PAUSES: [u64; 16] = [0, 0, 0, 0, 1, 1, 5, 5, 60, 60, 300, 300, 700, 2_000, 2_000, 12_000];
 
@@ -68,7 +73,9 @@ pub struct SimUser {
 
 impl Run {
     pub async fn new(seed: u64) -> Self {
-        let (cluster, mut rng) = (TestCluster::new(NODES).await, Rng::new(seed));
+        let room_idle = if seed % 4 < 2 { SHORT_ROOM_IDLE } else { Config::default().room_idle };
+        let cluster = TestCluster::with_slots(NODES, Config { slots: SLOTS, room_idle, ..Config::default() }).await;
+        let mut rng = Rng::new(seed);
         if seed % 2 == 1 {
             cluster.nodes.iter().for_each(|node| node.limit_cpu(SLOW_CPU_PER_BYTE));
         }
@@ -121,8 +128,11 @@ impl Run {
 
     /// Errors: a client saw something incorrect.
     pub async fn run_steps(&mut self, count: usize) -> Result<(), String> {
-        for _ in 0..count {
+        for number in 1..=count {
             self.step();
+            if number % STEPS_PER_EVICTION == 0 {
+                self.evict(self.rooms[number / STEPS_PER_EVICTION % ROOMS]);
+            }
             let pause = self.rng.pick_from(&PAUSES).unwrap_or_default();
             self.run_clients_for(Duration::from_millis(pause)).await?;
         }
@@ -182,6 +192,12 @@ impl Run {
             194..196 => self.crash(to),
             _ => self.reassign_slots(to),
         }
+    }
+
+    fn evict(&mut self, room: RoomId) {
+        self.record(format!("the owner forgets {room}"));
+        let readers = self.cluster.nodes.iter().map(|node| node.node.reader());
+        readers.filter(|reader| reader.owner(room).is_none()).for_each(|reader| reader.forget_room(room));
     }
 
     pub fn record(&mut self, entry: String) {
