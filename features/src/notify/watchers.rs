@@ -8,6 +8,7 @@ use schema::content::Thread;
 use schema::record::{NotifyAccount, Record, RoomWatcher};
 use schema::rest::NotifyLevel;
 use schema::{RoomId, RoomKind, UserId};
+use store::memory::Bounds;
 use store::{Error, Range, Write};
 use uuid::Uuid;
 
@@ -53,7 +54,10 @@ pub struct Watchers;
 impl Source for Watchers {
     type Value = Vec<Watcher>;
     const TOPIC: &'static str = "notify.watchers";
-    const RELOAD_AFTER_MS: u64 = 60_000;
+    const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(256 << 20) };
+    /// A new watcher evicts the entry. One who has stopped watching stays this long, which costs only a decision not to notify.
+    const RELOAD_AFTER_MS: u64 = 6 * 3_600_000;
+    const IN_USE_MS: u64 = 60_000;
     const SERVES_OLD: bool = false;
 
     fn heap_bytes(watchers: &Vec<Watcher>) -> usize {

@@ -34,6 +34,9 @@ pub trait Source: Send + Sync + 'static {
     /// The minimum is large, because a room can need the entries of many users at once.
     const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(64 << 20) };
     const RELOAD_AFTER_MS: u64;
+    /// A revalidation reloads the entries that were used within this time, and drops the others.
+    #[doc(hidden)]
+    const IN_USE_MS: u64 = Self::RELOAD_AFTER_MS;
     /// Whether an old entry is used while it is reloaded. Otherwise it counts as missing.
     const SERVES_OLD: bool = true;
 
@@ -214,7 +217,7 @@ impl<S: Source> Cache<S> {
         let now = now_ms();
         keys.retain(|key| {
             let entry = self.entries.entries().peek(key);
-            let is_used = entry.is_some_and(|entry| now.abs_diff(entry.used_at.load(Ordering::Relaxed)) <= S::RELOAD_AFTER_MS);
+            let is_used = entry.is_some_and(|entry| now.abs_diff(entry.used_at.load(Ordering::Relaxed)) <= S::IN_USE_MS);
             if !is_used {
                 self.entries.remove(key);
             }

@@ -74,6 +74,8 @@ impl Retention {
         if self.load(room).await?.1 == Expect::Absent {
             self.host.records().store(&RetentionRow { room, ..RetentionRow::default() }, Expect::Absent).await?;
         }
+        // An outdated table would send the notice to a former owner. A node that takes over after the barrier reads the new policy.
+        self.host.read_barrier(room).await?;
         self.announce_policy(room);
         self.sweep(room).await?;
         Ok(self.schedule(self.host.steady_ms() + RECHECK_MS, Task::Sweep(room)).await?)

@@ -24,10 +24,11 @@ use crate::platform::rows;
 
 /// The topic on which a room's owner hears that the room's policy has changed.
 pub(super) const POLICY_CHANGES: &str = "retention.policy";
-/// How long a room's policy is cached. A notice or a revalidation evicts it sooner.
-const CHECK_EVERY: Duration = Duration::from_secs(120);
+/// How long a room's policy is cached. A notice, a revalidation or a new tenure of the room's slot evicts it sooner.
+const POLICY_LIFETIME: Duration = Duration::from_secs(24 * 3_600);
+const POLICY_BOUNDS: Bounds = Bounds::up_to(128 << 20);
 /// A change of policy is followed by a second sweep, which finds the messages that were judged by the cached policy. The delay must exceed
-/// `CHECK_EVERY` plus clock skew.
+/// the time until a missed notice causes a revalidation, plus clock skew.
 pub(super) const RECHECK_MS: u64 = 300_000;
 
 #[derive(Clone, Copy)]
@@ -52,8 +53,8 @@ impl Policy {
 /// The part of a feed consumer that serves retention.
 pub struct Waker {
     retention: Retention,
-    /// `None` for a room whose messages do not expire.
-    policies: Expiring<RoomId, Option<Policy>>,
+    /// `None` for a room whose messages do not expire. Only the owner gets notices, so each is valid only in the tenure beside it.
+    policies: Expiring<RoomId, (u64, Option<Policy>)>,
     /// Applied before each use of `policies`.
     changes: Mutex<Changes>,
     /// The rooms with a stored sweep that no accepted clock has reached.
@@ -69,7 +70,7 @@ struct Changes {
 impl Waker {
     pub fn new(retention: Retention) -> Self {
         Self {
-            policies: Expiring::new(Bounds::LARGE, CHECK_EVERY, |_, _| 0),
+            policies: Expiring::new(POLICY_BOUNDS, POLICY_LIFETIME, |_, _| 0),
             changes: Mutex::new(Changes {
                 notices: retention.host.subscribe(POLICY_CHANGES),
                 revalidations: retention.host.revalidations(),
@@ -117,10 +118,15 @@ impl Waker {
 
     fn may_need_sweep(&self, message: &Event) -> bool {
         self.evict_changed(&mut self.changes.lock());
-        let Some(cached) = self.policies.get(&message.room) else { return true };
+        let tenure = self.tenure(message.room);
+        let Some((_, cached)) = self.policies.get(&message.room).filter(|(read_in, _)| Some(*read_in) == tenure) else { return true };
         let Some(policy) = cached else { return false };
         let Some(now) = self.retention.host.try_checked_ms() else { return true };
         !policy.is_swept_in_time(plan::sent_at(message), now) || self.needs_backstop(message.room, policy, now)
+    }
+
+    fn tenure(&self, room: RoomId) -> Option<u64> {
+        self.retention.host.node.reader().tenure(room)
     }
 
     /// A sweep that is due soon may have run already, before the message was posted, on a node whose clock is ahead.
@@ -131,6 +137,7 @@ impl Waker {
     async fn ensure_sweep(&self, room: RoomId, sent_at: u64) -> Result<(), store::Error> {
         let started = Instant::now();
         let changes_before = self.changes.lock().count;
+        let tenure = self.tenure(room);
         let mut policy = self.load(room).await?;
         if let Some(policy) = &mut policy {
             match self.retention.host.try_checked_ms().filter(|now| policy.is_swept_in_time(sent_at, *now)) {
@@ -149,8 +156,8 @@ impl Waker {
         }
         let mut changes = self.changes.lock();
         self.evict_changed(&mut changes);
-        if changes.count == changes_before {
-            self.policies.insert(room, policy, started);
+        if let Some(tenure) = tenure.filter(|_| changes.count == changes_before) {
+            self.policies.insert(room, (tenure, policy), started);
         }
         Ok(())
     }

@@ -149,6 +149,23 @@ fn a_new_timer_applies_although_the_owner_has_cached_that_there_is_none() {
 }
 
 #[test]
+fn an_owner_that_missed_a_new_timer_finds_it_after_a_revalidation_or_in_a_new_tenure() {
+    let remedies: [fn(&World); 2] =
+        [|world| world.node().host.start_revalidation(), |world| world.node().node.reader().forget_room(world.room)];
+    for remedy in remedies {
+        let world = World::start();
+        world.start_feed();
+        world.post();
+        world.store_timer(3_600, 0);
+        world.post();
+        assert!(world.jobs().is_empty(), "the owner has cached that there is no timer");
+        world.node().runtime.block_on(async { remedy(&world) });
+        world.post();
+        assert_eq!(world.jobs().len(), 1);
+    }
+}
+
+#[test]
 fn the_next_message_replaces_a_lost_sweep_with_one_for_the_oldest_message() {
     let world = World::start();
     let timers = vec![MessageTimer { seconds: 3_600, after: 1, cursor: 1, ..MessageTimer::default() }];

@@ -23,7 +23,7 @@ fn a_cached_view_follows_events_in_the_tail_and_in_history() {
     assert_eq!(state(), (1, String::new(), vec![true, true]));
     counting.take();
     state();
-    assert_eq!(counting.take().reads, [Table::RoomHeads; 2]);
+    assert_eq!(counting.take().reads, Vec::<Table>::new());
 
     for (index, name) in ["in the tail", "in history"].into_iter().enumerate() {
         chat::submit(node, user(1), room, RoomCommand::Kick { user: users[index] });

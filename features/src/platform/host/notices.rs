@@ -117,6 +117,7 @@ mod tests {
         type Value = u32;
         const TOPIC: &'static str = "test";
         const RELOAD_AFTER_MS: u64 = 60_000;
+        const IN_USE_MS: u64 = 10_000;
 
         async fn load(&self, _host: &Host, _key: Uuid) -> Result<u32, Error> {
             match self.0.fetch_add(1, Ordering::Relaxed) {
@@ -190,7 +191,7 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn a_revalidation_drops_an_unused_entry() {
         let (host, cache) = loaded_cache().await;
-        cache.peek(Uuid::nil(), now_ms() - 120_000);
+        cache.peek(Uuid::nil(), now_ms() - 30_000);
         host.start_revalidation();
         tokio::time::sleep(Duration::from_secs(1)).await; // poll: paused time
         assert_eq!(cache.peek(Uuid::nil(), now_ms()), None);

@@ -32,7 +32,7 @@ impl Views {
 }
 
 impl Host {
-    /// The room's current summary. A repeated call costs no read while the room has unprojected events, and otherwise one.
+    /// The room's current summary. A repeated call costs no read on the room's owner or while it has unprojected events, and otherwise one.
     pub async fn room(&self, room: RoomId) -> Result<Option<View>, Error> {
         if let Some((cached, read_at)) = self.views.rooms.get(&room)
             && let Some(view) = self.catch_up(room, cached).await?
@@ -52,6 +52,8 @@ impl Host {
         let tail = reader.tail_outline(room).await?;
         let is_contiguous = match tail.first() {
             Some(first) => first.seq <= view.head + 1,
+            // The owner usually remembers the view.
+            None if reader.owner(room).is_none() => false,
             None => {
                 let stored = self.records().fetch::<RoomHead>(RoomHead::key_of(reader.slot(room), room)).await?;
                 stored.is_some_and(|(stored, _)| stored.head == view.head)
