@@ -5,14 +5,16 @@ use super::estimate::{Estimate, number};
 
 /// A lone post. Posts that share a room or a slot need fewer.
 const WRITES_PER_POST: f64 = 4.0;
-/// The receipts of all recipients share one batch.
-const RECEIPT_WRITES_PER_POST: f64 = 1.0;
-const WRITES_PER_READ_MARKER: f64 = 2.0;
+/// A room's receipts share a batch. Assumed: one for the delivery receipts, and a later one for the read receipts.
+const RECEIPT_WRITES_PER_POST: f64 = 2.0;
+const WRITES_PER_READ_MARKER: f64 = 1.0;
 /// Assumed, as in the realistic benchmark.
 const READ_MARKERS_PER_POST: f64 = 2.5;
 const READS_PER_ROOM_LOAD: f64 = 9.0;
-/// The assumed share of posts whose room is not in memory.
-const COLD_POST_SHARE: f64 = 0.5;
+/// Assumed for pushes and other features.
+const FEATURE_READS_PER_POST: f64 = 1.0;
+/// The assumed share of posts and of connected rooms that find the room unknown to its owner.
+const COLD_ROOM_SHARE: f64 = 0.1;
 /// The user's own rows.
 const READS_PER_CONNECT: f64 = 7.0;
 const READS_PER_DORMANT_ROOM: f64 = 2.0;
@@ -28,14 +30,15 @@ pub fn database_remarks(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> 
     let posts_per_gap = posts / f64::from(slots) * f64::from(append_gap_ms) / 1_000.0;
     let transactions = number(posts * appends_per_post(posts_per_gap));
     let writes = number(posts * (WRITES_PER_POST + RECEIPT_WRITES_PER_POST + READ_MARKERS_PER_POST * WRITES_PER_READ_MARKER));
-    let connect_reads = connections * (READS_PER_CONNECT + DORMANT_ROOMS * READS_PER_DORMANT_ROOM);
-    let reads = number(posts * COLD_POST_SHARE * READS_PER_ROOM_LOAD + connect_reads / SECONDS_BETWEEN_CONNECTS);
+    let connect_reads = |cold_share: f64| connections * (READS_PER_CONNECT + cold_share * DORMANT_ROOMS * READS_PER_DORMANT_ROOM);
+    let post_reads = posts * (FEATURE_READS_PER_POST + COLD_ROOM_SHARE * READS_PER_ROOM_LOAD);
+    let reads = number(post_reads + connect_reads(COLD_ROOM_SHARE) / SECONDS_BETWEEN_CONNECTS);
     [
         format!(
             "with cluster.slots = {slots}, the database gets about {transactions} lightweight transactions, {writes} writes and \
              {reads} reads per second, including receipts, read markers and one connect per user and hour"
         ),
-        format!("reconnecting all users, with {DORMANT_ROOMS} dormant rooms each, takes up to {} reads", number(connect_reads)),
+        format!("reconnecting all users, with {DORMANT_ROOMS} dormant rooms each, takes up to {} reads", number(connect_reads(1.0))),
     ]
 }
 
