@@ -27,6 +27,7 @@ pub mod regression;
 pub mod report;
 pub mod run;
 pub mod scenario;
+mod slow_time;
 pub mod users;
 pub mod view;
 

@@ -24,4 +24,6 @@ fn every_stage_is_verified_and_the_killed_nodes_clients_return() {
     }
     assert!(value("set-up") > 0.0 && value("clients back") > 0.0, "{text}");
     assert!(value("new node") <= 120.0, "{text}");
+    assert_eq!(value("new node's share"), value("new node") * 100.0 / 40.0, "{text}");
+    assert!(value("memory per user") > 0.0 && value("nodes busy").round() <= 100.0, "{text}");
 }

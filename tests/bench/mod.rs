@@ -7,6 +7,7 @@ mod failover;
 mod overload;
 mod proxy;
 mod realistic;
+mod slow_time;
 
 use std::path::Path;
 

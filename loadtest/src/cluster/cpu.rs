@@ -8,7 +8,7 @@ use futures_util::future::join;
 use tokio::time::sleep;
 
 use super::LocalCluster;
-use crate::process;
+use crate::process::{self, MachineTicks};
 use crate::report::Figure;
 use crate::run::START_DELAY_US;
 use crate::scenario::{Phase, warm_up_us};
@@ -71,25 +71,7 @@ impl CpuSnapshot {
 
     /// How busy all the machine's cores were since `before`.
     pub fn machine_percent_since(&self, before: &Self) -> f64 {
-        let busy = self.machine.busy.saturating_sub(before.machine.busy);
-        let total = self.machine.total.saturating_sub(before.machine.total);
-        busy as f64 * 100.0 / total.max(1) as f64
-    }
-}
-
-/// The time of all this machine's cores, which is zero without `/proc`.
-struct MachineTicks {
-    busy: u64,
-    total: u64,
-}
-
-impl MachineTicks {
-    fn read() -> Self {
-        let stat = std::fs::read_to_string("/proc/stat").unwrap_or_default();
-        // The fields are user, nice, system, idle, iowait, irq, softirq and steal.
-        let ticks: Vec<u64> = stat.split_whitespace().skip(1).take(8).filter_map(|field| field.parse().ok()).collect();
-        let total: u64 = ticks.iter().sum();
-        Self { busy: total - ticks.iter().skip(3).take(2).sum::<u64>(), total }
+        self.machine.percent_since(&before.machine)
     }
 }
 

@@ -8,14 +8,14 @@ use std::time::Duration;
 #[cfg(target_os = "linux")]
 use mio::{Interest, unix::SourceFd};
 use mio::{Registry, Token};
-use rustix::time::{ClockId, clock_gettime};
 #[cfg(target_os = "linux")]
 use rustix::time::{Itimerspec, TimerfdClockId, TimerfdFlags, TimerfdTimerFlags, Timespec, timerfd_create, timerfd_settime};
 
-/// The monotonic clock, which all processes of a machine share.
+use crate::slow_time;
+
+/// The monotonic clock, which all processes of a run share.
 pub fn now_us() -> u64 {
-    let time = clock_gettime(ClockId::Monotonic);
-    time.tv_sec as u64 * 1_000_000 + time.tv_nsec as u64 / 1000
+    slow_time::monotonic_us()
 }
 
 #[cfg(target_os = "linux")]
@@ -31,7 +31,8 @@ impl Timer {
 
     /// Replaces the deadline. Setting the timer also clears its last expiry, so it never has to be read.
     pub fn set(&self, delay: Duration) -> io::Result<()> {
-        let it_value = Timespec::try_from(delay).map_err(io::Error::other)?;
+        // This system call bypasses libc, so slow time does not scale it.
+        let it_value = Timespec::try_from(delay * slow_time::factor()).map_err(io::Error::other)?;
         timerfd_settime(&self.0, TimerfdTimerFlags::empty(), &Itimerspec { it_interval: Timespec::default(), it_value })?;
         Ok(())
     }

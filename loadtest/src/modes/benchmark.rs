@@ -8,9 +8,9 @@ use anyhow::{Context, Result, bail, ensure};
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::output;
-use crate::process;
 use crate::report::file::Benchmark;
 use crate::report::judge;
+use crate::{process, slow_time};
 
 #[derive(Clone, Debug, clap::Args)]
 pub struct BenchmarkCommand<O: clap::Args> {
@@ -29,6 +29,10 @@ impl<O: clap::Args> BenchmarkCommand<O> {
         let started_us = crate::run::unix_us();
         let (results, exceeded) = measure(&self.options)?;
         output::print(&results.to_string());
+        let conditions = slow_time::all_figures();
+        if let Some(note) = crate::report::slow_time::note(&conditions) {
+            output::print(&format!("{note}\n"));
+        }
         exceeded.iter().for_each(|limit| eprintln!("{limit}"));
         let exit_code = match results.figures().iter().any(|figure| figure.value.is_finite()) {
             _ if !exceeded.is_empty() => judge::THRESHOLD_MISSED,
@@ -36,7 +40,11 @@ impl<O: clap::Args> BenchmarkCommand<O> {
             false => judge::RED,
         };
         if let Some(file) = &self.json {
-            output::write_json(file, &results.to_report(mode, started_us, exit_code))?;
+            let mut report = results.to_report(mode, started_us, exit_code);
+            if let Some(figures) = report["figures"].as_array_mut() {
+                figures.extend(conditions.iter().map(|figure| serde_json::json!(figure)));
+            }
+            output::write_json(file, &report)?;
         }
         ensure!(exit_code != judge::RED, "the benchmark measured nothing");
         Ok(exit_code)

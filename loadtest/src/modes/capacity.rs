@@ -100,7 +100,7 @@ async fn compare_cores(scenario: &Scenario, options: &Options) -> Result<u8> {
         let (code, capacity) = search(scenario, &node, &options.common.output, || pinned = process::pin(for_load)).await?;
         pinned?;
         ensure!(code == judge::GREEN && capacity > 0.0, "the run with --cores {cores} has no valid result; see its report above");
-        rows.push((cores, capacity));
+        rows.push((cores * crate::slow_time::factor() as usize, capacity));
     }
     output::print(&cores_table(&rows));
     Ok(judge::GREEN)

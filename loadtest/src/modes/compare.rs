@@ -5,7 +5,7 @@ use std::path::PathBuf;
 use anyhow::{Result, ensure};
 
 use super::{output, report};
-use crate::report::compare::{Change, compare};
+use crate::report::compare::{Change, compare, has_one_factor};
 use crate::report::{RunReport, Verdict, html, judge};
 
 #[derive(Clone, Debug, clap::Args)]
@@ -43,6 +43,7 @@ pub fn compare_reports(options: &Options) -> Result<u8> {
     ensure!(!comparison.rows.is_empty(), "the reports have no result in common");
     let Some(max_percent) = options.worse_max else { return Ok(judge::GREEN) };
     ensure!(first.iter().chain(&second).all(|run| run.stopped_s.is_none()), "--max-regression cannot judge a run that was interrupted");
+    ensure!(has_one_factor(&first, &second), "--max-regression cannot judge runs with different factors of slow time");
     let has_regression = comparison.rows.iter().any(|row| row.change == Change::Worse && row.change_percent().abs() > max_percent);
     if has_regression {
         return Ok(judge::THRESHOLD_MISSED);

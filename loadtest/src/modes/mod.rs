@@ -18,7 +18,9 @@ mod record;
 mod regression;
 mod report;
 mod run;
+mod scale_out;
 pub(crate) mod session;
+mod slow_time;
 mod user_limit;
 mod user_memory;
 mod worker;
@@ -28,11 +30,12 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use anyhow::Result;
-use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{Command, CommandFactory, FromArgMatches, Parser, Subcommand, value_parser};
 
 use crate::elasticity;
 use crate::process::runtime;
 use crate::report::{headline, judge};
+use crate::slow_time::Measurement;
 use benchmark::{BenchmarkCommand, blocking, interruptible};
 
 /// Load test Hubbub and verify every delivery. The default command is `quick`.
@@ -44,6 +47,10 @@ use benchmark::{BenchmarkCommand, blocking, interruptible};
 pub struct Arguments {
     #[command(subcommand)]
     mode: Option<Mode>,
+    /// Slow the clocks of the harness and of the nodes that it starts by this factor, so that each core acts as that many; requires Linux
+    /// and a C compiler
+    #[arg(long, global = true, default_value_t = 1, value_name = "FACTOR", value_parser = value_parser!(u32).range(1..=100))]
+    slow_time: u32,
 }
 
 #[derive(Subcommand)]
@@ -91,6 +98,8 @@ enum Mode {
     Overload(BenchmarkCommand<crate::peers::overload::Options>),
     /// Add, remove, restart or kill nodes under load: failed requests, pauses, reconnects, store reads, peer messages and connection spread
     Elasticity(BenchmarkCommand<elasticity::Options>),
+    /// Load clusters of several sizes at once, with limited CPU per node, and compare the users that they hold
+    ScaleOut(BenchmarkCommand<scale_out::Options>),
     /// Serve as the minimal durable server that `peers` compares with
     #[command(hide = true)]
     Floor {
@@ -116,8 +125,8 @@ enum Mode {
 }
 
 /// The commands that measure Hubbub itself rather than a deployment.
-const BENCHMARKS: [&str; 9] =
-    ["realistic", "audience", "components", "user-memory", "elasticity", "overload", "peers", "counts", "regression"];
+const BENCHMARKS: [&str; 10] =
+    ["realistic", "audience", "components", "user-memory", "elasticity", "scale-out", "overload", "peers", "counts", "regression"];
 
 /// Clap has one heading for all subcommands, so the benchmarks are hidden there and listed under their own.
 fn command() -> Command {
@@ -150,11 +159,27 @@ fn parse_arguments() -> Result<Arguments> {
     {
         anyhow::bail!("the benchmark `{name}` requires Linux; on this system, use `quick`, `run` or `capacity`");
     }
-    Ok(Arguments::from_arg_matches(&matches)?)
+    let arguments = Arguments::from_arg_matches(&matches)?;
+    if arguments.slow_time > 1 {
+        slow_time::check(&matches)?;
+        crate::slow_time::enter(arguments.slow_time)?;
+        eprintln!("slow time: each second lasts up to {} real seconds, and results are in virtual seconds and cores", arguments.slow_time);
+    }
+    Ok(arguments)
+}
+
+impl Mode {
+    /// Whether the command also measures outside a scenario's phases, so that slow time cannot hurry through its set-up.
+    fn measures_throughout(&self) -> bool {
+        use Mode::*;
+        matches!(self, Components(_) | Realistic(_) | Audience(_) | Peers(_) | Overload(_) | Elasticity(_) | Counts(_) | Regression(_))
+    }
 }
 
 fn dispatch(arguments: Arguments) -> Result<u8> {
-    match arguments.mode.unwrap_or_else(|| Mode::Quick(quick::Options::parse_from(["quick"]))) {
+    let mode = arguments.mode.unwrap_or_else(|| Mode::Quick(quick::Options::parse_from(["quick"])));
+    let _measurement = mode.measures_throughout().then(Measurement::start);
+    match mode {
         Mode::Quick(options) => runtime()?.block_on(quick::quick(&options)),
         Mode::Run(options) => runtime()?.block_on(run::run(&options)),
         Mode::Capacity(options) => runtime()?.block_on(capacity::capacity(&options)),
@@ -175,6 +200,7 @@ fn dispatch(arguments: Arguments) -> Result<u8> {
         Mode::Peers(command) => blocking(|| command.run("peers", peers::measure)),
         Mode::Overload(command) => blocking(|| command.run("overload", peers::overload)),
         Mode::Elasticity(command) => command.run("elasticity", |options| interruptible(elasticity::run(options))),
+        Mode::ScaleOut(command) => command.run("scale-out", |options| interruptible(scale_out::measure(options))),
         Mode::Floor { listen, log } => crate::peers::floor::serve(listen, &log).map(|()| judge::GREEN),
         Mode::Counts(command) => blocking(|| command.run("counts", counts::measure)),
         Mode::Regression(options) => blocking(|| regression::regression(&options)),

@@ -9,7 +9,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, Result, ensure};
 
 use crate::report::file::ReportFile;
-use crate::report::{Verdict, html, judge, screen, summary};
+use crate::report::{Verdict, html, judge, screen, slow_time, summary};
 use crate::scenario::Scenario;
 
 #[derive(Clone, Debug, Default, clap::Args)]
@@ -109,7 +109,12 @@ impl Options {
 
     /// Prints the report, writes the requested files and returns the exit code.
     pub fn finish(&self, report: impl Into<ReportFile>) -> Result<u8> {
-        let report @ ReportFile { run, diagnosis } = &report.into();
+        let mut report: ReportFile = report.into();
+        // A command with several stages has described each.
+        if !report.run.figures.iter().any(slow_time::is_condition) {
+            report.run.figures.extend(crate::slow_time::all_figures());
+        }
+        let report @ ReportFile { run, diagnosis } = &report;
         print(&if self.is_brief { summary::summary_with(run, diagnosis) } else { screen::screen_with(run, diagnosis) });
         if let Some(file) = &self.json {
             write_json(file, report)?;

@@ -15,12 +15,13 @@ use crate::report::diagnosis::Diagnosis;
 use crate::report::file::ReportFile;
 use crate::report::screen::{grouped, ms};
 use crate::report::search::{self, Step};
-use crate::report::{Figure, Integrity, Phase, RunReport, Verdict, judge};
-use crate::run::{self, ConnectStalled, Connected, Copies, MonitoredNode, RunEventSink};
+use crate::report::{Figure, Integrity, Offence, Phase, RunReport, Verdict, judge, slow_time};
+use crate::run::{self, ConnectStalled, Connected, Copies, MonitoredNode, Prepared, RunEventSink};
 use crate::scenario::{Scenario, USERS_MAX};
+use crate::slow_time::Measurement;
 
 /// The pause between steps. It is also how far a cluster's reads may lag, so the next step reads the rooms' final heads.
-const RECOVERY: Duration = Duration::from_secs(4);
+pub const RECOVERY: Duration = Duration::from_secs(4);
 const CONNECT_STALL_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Clone, Copy)]
@@ -30,12 +31,12 @@ pub struct Ramp {
     pub steps: u32,
 }
 
-struct Trial {
-    users: u32,
+pub struct Trial {
+    pub users: u32,
     /// What gave way, if the step failed.
-    failure: Option<String>,
+    pub failure: Option<String>,
     /// `None` if the users could not all connect.
-    report: Option<ReportFile>,
+    pub report: Option<ReportFile>,
 }
 
 impl Step for Trial {
@@ -62,8 +63,7 @@ pub async fn find(
         run::KEY_ENV
     );
     // Declared before the session, so that they are removed after its nodes have exited.
-    let cgroups = node_cpu.map(|quota| CpuCgroups::create(quota, node.nodes)).transpose();
-    let cgroups = cgroups.context("--node-cpu requires Linux and permission to create cgroups, usually as root")?;
+    let cgroups = node_cpu.map(|quota| create_cgroups(quota, node.nodes)).transpose()?;
     // The nodes start before the limit applies, so they cannot derive their threads from it.
     let node = node::Options { needs_api_key: true, node_threads: node_cpu.map(CpuQuota::whole_cores), ..node.clone() };
     let (mut session, view) = Session::open(scenario.into(), "capacity", &node, output, |_| {}).await?;
@@ -82,6 +82,10 @@ pub async fn find(
         }),
     };
     session.close(code).await
+}
+
+pub fn create_cgroups(quota: CpuQuota, nodes: u32) -> Result<CpuCgroups> {
+    CpuCgroups::create(quota, nodes).context("--node-cpu requires Linux and permission to create cgroups, usually as root")
 }
 
 async fn run_steps(
@@ -143,26 +147,47 @@ async fn run_step(
     on_event: RunEventSink<'_>,
 ) -> Result<Trial> {
     let scenario = session.scenario.copies(count);
-    let options = &session.targets.options;
-    let users = scenario.people.users;
-    let mut prepared = copies.prepare(count, options, &session.deployment, on_event).await?;
-    prepared.settings.connect_stall_timeout = Some(CONNECT_STALL_TIMEOUT);
+    copies.create(count, &session.targets.options, &session.deployment, on_event).await?;
+    let prepared = copies.prepared(count, &session.targets.options, &session.deployment, on_event).await?;
+    let connected = connect(session, &scenario, prepared, started_us, on_event).await?;
+    match connected {
+        Ok(connected) => load(session, &scenario, connected, cgroups).await,
+        Err(failure) => Ok(Trial::refused(scenario.people.users, failure)),
+    }
+}
 
+/// The inner error says what gave way if the nodes did not accept all users.
+pub async fn connect<'a>(
+    session: &'a Session,
+    scenario: &'a Scenario,
+    mut prepared: Prepared,
+    started_us: u64,
+    on_event: RunEventSink<'a>,
+) -> Result<Result<Connected<'a>, String>> {
+    prepared.settings.connect_stall_timeout = Some(CONNECT_STALL_TIMEOUT);
     let connecting_since = Instant::now();
-    let (connected, nodes) = session.sample(ready(()), Connected::new(&scenario, options, prepared, started_us, on_event)).await;
-    let connected = match connected {
-        Err(error) if error.is::<ConnectStalled>() => {
+    let connecting = Connected::new(scenario, &session.targets.options, prepared, started_us, on_event);
+    match session.sample(ready(()), connecting).await {
+        (Err(error), nodes) if error.is::<ConnectStalled>() => {
             let phases = vec![Phase { to_s: connecting_since.elapsed().as_secs_f64(), ..Phase::default() }];
             let cause = Diagnosis::new(&RunReport { phases, ..RunReport::default() }, nodes, Vec::new()).cause(0.0);
-            return Ok(Trial { users, failure: Some(format!("connections were refused ({error}). {cause}")), report: None });
+            Ok(Err(format!("connections were refused ({error}). {cause}")))
         }
-        connected => connected?,
-    };
+        (connected, _) => connected.map(Ok),
+    }
+}
 
+/// Runs the phases within the CPU limit, verifies them, and disconnects the users.
+pub async fn load(session: &Session, scenario: &Scenario, connected: Connected<'_>, cgroups: Option<&CpuCgroups>) -> Result<Trial> {
+    let options = &session.targets.options;
+    let users = scenario.people.users;
+    let measurement = Measurement::start();
     let limit = cgroups.map(CpuCgroups::limit).transpose()?;
     let load = session.sample(ready(()), connected.load());
     let ((loaded, nodes), before, after) = CpuSnapshot::around(options.group.as_deref(), &scenario.phase, load).await;
     drop(limit);
+    let conditions = measurement.figures();
+    drop(measurement);
     let machine_percent = after.machine_percent_since(&before);
     let loaded = loaded?;
     let generator = Figure::cost("generator CPU", loaded.generator_cores(), "cores");
@@ -172,17 +197,20 @@ async fn run_step(
         run.figures.extend(after.figures_since(&before));
         run.figures.push(generator);
     }
+    run.figures.extend(conditions);
     // A checkpoint counts only the rooms whose history it read.
-    run.integrity.rooms = copies.size(count).1.into();
+    run.integrity.rooms = scenario.rooms.iter().map(|rooms| u64::from(rooms.count)).sum();
     let diagnosis = Diagnosis::new(&run, nodes, session.warnings.clone());
-    let failure = failure_reason(&run, &scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(machine_percent)));
+    let failure = failure_reason(&run, scenario).map(|reason| format!("{reason}. {}", diagnosis.cause(machine_percent)));
     Ok(Trial { users, failure, report: Some(ReportFile { run, diagnosis }) })
 }
 
-/// Formats figures in cores as the end of a step's line.
+/// Formats figures in cores, and any of slow time, as the end of a step's line.
 fn describe_cpu(figures: &[Figure]) -> String {
-    let parts: Vec<_> = figures.iter().map(|figure| format!("{} {:.3}", figure.name.replace(" CPU", ""), figure.value)).collect();
-    if parts.is_empty() { String::new() } else { format!(". CPU in cores: {}", parts.join(", ")) }
+    let cores = figures.iter().filter(|figure| !slow_time::is_condition(figure));
+    let parts: Vec<_> = cores.map(|figure| format!("{} {:.3}", figure.name.replace(" CPU", ""), figure.value)).collect();
+    let cpu = (!parts.is_empty()).then(|| format!("CPU in cores: {}", parts.join(", ")));
+    cpu.into_iter().chain(slow_time::note(figures)).fold(String::new(), |line, part| line + ". " + &part)
 }
 
 fn failure_reason(run: &RunReport, scenario: &Scenario) -> Option<String> {
@@ -197,8 +225,17 @@ fn failure_reason(run: &RunReport, scenario: &Scenario) -> Option<String> {
 }
 
 impl Trial {
+    pub fn refused(users: u32, failure: String) -> Self {
+        Self { users, failure: Some(failure), report: None }
+    }
+
+    /// The first violations.
+    pub fn violations(&self) -> &[Offence] {
+        self.report.as_ref().map_or(&[][..], |report| &report.run.integrity.offences[..])
+    }
+
     /// Whether a guarantee was broken. Late deliveries and failed REST actions only show overload.
-    fn has_violation(&self) -> bool {
+    pub fn has_violation(&self) -> bool {
         self.report.as_ref().is_some_and(|ReportFile { run, .. }| {
             let Integrity { lost, doubled, reordered, unauthorised, wrong, .. } = run.integrity;
             let actions = run.phases.iter().flat_map(|phase| &phase.actions);

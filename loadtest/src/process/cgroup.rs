@@ -2,8 +2,11 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU32, Ordering};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
+
+use crate::slow_time;
 
 /// A throttled process waits for the next period, so a short one adds little latency.
 const PERIOD_US: f64 = 20_000.0;
@@ -12,7 +15,7 @@ const QUOTA_US_MIN: f64 = 1_000.0;
 const CORES_MIN: f64 = 0.001;
 const CORES_MAX: f64 = 64.0;
 
-/// The CPU time that all threads of a process may use in each period.
+/// The CPU time that all threads of a process may use in each period. In slow time, it is a share of a virtual core.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct CpuQuota {
     quota_us: u64,
@@ -24,8 +27,19 @@ impl CpuQuota {
     pub fn parse(text: &str) -> Result<Self, String> {
         let cores = text.parse::<f64>().ok().filter(|cores| (CORES_MIN..=CORES_MAX).contains(cores));
         let cores = cores.ok_or_else(|| format!("expected a number of cores from {CORES_MIN} to {CORES_MAX}, such as 0.1"))?;
+        Ok(Self::of(cores))
+    }
+
+    fn of(cores: f64) -> Self {
         let period_us = (QUOTA_US_MIN / cores).round().max(PERIOD_US);
-        Ok(Self { quota_us: (cores * period_us).round() as u64, period_us: period_us as u64 })
+        Self { quota_us: (cores * period_us).round() as u64, period_us: period_us as u64 }
+    }
+
+    /// The share of a real core that the kernel must enforce in slow time with this factor.
+    fn in_real_time(self, factor: u32) -> Result<Self> {
+        let cores = self.cores() / f64::from(factor);
+        ensure!(cores >= CORES_MIN, "the limit divided by --slow-time must be at least {CORES_MIN} cores");
+        Ok(Self::of(cores))
     }
 
     pub fn cores(self) -> f64 {
@@ -85,7 +99,9 @@ impl CpuCgroups {
         let parent = own.ancestors().find(|cgroup| version.can_limit_children(cgroup));
         let parent = parent.with_context(|| format!("no cgroup at or above {} enables the `cpu` controller", own.display()))?;
         let mut cgroups = Self { version, quota, directories: Vec::new() };
-        for number in 1..=count {
+        for _ in 0..count {
+            static NEXT: AtomicU32 = AtomicU32::new(1);
+            let number = NEXT.fetch_add(1, Ordering::Relaxed);
             let directory = parent.join(format!("hubbub-bench-{}-{number}", std::process::id()));
             fs::create_dir(&directory).with_context(|| format!("cannot create {}", directory.display()))?;
             cgroups.directories.push(directory);
@@ -101,13 +117,18 @@ impl CpuCgroups {
     /// Moves each process, with all its threads, into a cgroup of its own.
     pub fn attach(&self, pids: &[u32]) -> Result<()> {
         assert_eq!(pids.len(), self.directories.len(), "each process needs a cgroup");
-        self.directories.iter().zip(pids).try_for_each(|(directory, pid)| write(directory, "cgroup.procs", &pid.to_string()))
+        pids.iter().enumerate().try_for_each(|(index, pid)| self.attach_at(index, *pid))
+    }
+
+    /// Moves a process into the cgroup with this index.
+    pub fn attach_at(&self, index: usize, pid: u32) -> Result<()> {
+        write(&self.directories[index], "cgroup.procs", &pid.to_string())
     }
 
     /// Applies the quota until the result is dropped.
     pub fn limit(&self) -> Result<CpuLimit<'_>> {
+        let CpuQuota { quota_us, period_us } = self.quota.in_real_time(slow_time::factor())?;
         let limit = CpuLimit(self);
-        let CpuQuota { quota_us, period_us } = self.quota;
         for directory in &self.directories {
             match self.version {
                 Version::V1 => {
@@ -162,6 +183,13 @@ mod tests {
         for text in ["0", "-1", "0.0009", "65", "NaN", "inf", "10%", ""] {
             assert!(parse(text).unwrap_err().contains("such as 0.1"), "{text}");
         }
+    }
+
+    #[test]
+    fn slow_time_divides_the_real_share() {
+        let real = |text: &str, factor| CpuQuota::parse(text).unwrap().in_real_time(factor).ok().map(|it| (it.quota_us, it.period_us));
+        assert_eq!([real("0.03", 1), real("1", 8), real("0.5", 20)], [Some((1_000, 33_333)), Some((2_500, 20_000)), Some((1_000, 40_000))]);
+        assert_eq!(real("0.001", 2), None);
     }
 
     #[test]

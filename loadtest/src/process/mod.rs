@@ -31,6 +31,7 @@ pub use admin::{is_ready, metric, metric_by_labels};
 pub(crate) use cgroup::{CpuCgroups, CpuQuota};
 pub(crate) use overrides::{ConfigOverride, describe_keys, parse_override, with_overrides};
 pub use ports::free_address;
+pub(crate) use system::MachineTicks;
 pub use system::{Paused, cpu_us, is_alive, private_bytes, signal};
 pub(crate) use thread::{on_own_thread, pin_to_last_core, processors, runtime};
 
@@ -156,6 +157,10 @@ impl Process {
         let child = spawn(binary, &arguments, &launch, &log)?;
         let mut process = Self { binary: binary.to_owned(), folder: folder.to_owned(), arguments, launch, child, log };
         process.wait_until_ready().await?;
+        if !crate::slow_time::shares_clock(process.pid()) {
+            let error = io::Error::other("it ignores LD_PRELOAD; use a server that is linked dynamically to glibc");
+            return Err(Error::Io { what: format!("--slow-time cannot slow {}", binary.display()), error });
+        }
         Ok(process)
     }
 

@@ -1,4 +1,4 @@
-//! Signals and resource usage of any process, by PID.
+//! Signals and resource usage of any process, by PID, and the CPU use of the machine.
 
 use std::fs;
 use std::io;
@@ -64,6 +64,26 @@ pub fn private_bytes(pid: u32) -> Result<u64, Error> {
     let private = rollup.lines().filter(|line| line.starts_with("Private_Dirty:") || line.starts_with("Private_Clean:"));
     let kilobytes: u64 = private.filter_map(|line| line.split_whitespace().nth(1)?.parse::<u64>().ok()).sum();
     Ok(kilobytes * 1024)
+}
+
+/// The time of all this machine's cores, which is zero without `/proc`.
+pub(crate) struct MachineTicks {
+    pub busy: u64,
+    pub total: u64,
+}
+
+impl MachineTicks {
+    pub fn read() -> Self {
+        let stat = fs::read_to_string("/proc/stat").unwrap_or_default();
+        // The fields are user, nice, system, idle, iowait, irq, softirq and steal.
+        let ticks: Vec<u64> = stat.split_whitespace().skip(1).take(8).filter_map(|field| field.parse().ok()).collect();
+        let total: u64 = ticks.iter().sum();
+        Self { busy: total - ticks.iter().skip(3).take(2).sum::<u64>(), total }
+    }
+
+    pub fn percent_since(&self, before: &Self) -> f64 {
+        self.busy.saturating_sub(before.busy) as f64 * 100.0 / self.total.saturating_sub(before.total).max(1) as f64
+    }
 }
 
 /// Reads a process's attribute on a system without `/proc`.

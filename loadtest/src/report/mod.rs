@@ -11,6 +11,7 @@ mod run;
 pub mod screen;
 pub(crate) mod search;
 mod sections;
+pub(crate) mod slow_time;
 pub mod summary;
 pub(crate) mod table;
 

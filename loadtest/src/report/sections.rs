@@ -5,7 +5,7 @@ use std::fmt::Display;
 use super::diagnosis::Diagnosis;
 use super::screen::{grouped, ms};
 use super::table::Table;
-use super::{Integrity, Latency, Phase, RunReport, Threshold};
+use super::{Integrity, Latency, Phase, RunReport, Threshold, slow_time};
 
 /// A report's output format. Classes are those of the HTML page's style sheet.
 pub trait Page {
@@ -50,6 +50,9 @@ pub fn violations(integrity: &Integrity, max: usize) -> Vec<String> {
 
 /// What limits the meaning of the results.
 pub fn notes(report: &RunReport, out: &mut impl Page) {
+    if let Some(note) = slow_time::note(&report.figures) {
+        out.paragraph("note", note);
+    }
     if !report.generator.certified {
         let reasons = report.generator.reasons.join("; ");
         out.paragraph(

@@ -6,7 +6,7 @@ use super::diagnosis::Diagnosis;
 use super::limit::Limit;
 use super::screen::{grouped, ms};
 use super::table::Table;
-use super::{Integrity, RunReport, Verdict, sections};
+use super::{Integrity, RunReport, Verdict, sections, slow_time};
 
 pub use crate::compat::aliases::report_summary::*;
 pub use crate::compat::report::{sentence, summary, throughput_summary};
@@ -17,6 +17,7 @@ const VIOLATIONS_MAX: usize = 3;
 
 pub(crate) fn summary_with(report: &RunReport, diagnosis: &Diagnosis) -> String {
     let mut text = wrap(&sentence_with(report, diagnosis));
+    text.extend(slow_time::note(&report.figures).map(|note| wrap(&note)));
     text.extend(diagnosis.warnings.iter().map(|warning| wrap(&format!("Warning: {warning}."))));
     writeln!(text).ok();
     write_details(report, &mut text).ok();

@@ -100,9 +100,11 @@ pub(crate) fn machine() -> Machine {
         text.lines().find(|line| line.starts_with(key)).and_then(|line| Some(line.split_once(':')?.1.trim().to_owned()))
     };
     let memory = value(&read("/proc/meminfo"), "MemTotal").and_then(|text| text.split_whitespace().next()?.parse::<u64>().ok());
+    let model = value(&read("/proc/cpuinfo"), "model name").unwrap_or_default();
+    let factor = crate::slow_time::factor();
     Machine {
-        processors: process::processors() as u32,
-        model: value(&read("/proc/cpuinfo"), "model name").unwrap_or_default(),
+        processors: process::processors() as u32 * factor,
+        model: if factor > 1 { format!("{model}, virtual in slow time with a factor of {factor}") } else { model },
         system: format!("Linux {}", read("/proc/sys/kernel/osrelease").trim()),
         memory_bytes: memory.unwrap_or(0) * 1024,
     }

@@ -13,6 +13,9 @@ use crate::plan::Population;
 use crate::scenario::Scenario;
 use crate::users::{TestUser, add_all};
 
+/// Tokens that are at most this old after the rooms were created are not replaced again.
+const FRESH: Duration = Duration::from_secs(60);
+
 pub struct Copies {
     /// The scenario of one copy.
     scenario: Scenario,
@@ -20,13 +23,22 @@ pub struct Copies {
     /// Both lists hold one copy after another.
     accounts: Vec<TestUser>,
     rooms: Vec<RoomId>,
+    /// The rooms of the next step, each with its head.
+    heads: Vec<(RoomId, u64)>,
     signed_in_at: Instant,
 }
 
 impl Copies {
     pub fn new(scenario: &Scenario) -> Self {
         let population = Population::of(scenario);
-        Self { scenario: scenario.clone(), population, accounts: Vec::new(), rooms: Vec::new(), signed_in_at: Instant::now() }
+        Self {
+            scenario: scenario.clone(),
+            population,
+            accounts: Vec::new(),
+            rooms: Vec::new(),
+            heads: Vec::new(),
+            signed_in_at: Instant::now(),
+        }
     }
 
     /// The numbers of accounts and of rooms in `count` copies.
@@ -40,34 +52,13 @@ impl Copies {
     }
 
     /// Creates what is missing for `Scenario::copies(count)`. No request of an earlier step may still be in progress.
-    pub async fn prepare(
-        &mut self,
-        count: u32,
-        options: &Options,
-        deployment: &Deployment,
-        on_event: RunEventSink<'_>,
-    ) -> Result<Prepared> {
-        let target_config = target_config(options, true);
-        let target = target_config.build()?.node(options.addresses[0]);
+    pub async fn create(&mut self, count: u32, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<()> {
+        let target = target_config(options, true).build()?.node(options.addresses[0]);
         let api = deployment.server_api(target).context("a search for the user limit needs an API key")?;
-        let (accounts, rooms) = self.size(count);
+        let (_, rooms) = self.size(count);
         let accounts_each = self.population.accounts() as usize;
         let rooms_each = self.population.rooms.len();
-
-        self.drop_old_tokens();
-        let missing = self.accounts.len() as u32..accounts;
-        if !missing.is_empty() {
-            let first = missing.start;
-            let progress = |done| on_event(RunEvent::Preparing { what: "signing in", done, all: accounts });
-            let created = match options.nodes.first().filter(|node| node.is_managed()) {
-                Some(node) => {
-                    let names = missing.map(|number| deployment.id.name(number + 1)).collect();
-                    add_all(&*node.process().await?, names, true, &|done| progress(first + done)).await?
-                }
-                None => deployment.create_users(target, target_config.sources, missing, &progress).await?,
-            };
-            self.accounts.extend(created);
-        }
+        self.sign_in(count, options, deployment, on_event).await?;
 
         let first = self.rooms.len() as u32;
         let members_of = |number: u32| -> Vec<usize> {
@@ -79,16 +70,54 @@ impl Copies {
         let has_viewers = self.scenario.has_action(|kind| kind == ActionKind::View);
         let progress = |done| on_event(RunEvent::Preparing { what: "creating rooms", done: first + done, all: rooms });
         let created = api.create_rooms(deployment.id, first, &self.accounts, &members, has_viewers, &progress).await?;
-        let mut heads = api.with_heads(&self.rooms[..first.min(rooms) as usize]).await?;
+        self.heads = api.with_heads(&self.rooms[..first.min(rooms) as usize]).await?;
         self.rooms.extend(created.iter().map(|(id, _)| *id));
-        heads.extend(created);
+        self.heads.extend(created);
+        Ok(())
+    }
 
-        let accounts = interleave(&self.accounts, accounts_each, count);
-        let mut prepared = Prepared::existing(accounts, interleave(&heads, rooms_each, count), options);
-        prepared.target_config = target_config;
+    /// Follows `create` with the same count, just before the users connect.
+    pub async fn prepared(
+        &mut self,
+        count: u32,
+        options: &Options,
+        deployment: &Deployment,
+        on_event: RunEventSink<'_>,
+    ) -> Result<Prepared> {
+        if self.signed_in_at.elapsed() > FRESH {
+            self.sign_in(count, options, deployment, on_event).await?;
+        }
+        let accounts = interleave(&self.accounts, self.population.accounts() as usize, count);
+        let mut prepared = Prepared::existing(accounts, interleave(&self.heads, self.population.rooms.len(), count), options);
+        prepared.target_config = target_config(options, true);
         prepared.settings.prose = self.scenario.has_action(ActionKind::uses_rest);
         prepared.settings.api_key = deployment.api_key.clone().filter(|_| self.scenario.has_action(ActionKind::needs_api_key));
         Ok(prepared)
+    }
+
+    /// Creates the missing accounts, and replaces tokens that would not outlast a step.
+    async fn sign_in(&mut self, count: u32, options: &Options, deployment: &Deployment, on_event: RunEventSink<'_>) -> Result<()> {
+        self.drop_old_tokens();
+        let (accounts, _) = self.size(count);
+        let missing = self.accounts.len() as u32..accounts;
+        if missing.is_empty() {
+            return Ok(());
+        }
+        let first = missing.start;
+        let progress = |done| on_event(RunEvent::Preparing { what: "signing in", done, all: accounts });
+        let created = match options.nodes.first().filter(|node| node.is_managed()) {
+            Some(node) => {
+                let names = missing.map(|number| deployment.id.name(number + 1)).collect();
+                add_all(&*node.process().await?, names, true, &|done| progress(first + done)).await?
+            }
+            None => {
+                let target_config = target_config(options, true);
+                let target = target_config.build()?.node(options.addresses[0]);
+                deployment.create_users(target, target_config.sources, missing, &progress).await?
+            }
+        };
+        self.accounts.extend(created);
+        Ok(())
     }
 
     /// A worker that renews a token makes the one here invalid, so the accounts sign in again before any worker would.

@@ -21,6 +21,7 @@ use crate::history::Run;
 use crate::measure::Tally;
 use crate::report::RunReport;
 use crate::scenario::Scenario;
+use crate::slow_time::Measurement;
 
 /// An overloaded node may never respond.
 const VERSION_TIMEOUT: Duration = Duration::from_secs(10);
@@ -97,6 +98,7 @@ impl<'a> Connected<'a> {
     pub async fn load_phases(self, phases: Range<usize>) -> Result<Loaded<'a>> {
         let Self { setup, mut fleet, monitor, .. } = self;
         let scenario = Scenario { phase: setup.scenario.phase[phases.clone()].to_vec(), ..setup.scenario.clone() };
+        let _measurement = Measurement::start();
         let lock_times = LockTimes::start(&setup.options.nodes).await;
         let results = run_phases(&scenario, phases, &setup, &mut fleet, monitor).await?;
         lock_times.print().await;

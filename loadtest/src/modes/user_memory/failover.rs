@@ -17,20 +17,21 @@ use tokio::time::{Instant, sleep, timeout};
 use super::batches::{self, Batch, Dataset, SignedIn, WORKERS_PER_BATCH, first_target};
 use super::hold;
 use super::monitor::Monitor;
-use super::results::{Results, clients_back};
+use super::results::{Results, clients_back, memory_figures, new_node_figures, nodes_busy};
 use crate::client::Client;
 use crate::cluster::CpuSnapshot;
 use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
-use crate::modes::output;
 use crate::modes::run::ScenarioOptions;
+use crate::modes::{output, user_limit};
 use crate::peers::usage::process_resident_bytes;
-use crate::process;
+use crate::process::{self, CpuCgroups, CpuQuota};
 use crate::realistic;
 use crate::report::Figure;
 use crate::report::file::ReportFile;
 use crate::run::{self, Connected, Disconnects, DisplacedUsers, MonitoredNode, RunEvent, RunEventSink};
 use crate::scenario::{Scenario, Span};
+use crate::slow_time;
 use crate::view::View;
 
 /// Enough that the killed node almost certainly owns some.
@@ -40,6 +41,10 @@ const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_DATASETS: usize = 3;
 const CONNECT_ATTEMPTS: u32 = 3;
 const RETRY_DELAY: Duration = Duration::from_secs(10);
+/// Concurrent first connections per worker in slow time, where each one waits longer for the nodes' timers.
+const SLOW_CONNECTING_MAX: u32 = 128;
+/// With all users connected, the set-up runs at this share of the factor of slow time or above.
+const SET_UP_FACTOR_SHARE: f64 = 0.5;
 /// How long a stage's traffic runs before its node is added.
 const JOIN_DELAY: Duration = Duration::from_secs(1);
 
@@ -49,6 +54,12 @@ pub struct Options {
     /// Hold all connections under traffic for this long before the kill, such as 10m, and add a node after it
     #[arg(long, value_name = "TIME", requires = "failover")]
     hold: Option<Span>,
+    /// Keep the traffic running for this long after the node is added [default: as --hold, within 40s to 2m]
+    #[arg(long, value_name = "TIME", requires = "hold")]
+    after_join: Option<Span>,
+    /// Limit each node to this many cores, such as 0.5, once the users are connected; requires permission to create cgroups
+    #[arg(long, value_name = "CORES", requires = "failover", value_parser = CpuQuota::parse)]
+    node_cpu: Option<CpuQuota>,
     /// Connect over TLS
     #[arg(long, requires = "failover")]
     tls: bool,
@@ -78,6 +89,9 @@ impl Options {
         if let Some(duration) = self.hold {
             hold::insert_phases(&mut scenario, duration);
         }
+        if let Some((duration, join)) = self.after_join.zip(scenario.phase.last_mut()) {
+            join.lasts = duration;
+        }
         Scenario::read(&scenario.to_toml()).map_err(|errors| anyhow::anyhow!("{}", errors[0].what))
     }
 }
@@ -96,17 +110,27 @@ pub async fn execute(
     let mut keys = Vec::new();
     let trust = options.tls.then(|| realistic::enable_tls(certificates.path(), &mut keys)).transpose()?;
     node.set.extend(keys.into_iter().map(|(section, key, value)| (section.to_owned(), key.to_owned(), value)));
+    let real_start_us = slow_time::real_us();
     let monitor = Monitor::new(scenario.people.users);
     let stop = run::StopSignal::default();
     let view = View::open(scenario, &stop, output.metrics).await?;
     let nodes = node.nodes.max(3);
     // The nodes share the cores, so a thread per core in each would only add wake-ups.
     let node_threads = std::env::var_os("TOKIO_WORKER_THREADS").is_none().then(|| (process::processors() as u64).div_ceil(nodes.into()));
+    let node_threads = options.node_cpu.map(CpuQuota::whole_cores).or(node_threads);
+    // Declared before the nodes, so that they are removed after those have exited.
+    let cgroups = options.node_cpu.map(|quota| user_limit::create_cgroups(quota, nodes)).transpose()?;
     let node = node::Options { group: true, nodes, node_threads, workers: WORKERS_PER_BATCH, ..node };
     let on_event = |event| view.on_event(event);
     let mut targets = stop.cancel_on_request(TargetNodes::prepare(&node, "crowd")).await?;
     targets.options.trust = trust;
     targets.options.converge = RECOVERY_TIMEOUT;
+    if slow_time::factor() > 1 {
+        targets.options.connecting_max = SLOW_CONNECTING_MAX;
+    }
+    if let Some(cgroups) = &cgroups {
+        cgroups.attach(&targets.nodes.iter().map(MonitoredNode::pid).collect::<Vec<_>>())?;
+    }
     let mut results = Results::default();
     let json = output.json.as_deref();
     let run = Run {
@@ -117,7 +141,11 @@ pub async fn execute(
         connect_timeout,
         json,
         on_event: &on_event,
+        cgroups: cgroups.as_ref(),
+        real_start_us,
+        empty_bytes: resident_bytes(&targets.nodes),
         killed_us: Cell::new(None),
+        added_at: Cell::new(None),
     };
     let failure = tokio::select! {
         result = run.measure(&mut results) => result.err().map(|error| format!("{error:#}")),
@@ -129,6 +157,10 @@ pub async fn execute(
     output.finish(&results.report().with_context(|| monitor.to_string())?)
 }
 
+fn resident_bytes(nodes: &[MonitoredNode]) -> u64 {
+    nodes.iter().map(|node| process_resident_bytes(node.pid())).sum()
+}
+
 struct Run<'a> {
     scenario: &'a Scenario,
     settings: &'a Options,
@@ -137,8 +169,14 @@ struct Run<'a> {
     connect_timeout: Duration,
     json: Option<&'a Path>,
     on_event: RunEventSink<'a>,
+    cgroups: Option<&'a CpuCgroups>,
+    real_start_us: u64,
+    /// The nodes' memory before they had any account.
+    empty_bytes: u64,
     /// The Unix time of the kill, until its stage has been reported.
     killed_us: Cell<Option<u64>>,
+    /// When the new node was started.
+    added_at: Cell<Option<Instant>>,
 }
 
 /// What a stage measured besides the users' traffic, and whether that succeeded.
@@ -147,6 +185,11 @@ type Measurement = (Option<Figure>, Result<()>);
 impl Run<'_> {
     fn print(&self, text: String) {
         (self.on_event)(RunEvent::Wanted(text));
+    }
+
+    /// Unlike every other time, this is never slowed.
+    fn real_elapsed(&self) -> Duration {
+        Duration::from_micros(slow_time::real_us() - self.real_start_us)
     }
 
     async fn measure(&self, results: &mut Results) -> Result<()> {
@@ -168,7 +211,11 @@ impl Run<'_> {
         if connected.is_empty() {
             return Ok(());
         }
-        results.add_figure(Figure::cost("set-up", self.monitor.elapsed().as_secs_f64(), "s").with_detail("until the users were connected"));
+        let set_up = Figure::cost("set-up", self.real_elapsed().as_secs_f64(), "s");
+        results.add_figure(set_up.with_detail("of real time, until the users were connected"));
+        // Both also cover the verification, during which clients may still be returning.
+        let _slowed = slow_time::Measurement::start();
+        let _limit = self.cgroups.map(CpuCgroups::limit).transpose()?;
 
         let phases = &self.scenario.phase;
         let kill_at = self.scenario.fault[0].at.duration();
@@ -199,7 +246,7 @@ impl Run<'_> {
             let state = dataset.as_ref().map_or_else(|error| format!("postponed: {error:#}"), |_| "created".to_owned());
             datasets.push(dataset.ok());
             let done = datasets.len();
-            let seconds = self.monitor.elapsed().as_secs();
+            let seconds = self.real_elapsed().as_secs();
             self.print(format!("after {seconds} s, the accounts and rooms of batch {done} of {} were {state}", batches.len()));
         }
         datasets.resize_with(batches.len(), || None);
@@ -210,6 +257,8 @@ impl Run<'_> {
             let connect = async {
                 connected.push(self.connect(batch, dataset, signed_in.take(), on_event).await?);
                 self.monitor.add(batch.scenario.people.users);
+                let share = self.monitor.connections() as f64 / f64::from(self.scenario.people.users);
+                slow_time::limit_set_up_speed(share * SET_UP_FACTOR_SHARE);
                 self.print(self.monitor.to_string());
                 anyhow::Ok(())
             };
@@ -259,6 +308,7 @@ impl Run<'_> {
         connected: &mut Vec<Connected<'_>>,
         results: &mut Results,
     ) -> Result<()> {
+        let slowed = slow_time::Measurement::start();
         let loads = join_all(connected.drain(..).map(|batch| batch.load_phases(phases.clone())));
         let work = CpuSnapshot::around(self.cluster.group.as_deref(), &self.scenario.phase[phases.clone()], join(loads, measurement));
         let ((loaded, (own, outcome)), before, after) = work.await;
@@ -266,9 +316,14 @@ impl Run<'_> {
         let mut usage = after.figures_since(&before);
         let generator_cores: f64 = loaded.iter().flatten().map(|batch| batch.generator_cores()).sum();
         usage.push(Figure::cost("generator CPU", generator_cores, "cores"));
-        usage.push(self.nodes_memory());
+        let running: Vec<_> = self.nodes().into_iter().filter(|node| !node.has_exited()).collect();
+        let limit_cores = self.cgroups.map(|cgroups| cgroups.quota().cores() * running.len() as f64);
+        let busy = nodes_busy(&usage, limit_cores, run::machine().processors.into());
+        usage.extend(busy);
+        usage.extend(memory_figures(resident_bytes(&running), self.empty_bytes, self.monitor.connections()));
+        usage.extend(slowed.figures());
         let mut own = Vec::from_iter(own);
-        own.extend(self.new_node_connections().await);
+        own.extend(self.new_node(running.len()).await.into_iter().flatten());
         let mut reports = Vec::new();
         for checked in join_all(loaded.into_iter().map(|batch| async move { batch?.checkpoint().await })).await {
             match checked {
@@ -296,16 +351,11 @@ impl Run<'_> {
         self.cluster.group.as_ref().map(|cluster| cluster.nodes()).unwrap_or_default()
     }
 
-    fn nodes_memory(&self) -> Figure {
-        let bytes: u64 = self.nodes().iter().map(|node| process_resident_bytes(node.pid())).sum();
-        Figure::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files")
-    }
-
     /// `None` before the join.
-    async fn new_node_connections(&self) -> Option<Figure> {
+    async fn new_node(&self, running_nodes: usize) -> Option<[Figure; 2]> {
         let nodes = self.nodes();
         let connections = hold::metric(nodes.get(self.cluster.nodes.len())?, "hubbub_edge_connections").await?;
-        Some(Figure::gain("new node", connections, "connections").with_detail("at the end of the join"))
+        Some(new_node_figures(connections, self.monitor.connections(), running_nodes, self.added_at.get()?.elapsed()))
     }
 
     /// Fails the run if a node other than the killed one has exited. Its users move to other nodes, so their checks would pass.
@@ -341,13 +391,18 @@ impl Run<'_> {
         (Some(Figure::cost("failover", seconds, "s").with_detail(detail)), outcome)
     }
 
-    /// The new node takes the killed node's client address, so that the users whom the others move can reach it.
+    /// The new node takes the killed node's client address, so that the users whom the others move can reach it, and its CPU limit.
     async fn add_node(&self) -> Measurement {
         sleep(JOIN_DELAY).await;
         let started = Instant::now();
+        self.added_at.set(Some(started));
         let join = async {
             let cluster = self.cluster.group.as_ref().context("the nodes do not form a cluster")?;
-            cluster.add_node_at(self.cluster.addresses.last().copied()).await
+            cluster.add_node_at(self.cluster.addresses.last().copied()).await?;
+            if let Some((cgroups, node)) = self.cgroups.zip(self.nodes().pop()) {
+                cgroups.attach_at(self.cluster.nodes.len() - 1, node.pid())?;
+            }
+            anyhow::Ok(())
         };
         let outcome = timeout(RECOVERY_TIMEOUT, join).await.context("the new node was not ready within two minutes").flatten();
         let detail = if outcome.is_ok() { "until a new node was ready" } else { "until the new node failed" };

@@ -54,6 +54,10 @@ impl Monitor {
         self.peak.set((self.peak.get().0 + u64::from(connections), self.elapsed()));
     }
 
+    pub fn connections(&self) -> u64 {
+        self.peak.get().0
+    }
+
     pub fn elapsed(&self) -> Duration {
         self.start.elapsed()
     }

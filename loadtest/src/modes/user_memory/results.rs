@@ -1,6 +1,8 @@
 //! Pure. The results of the stages of `user-memory --failover`. A later failure adds to them and never replaces them.
 
-use crate::report::{Figure, Integrity, RunReport, Verdict, judge};
+use std::time::Duration;
+
+use crate::report::{Figure, Integrity, RunReport, Verdict, judge, slow_time};
 use crate::run::DisplacedUsers;
 
 #[derive(Default)]
@@ -51,6 +53,7 @@ impl Results {
             let rates = reports.iter().filter_map(|report| report.action(action)).map(|counted| counted.per_second);
             figures.push(Figure::gain(name, rates.fold(0.0, |sum, rate| sum + rate), "per second"));
         }
+        let note = slow_time::note(&usage);
         figures.extend(usage);
         if std::mem::replace(&mut self.has_stage, true) {
             figures.iter_mut().for_each(|figure| figure.name = format!("{} ({stage})", figure.name));
@@ -62,6 +65,7 @@ impl Results {
         self.worst = self.worst.take().into_iter().chain(reports).rev().max_by_key(|report| report.exit_code);
         let mut lines = vec![format!("after the {stage}:")];
         lines.extend(Figure::table(&figures).to_string().lines().map(str::to_owned));
+        lines.extend(note);
         let violations = self.worst.iter().flat_map(|report| &report.integrity.offences).take(3);
         lines.extend(violations.map(|violation| format!("VIOLATION: {}", violation.what)));
         lines.extend(self.failures.iter().map(|reason| format!("FAILED: {reason}")));
@@ -91,6 +95,40 @@ pub fn clients_back(users: DisplacedUsers, killed_us: u64, now_us: u64) -> Optio
     let bound = if users.offline == 0 { "" } else { "at least: only " };
     let detail = format!("{bound}{} of the killed node's {total} clients reconnected", users.back);
     (total > 0).then(|| Figure::cost("clients back", until_us.saturating_sub(killed_us) as f64 / 1e6, "s").with_detail(detail))
+}
+
+/// The nodes' share of the CPU time that they could have used: `limit_cores` together or, without a limit, what the other processes leave
+/// of `machine_cores`. `usage` has the figures of a `CpuSnapshot`.
+pub fn nodes_busy(usage: &[Figure], limit_cores: Option<f64>, machine_cores: f64) -> Option<Figure> {
+    let cores = |name: &str| usage.iter().find(|figure| figure.name == name).map(|figure| figure.value);
+    let used = cores("nodes CPU")?;
+    let (available, source) = match limit_cores {
+        Some(limit) => (limit, "--node-cpu allows"),
+        None => (used + (machine_cores - cores("machine CPU")?).max(0.0), "other processes leave"),
+    };
+    Some(
+        Figure::cost("nodes busy", used * 100.0 / available.max(f64::EPSILON), "%")
+            .with_detail(format!("of the {available:.2} cores that {source}")),
+    )
+}
+
+/// `empty_bytes` is what the nodes used before they had any account.
+pub fn memory_figures(bytes: u64, empty_bytes: u64, users: u64) -> [Figure; 2] {
+    let growth = format!("{} without the memory of the empty nodes", bytes.saturating_sub(empty_bytes) / users.max(1));
+    [
+        Figure::cost("nodes memory", (bytes >> 20) as f64, "MiB").with_detail("resident, without mapped files"),
+        Figure::cost("memory per user", (bytes / users.max(1)) as f64, "bytes").with_detail(growth),
+    ]
+}
+
+/// `nodes` counts the running ones, including the new one, which was started `age` ago.
+pub fn new_node_figures(connections: f64, users: u64, nodes: usize, age: Duration) -> [Figure; 2] {
+    let even = users as f64 / nodes as f64;
+    let detail = format!("of an even {even:.0} connections, {} s after its start", age.as_secs());
+    [
+        Figure::gain("new node", connections, "connections").with_detail("at the end of the join"),
+        Figure::gain("new node's share", connections * 100.0 / even, "%").with_detail(detail),
+    ]
 }
 
 #[cfg(test)]
@@ -136,6 +174,15 @@ mod tests {
             clients_back(DisplacedUsers { offline, back, last_back_us: 4_000_000 }, 1_000_000, 9_000_000).map(|figure| figure.value)
         };
         assert_eq!([seconds(0, 5), seconds(1, 4), seconds(0, 0)], [Some(3.0), Some(8.0), None]);
+    }
+
+    #[test]
+    fn shares_are_relative_to_what_the_nodes_could_have() {
+        let usage = [Figure::cost("nodes CPU", 3.0, "cores"), Figure::cost("machine CPU", 8.0, "cores")];
+        assert_eq!([Some(4.0), None].map(|limit| nodes_busy(&usage, limit, 10.0).unwrap().value), [75.0, 60.0]);
+        assert_eq!(new_node_figures(40.0, 200, 4, Duration::ZERO)[1].value, 80.0);
+        let [_, per_user] = memory_figures(12_000, 2_000, 10);
+        assert!(per_user.value == 1_200.0 && per_user.detail.starts_with("1000 "), "{per_user:?}");
     }
 
     #[test]

@@ -8,7 +8,7 @@ pub use table::interval;
 
 use bootstrap::Interval;
 
-use super::{RunReport, Verdict};
+use super::{RunReport, Verdict, slow_time};
 use crate::measure::Samples;
 
 pub const METHOD: &str = "Method: the measured part of each run is split into up to 60 slices, each with its own histograms. Every result is \
@@ -90,7 +90,8 @@ pub fn compare(first: &[RunReport], second: &[RunReport]) -> Comparison {
         }
     }
     rows.extend(cpu_row(first, second));
-    for name in distinct(first.iter().flat_map(|run| &run.figures).map(|figure| figure.name.as_str())) {
+    let results = first.iter().flat_map(|run| &run.figures).filter(|figure| !slow_time::is_condition(figure));
+    for name in distinct(results.map(|figure| figure.name.as_str())) {
         rows.extend(headline_row(name, first, second));
     }
     Comparison { caveats: caveats(first, second), runs: (first.len(), second.len()), rows }
@@ -114,13 +115,20 @@ fn is_same_scenario(first: &[RunReport], second: &[RunReport]) -> bool {
     first.iter().chain(second).all(|run| run.scenario.name == first[0].scenario.name && settings(run).eq(settings(&first[0])))
 }
 
+/// Whether all runs have the same factor of slow time, or none.
+pub(crate) fn has_one_factor(first: &[RunReport], second: &[RunReport]) -> bool {
+    first.iter().chain(second).all(|run| slow_time::factor(&run.figures) == slow_time::factor(&first[0].figures))
+}
+
 fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
     let mut caveats = Vec::new();
     let all = || first.iter().chain(second);
     if !is_same_scenario(first, second) {
         caveats.push("the scenarios differ".to_owned());
     }
-    if all().any(|run| run.machine != first[0].machine) {
+    if !has_one_factor(first, second) {
+        caveats.push("the factors of slow time differ, which alone changes latencies and CPU time".to_owned());
+    } else if all().any(|run| run.machine != first[0].machine) {
         caveats.push("the machines differ".to_owned());
     }
     for (side, runs) in [("first", first), ("second", second)] {
@@ -131,6 +139,9 @@ fn caveats(first: &[RunReport], second: &[RunReport]) -> Vec<String> {
             }
             if run.verdict == Verdict::Red {
                 caveats.push(format!("{name} is red: it failed its integrity checks"));
+            }
+            if slow_time::saturated_s(&run.figures) > 0.0 {
+                caveats.push(format!("{name} saturated the real machine in slow time"));
             }
             if run.stopped_s.is_some() {
                 caveats.push(format!("{name} was interrupted"));

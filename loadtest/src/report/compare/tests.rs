@@ -31,6 +31,14 @@ fn change(first: &[RunReport], second: &[RunReport], name: &str) -> Change {
 }
 
 #[test]
+fn different_factors_of_slow_time_are_a_caveat_and_no_result() {
+    let slowed = |factor| [RunReport { figures: slow_time::figures(factor, 2, slow_time::MachineLoad::default()), ..noisy_run(5, 1_000) }];
+    let is_flagged = |second: &[RunReport]| compare(&slowed(4), second).caveats.iter().any(|caveat| caveat.contains("slow time"));
+    assert!(!is_flagged(&slowed(4)) && is_flagged(&slowed(5)) && is_flagged(&[noisy_run(5, 1_000)]));
+    assert!(compare(&slowed(4), &slowed(5)).rows.iter().all(|row| row.name.starts_with("post")));
+}
+
+#[test]
 fn run_does_not_differ_from_itself() {
     let run = [noisy_run(40, 1_000)];
     assert!(compare(&run, &run).rows.iter().all(|row| row.change == Change::None));

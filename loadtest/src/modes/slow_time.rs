@@ -1,0 +1,69 @@
+//! `--slow-time`: decides whether a command can run in slow time. Every process that takes part must be one that the harness starts.
+
+use anyhow::{Result, bail, ensure};
+use clap::ArgMatches;
+use clap::parser::ValueSource;
+
+use super::BENCHMARKS;
+
+/// These start their nodes only with `--start`.
+const WITH_START: [&str; 6] = ["quick", "run", "capacity", "soak", "storm", "jitter"];
+/// The IDs of the options that involve other processes, and what those are.
+const OUTSIDERS: [(&str, &str); 6] = [
+    ("contact_points", "the database of --cql"),
+    ("cql", "the database of --cql"),
+    ("listen", "remote workers"),
+    ("api_key_file", "a running server"),
+    ("info", "the programs that use --info"),
+    ("peer", "Centrifugo"),
+];
+/// Other servers may read the clock without libc, as Go and Java can.
+const SLOWED_PEERS: [&str; 2] = ["another-hubbub", "floor"];
+
+pub fn check(matches: &ArgMatches) -> Result<()> {
+    let Some((name, options)) = matches.subcommand() else { bail!("--slow-time needs a command, such as `quick --start`") };
+    let is_given = |id: &str| options.ids().any(|it| it.as_str() == id) && options.value_source(id) == Some(ValueSource::CommandLine);
+    if WITH_START.contains(&name) {
+        ensure!(is_given("start"), "--slow-time cannot slow a running server; use --start");
+    } else {
+        ensure!(name == "chaos" || BENCHMARKS.contains(&name), "--slow-time is for commands that start nodes, and `{name}` starts none");
+    }
+    if let Some((_, outsider)) = OUTSIDERS.iter().find(|(id, _)| is_given(id)) {
+        bail!("--slow-time cannot slow {outsider}");
+    }
+    if is_given("peers") {
+        for (peer, _) in options.get_many::<(String, String)>("peers").into_iter().flatten() {
+            ensure!(SLOWED_PEERS.contains(&peer.as_str()), "--slow-time cannot slow the peer {peer}, only {}", SLOWED_PEERS.join(" and "));
+        }
+    }
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    fn refusal(line: &str) -> Option<String> {
+        let matches = crate::modes::command().get_matches_from(format!("hubbub-bench {line} --slow-time 4").split_whitespace());
+        super::check(&matches).err().map(|error| error.to_string())
+    }
+
+    #[test]
+    fn only_runs_whose_processes_are_all_slowed_are_accepted() {
+        for line in ["run town --start", "chaos --cluster", "crowd --failover", "scale-out", "overload", "peers --peer floor=x"] {
+            assert_eq!(refusal(line), None, "{line}");
+        }
+        for (line, reason) in [
+            ("", "needs a command"),
+            ("run town", "use --start"),
+            ("report run.json", "`report` starts none"),
+            ("chaos --cluster --cql 127.0.0.1:1", "the database"),
+            ("realistic --cql 127.0.0.1:1", "the database"),
+            ("run town --start --join 1 --listen 127.0.0.1:1", "remote workers"),
+            ("audience --api-key-file key", "a running server"),
+            ("audience --info info.json", "--info"),
+            ("overload --peer centrifugo=x", "Centrifugo"),
+            ("peers --peer floor=x --peer bun=x", "the peer bun"),
+        ] {
+            assert!(refusal(line).is_some_and(|refusal| refusal.contains(reason)), "{line}: {:?}", refusal(line));
+        }
+    }
+}
