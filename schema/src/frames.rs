@@ -52,7 +52,7 @@ server_events! {
     #[doc(hidden)]
     ReconnectTo {
         delay_ms: u32,
-        /// The origin of a node that has room. Try it first if your application has configured that address, and otherwise ignore it.
+        /// The origin of a node that has room. Try it first if it is configured or was in `ready.nodes`, and otherwise ignore it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         node: Option<String>,
     }

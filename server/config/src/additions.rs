@@ -52,7 +52,7 @@ pub struct ClusterAdditions {
     pub balance_connections: bool,
     /// The origin at which clients reach this node alone, such as `https://chat3.example.org`.
     ///
-    /// Nodes with too many connections then send clients here. A client follows only if its application has listed that address.
+    /// Nodes with too many connections then send clients here. A client follows only if its application or `edge.nodes` lists it.
     pub client_origin: String,
     /// Slots of a new cluster, fixed for the life of the data: a power of two up to 16,384.
     ///

@@ -15,7 +15,7 @@ export class Addresses {
   /** The one in use, then the others in the order in which they will be tried. */
   private readonly all: Address[];
 
-  constructor(private readonly known: readonly Address[]) {
+  constructor(known: readonly Address[]) {
     this.all = [...known];
     this.own = known[0]!;
     if (!this.own) throw new Error('`base` must name a node');
@@ -34,9 +34,9 @@ export class Addresses {
     for (const address of this.all.splice(0)) this.all.splice(random() * (this.count + 1), 0, address);
   }
 
-  /** Moves on to another address: to `named` if it was passed to the constructor, and otherwise to the next one. */
+  /** Moves on to another address: to `named` if it was passed or learned, and otherwise to the next one. */
   next(named?: string): void {
-    const index = this.all.indexOf(this.known.find((known) => known.base === named)!);
+    const index = this.all.findIndex((known) => known.base === named);
     this.all.push(...this.all.splice(0, Math.max(1, index)));
   }
 }

@@ -380,7 +380,7 @@ test('clients of one node move to different ones of the nodes that it names', ()
   expect(new Set(next)).toEqual(new Set(URLS.slice(1)));
 });
 
-test('a named address is next only if the application has passed it, and is not the current one', () => {
+test('a named address is next only if it was passed or learned, and is not the current one', () => {
   const after = (named: string) => {
     const addresses = new Addresses(['http://a', 'http://b', 'http://c'].map(addressOf));
     const random = vi.spyOn(Math, 'random').mockReturnValue(0.999);
@@ -390,7 +390,8 @@ test('a named address is next only if the application has passed it, and is not 
     return addresses.now.base;
   };
   expect(after('http://c')).toBe('http://c');
-  expect(['http://a', 'http://learned', 'http://other', 'http://c.other'].map(after)).toEqual(Array(4).fill('http://b'));
+  expect(after('http://learned')).toBe('http://learned');
+  expect(['http://a', 'http://other', 'http://c.other'].map(after)).toEqual(Array(3).fill('http://b'));
 });
 
 test('posts to more rooms at once than the request queue holds', async () => {

@@ -2612,7 +2612,7 @@ export interface Receipts {
 /** Close the connection and reconnect after this delay. */
 export interface Reconnect {
   delay_ms: number;
-  /** The origin of a node that has room. Try it first if your application has configured that address, and otherwise ignore it. */
+  /** The origin of a node that has room. Try it first if it is configured or was in `ready.nodes`, and otherwise ignore it. */
   node?: string;
 }
 
