@@ -20,9 +20,13 @@ const BALANCED_MIN: f64 = 200.0;
 /// An attempt starts when a node is further from its share than this, and ends when all are within `EVEN`.
 const UNEVEN: Tolerance = Tolerance { part: 0.15, connections: 8.0, deviations: 4.0 };
 const EVEN: Tolerance = Tolerance { part: 0.08, connections: 4.0, deviations: 0.0 };
-/// Behind a round-robin balancer, filling one node of `n` costs `n` moves for each connection. That is worth it up to this `n`. A larger
-/// cluster must gain a connection for at most this many moves.
-const SMALL_CLUSTER_MAX: usize = 8;
+/// Behind a round-robin balancer, filling one node of `n` costs `n` moves for each connection. Above this `n`, that would relieve the other
+/// nodes by less than 5%, so only cheap moves count as progress.
+const SMALL_CLUSTER_MAX: usize = 20;
+/// Moves are cheap if a gained connection costs at most this many, or if the cluster has at most this many nodes.
+const CHEAP_MOVES_MAX: usize = 8;
+/// The part of all connections that move in a round if moves are not cheap.
+const COSTLY_PART: f64 = 0.01;
 /// The part of its share that a node should gain in a round. All other nodes together could send it more clients than it can synchronize.
 const INTAKE_PART: f64 = 0.075;
 /// The part of its connections that a node moves in a round, without and with progress in the previous one.
@@ -30,9 +34,10 @@ const PROBING_PART: f64 = 0.03;
 const FULL_SPEED_PART: f64 = 0.15;
 const MOVES_MIN: f64 = 4.0;
 const MOVES_MAX: f64 = 3_000.0;
-/// An attempt fails after this many rounds without progress. A small cluster gets at least one per node: a client with a fixed list of
-/// addresses goes to the next one, so an excess advances by one node per round.
-const STALLED_ROUNDS: usize = 4;
+/// An attempt fails after this many rounds without progress. A small cluster gets one per node, within these limits: a client with a fixed
+/// list of addresses goes to the next one, so an excess advances by one node per round.
+const STALLED_ROUNDS_MIN: usize = 4;
+const STALLED_ROUNDS_MAX: usize = 12;
 /// The length of a node's successive pauses.
 const PAUSE_ROUNDS: Backoff<u64> = Backoff::new(12, 12 * 1_024).with_factor(4);
 /// A pause ends early once the node's connections have doubled and reached this number.
@@ -209,18 +214,21 @@ impl Balancer {
         if let Some(previous) = self.attempt.take() {
             let gained = (previous.deficit - deficit) * total;
             // A small cluster may be four times less efficient than round robin, because its samples are small too.
-            let moves_per_gain_max = if is_small { 4 * positions.len() } else { SMALL_CLUSTER_MAX };
+            let moves_per_gain_max = if is_small { 4 * positions.len() } else { CHEAP_MOVES_MAX };
             let required = f64::from(previous.moves) / moves_per_gain_max as f64;
             if gained >= required.max(0.5) {
                 self.stalled_rounds = 0;
                 part = FULL_SPEED_PART;
                 let moves_per_gain = (f64::from(previous.moves) / gained).max(1.0);
                 limit = pace_limit.min((f64::from(count(&targets)) * moves_per_gain) as u32);
+                if positions.len() > CHEAP_MOVES_MAX && moves_per_gain > CHEAP_MOVES_MAX as f64 {
+                    limit = limit.min(LIMIT_MIN.max((total * COSTLY_PART) as u32));
+                }
             } else {
                 attempt = previous;
             }
         }
-        let stalled_rounds_max = if is_small { positions.len().max(STALLED_ROUNDS) } else { STALLED_ROUNDS };
+        let stalled_rounds_max = if is_small { positions.len().clamp(STALLED_ROUNDS_MIN, STALLED_ROUNDS_MAX) } else { STALLED_ROUNDS_MIN };
         if self.stalled_rounds >= stalled_rounds_max {
             return Round { paused: self.pause_emptiest(positions), ..Round::default() };
         }

@@ -175,36 +175,49 @@ fn reports_are_readable_with_and_without_an_origin() {
     assert_eq!((from_older_node.report.node, from_older_node.origin), (report.node, None));
 }
 
-/// Seven full nodes and an empty one.
-fn joined(syncs_per_round: u32) -> Simulation {
-    let mut counts = [16_666; 8];
-    counts[7] = 0;
+/// The last of the nodes is empty, and the others are full.
+fn joined(nodes: usize, syncs_per_round: u32) -> Simulation {
+    let mut counts = vec![16_666; nodes];
+    counts[nodes - 1] = 0;
     Simulation { syncs_per_round, ..Simulation::new(Route::Random, 1, &counts) }
 }
 
 #[test]
+fn up_to_twenty_nodes_fill_a_new_one_slowly_behind_a_round_robin_balancer() {
+    for (route, nodes) in [(Route::RoundRobin, 9), (Route::RoundRobin, 13), (Route::Random, 13), (Route::RoundRobin, 20)] {
+        let mut simulation = Simulation { route, ..joined(nodes as usize, u32::MAX) };
+        let total = 16_666 * (nodes - 1);
+        let rounds: Vec<u32> = (0..HOUR / 4).map(|_| simulation.run(1)).collect();
+        // Each node's moves are rounded up.
+        assert!(rounds.iter().all(|moved| *moved <= total / 100 + nodes), "{route:?}, {nodes}: {rounds:?}");
+        simulation.assert_near(&vec![total / nodes; nodes as usize]);
+        assert_eq!(simulation.run(100), 0, "{route:?}, {nodes}");
+    }
+}
+
+#[test]
 fn moves_do_not_outrun_the_reconnects() {
-    for syncs_per_round in [100, 300, 600] {
-        let mut simulation = joined(syncs_per_round);
+    for (nodes, syncs_per_round) in [8, 13].into_iter().flat_map(|nodes| [(nodes, 100), (nodes, 300), (nodes, 600)]) {
+        let mut simulation = joined(nodes, syncs_per_round);
         for _ in 0..HOUR / 2 {
             simulation.run(1);
             let waiting: u32 = simulation.nodes.iter().map(|report| report.connecting).sum();
-            assert!(waiting <= 3 * 8 * syncs_per_round, "{waiting} clients wait for {syncs_per_round} syncs per node and round");
+            assert!(waiting <= 3 * nodes as u32 * syncs_per_round, "{waiting} clients wait for {nodes} times {syncs_per_round} syncs");
         }
-        assert!(simulation.counts()[7] >= 12_000, "{syncs_per_round}: {:?}", simulation.counts());
+        assert!(simulation.counts()[nodes - 1] >= 12_000, "{syncs_per_round}: {:?}", simulation.counts());
     }
 }
 
 #[test]
 fn moves_start_slowly_and_speed_up_while_the_clients_arrive_in_time() {
-    let mut simulation = joined(u32::MAX);
+    let mut simulation = joined(8, u32::MAX);
     let moved = [(); 5].map(|()| simulation.run(1) / 500);
     assert_eq!(moved, [0, 1, 2, 4, 8]);
 }
 
 #[test]
 fn clients_that_leave_do_not_stop_the_moves() {
-    let mut simulation = joined(u32::MAX);
+    let mut simulation = joined(8, u32::MAX);
     simulation.run(2);
     simulation.nodes[..7].iter_mut().for_each(|report| report.connections -= 1_000);
     assert_eq!(simulation.run(1), 0, "the missing clients may be the moved ones");
