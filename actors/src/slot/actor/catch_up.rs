@@ -21,6 +21,8 @@ const CONCURRENT_CATCH_UPS: usize = 32;
 /// Exists while the tail is open and some room is unchecked. Dropping it ends its tasks.
 pub(super) struct CatchUp {
     grant: u64,
+    /// The activation that started it. It continues during a restart under the same grant, until the next activation replaces it.
+    activation: u16,
     unchecked: FastMap<RoomId, Unchecked>,
     tasks: JoinSet<()>,
 }
@@ -38,6 +40,8 @@ struct Checker {
     ctx: Arc<SlotContext>,
     shared: Weak<SharedState>,
     slot: SlotId,
+    /// Identifies its catch-up.
+    activation: u16,
 }
 
 impl State {
@@ -57,8 +61,8 @@ impl State {
         }
         let (quiet, recent) = subscribed.into_iter().partition(|room| unchecked[room].tail.is_empty());
         let mut tasks = JoinSet::new();
-        tasks.spawn(self.checker().check_all(recent, quiet));
-        self.catch_up = Some(CatchUp { grant, unchecked, tasks });
+        tasks.spawn(self.checker(self.activation).check_all(recent, quiet));
+        self.catch_up = Some(CatchUp { grant, activation: self.activation, unchecked, tasks });
     }
 
     /// Whether the room may be activated. If not, it is checked now and then woken again.
@@ -67,15 +71,15 @@ impl State {
         let unchecked = catch_up.unchecked.get_mut(&room);
         let is_caught_up = unchecked.is_none();
         if unchecked.is_some_and(|room| !std::mem::replace(&mut room.is_urgent, true)) {
-            let checker = self.checker();
+            let checker = self.checker(catch_up.activation);
             catch_up.tasks.spawn(async move { checker.check(vec![room]).await });
         }
         self.catch_up = Some(catch_up);
         is_caught_up
     }
 
-    fn checker(&self) -> Checker {
-        Checker { ctx: self.ctx.clone(), shared: self.shared.clone(), slot: self.slot }
+    fn checker(&self, activation: u16) -> Checker {
+        Checker { ctx: self.ctx.clone(), shared: self.shared.clone(), slot: self.slot, activation }
     }
 
     /// `None` once the ring has another grant: a read may then have ended early, and the next activation completes the work.
@@ -137,7 +141,10 @@ impl Checker {
     async fn update(&self, change: impl FnOnce(&mut State)) {
         let Some(shared) = self.shared.upgrade() else { return };
         let Ok(mut update) = shared.lock_for(None).await else { return };
-        change(update.state());
+        // An aborted task runs until its next suspension. Its results say nothing about the rooms of a later catch-up.
+        if update.state().catch_up.as_ref().is_some_and(|catch_up| catch_up.activation == self.activation) {
+            change(update.state());
+        }
         update.finish();
     }
 }
