@@ -1,6 +1,6 @@
 //! The feed consumer: finds the users that each event may concern.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -83,6 +83,14 @@ impl Consumer for Events {
         self.notifier.record_reactions(room, events).await
     }
 
+    fn deferred(&self) -> HashMap<RoomId, u64> {
+        self.notifier.holds.held.lock().first_seqs()
+    }
+
+    fn abandon(&self, rooms: &HashSet<RoomId>) {
+        self.notifier.holds.held.lock().remove_rooms(rooms);
+    }
+
     async fn flush(&self) -> anyhow::Result<bool> {
         let is_due = self.flushed_at.lock().elapsed() >= CURSORS_EVERY;
         // A push is stored soon after `PROMPT`, unless the store fails.
@@ -100,7 +108,11 @@ impl Events {
     }
 
     async fn notify(&self, room: RoomId, seq: u64, trigger: Trigger, is_new: bool, watchers: &[Watcher]) -> anyhow::Result<()> {
-        let cause = if is_new && trigger == Trigger::Post { Cause::NewMessage } else { Cause::Revisit };
+        let cause = match trigger {
+            Trigger::Post if is_new => Cause::NewMessage,
+            Trigger::Post => Cause::Replay,
+            Trigger::Edit => Cause::Edit,
+        };
         let Some(subject) = self.notifier.subject(room, seq).await? else { return Ok(()) };
         let mut users: BTreeSet<UserId> = subject.mentioned.iter().copied().collect();
         if trigger == Trigger::Post {

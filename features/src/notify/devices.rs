@@ -1,14 +1,14 @@
-//! Push subscriptions, test pushes and attention reports.
+//! Push subscriptions and test pushes.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use schema::record::{Attention, Login, NotifyAccount, PushDevice, StoredNotifyAccount};
+use schema::record::{Login, NotifyAccount, PushDevice, StoredNotifyAccount};
 use schema::rest::{FullCreatePushSubscription, FullPushSubscriptionInfo, NotifyCapabilities, PushDelivery, PushProvider, PushStatus};
 use schema::{ErrorCode, LoginId, RoomId, UserId};
 use sha2::{Digest, Sha256};
-use store::{RecordsExt, Write};
+use store::RecordsExt;
 use url::Url;
 
 use super::subscription::Subscription;
@@ -22,7 +22,6 @@ const SIGNAL: &str = "notify.subscriptions";
 /// Per user. The oldest subscription makes way.
 const DEVICES_MAX: usize = 50;
 const ADDRESS_BYTES_MAX: usize = 4_096;
-const ATTENTION_MS: u64 = 90_000;
 
 pub fn is_live(device: &PushDevice, logins: &[Login], now: u64) -> bool {
     let is_signed_in = logins.iter().any(|login| login.id == device.login && !login.revoked && now <= login.expires_at);
@@ -109,16 +108,6 @@ impl Notifier {
     pub async fn test(&self, user: UserId) -> Result<Vec<PushDelivery>, Error> {
         let sends: Vec<_> = self.live_subscriptions(user).await?.into_iter().map(|live| self.test_device(live)).collect();
         try_join_all(sends).await
-    }
-
-    pub async fn report_attention(&self, user: UserId, login: LoginId, active: bool) -> Result<(), Error> {
-        let (last, stamp) = self.host.records().fetch::<Attention>(Attention::key_of(user)).await?.unzip();
-        let now = now_ms();
-        if !active && last.is_some_and(|last| last.login != login && now < last.until) {
-            return Ok(());
-        }
-        let report = Attention { user, login, until: if active { now + ATTENTION_MS } else { now } };
-        Ok(self.host.records().put_many(vec![Write::put(&report, now.max(stamp.unwrap_or(0) + 1))]).await?)
     }
 
     /// Keeps a subscription that was registered again since the push.

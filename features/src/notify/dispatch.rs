@@ -9,7 +9,7 @@ use store::records::decode;
 use store::{Range, Write};
 
 use super::decide::{Subject, activity, decide, matches_keyword};
-use super::plan::{Stored, plan};
+use super::plan::{HOLD_MS, Stored, plan};
 use super::recipients::Recipient;
 use super::send::{Push, delivery_write};
 use super::{Notifier, expiry, inbox};
@@ -21,10 +21,20 @@ const ROWS_PER_OUTCOME: usize = 200;
 pub enum Cause {
     /// The feed delivers the message for the first time, so it has no stored outcomes.
     NewMessage,
-    /// The feed delivers an edit, or a message that may have been handled before.
-    Revisit,
+    /// The feed delivers a message that may have been handled before.
+    Replay,
+    /// The feed delivers an edit.
+    Edit,
+    /// A user with a held push has left.
+    Release,
     /// A job. No cursor protects its pushes.
     FollowUp,
+}
+
+#[derive(Default)]
+pub struct Dispatched {
+    /// The push is held for at least one user.
+    pub is_held: bool,
 }
 
 #[derive(Default)]
@@ -35,6 +45,7 @@ struct Effects {
     outcomes: Vec<Write>,
     pushes: Vec<Push>,
     checks: Vec<(u64, UserId)>,
+    held: Vec<UserId>,
     digests: Vec<UserId>,
     signals: Vec<UserId>,
 }
@@ -54,8 +65,15 @@ impl Effects {
         }
         let outcome = OutcomeRow { user, week, room, seq, reason, delivery: None };
         let plan = plan(reason, stored, &recipient.subscriptions, subject.at, now);
+        self.held.extend(plan.is_held.then_some(user));
+        let has_activity = || activity(subject, situation).is_some() || matches_keyword(subject, &account.preferences.keywords, situation);
+        // An ordinary message stores nothing for an active user. `explain` infers that outcome.
+        if reason == NotifyReason::Active && stored.reason.is_none() && !has_activity() {
+            return;
+        }
         // A first attempt is stored with its result.
-        let is_stored = cause == Cause::FollowUp || stored.reason.is_some() || !stored.deliveries.is_empty() || plan.deliveries.is_empty();
+        let is_first = stored.deliveries.is_empty() && stored.reason.is_none_or(|earlier| earlier == NotifyReason::Active);
+        let is_stored = cause == Cause::FollowUp || !is_first || plan.deliveries.is_empty();
         self.notified.extend(stored.reason.is_none().then_some(user));
         if stored.reason != Some(reason) {
             // This outcome would be final, and an edit that adds a mention must still schedule a digest.
@@ -94,22 +112,35 @@ impl Effects {
 }
 
 impl Notifier {
-    pub(super) async fn dispatch(self: &Arc<Self>, subject: &Subject, users: &[UserId], cause: Cause) -> anyhow::Result<()> {
+    pub(super) async fn dispatch(self: &Arc<Self>, subject: &Subject, users: &[UserId], cause: Cause) -> anyhow::Result<Dispatched> {
         let week = subject.at / NOTIFY_WEEK_MS;
         if users.is_empty() || week < expiry::oldest_week(now_ms()) {
-            return Ok(());
+            return Ok(Dispatched::default());
         }
         // Checked before the outcomes are read, because a push leaves this set once it is stored.
         let users: Vec<UserId> = users.iter().copied().filter(|user| !self.unstored.contains(subject.room, subject.seq, *user)).collect();
         let stored: Vec<Stored> = match cause {
-            Cause::Revisit | Cause::FollowUp if !users.is_empty() => self.outcomes(subject, &users).await?,
+            Cause::Replay | Cause::Edit | Cause::Release | Cause::FollowUp if !users.is_empty() => self.outcomes(subject, &users).await?,
             _ => users.iter().map(|_| Stored::default()).collect(),
         };
         let (users, stored): (Vec<UserId>, Vec<Stored>) = users.into_iter().zip(stored).filter(|(_, stored)| stored.is_open()).unzip();
         if users.is_empty() {
-            return Ok(());
+            return Ok(Dispatched::default());
         }
-        let mut recipients = self.recipients(subject, &users).await?;
+        // Only a push that is held is decided again, so only then may cached state decide.
+        let may_hold = matches!(cause, Cause::NewMessage | Cause::Replay) && now_ms() < subject.at + HOLD_MS / 2;
+        let mut recipients = self.load_recipients(subject, &users, may_hold).await?;
+        for (recipient, stored) in recipients.iter_mut().zip(&stored) {
+            match cause {
+                // The notice of the user's leaving may have been lost.
+                Cause::NewMessage if !recipient.situation.is_active => self.holds.check_at(recipient.situation.user, 0),
+                // The end of a hold leaves no record, and must not turn into a push.
+                Cause::Replay | Cause::FollowUp if stored.deliveries.is_empty() => {
+                    recipient.situation.is_active |= recipient.has_outlasted_hold(subject);
+                }
+                _ => {}
+            }
+        }
         self.load_reads(subject, &mut recipients, &stored, cause).await?;
         let mut effects = Effects::default();
         for (recipient, stored) in recipients.iter().zip(&stored) {
@@ -123,11 +154,21 @@ impl Notifier {
                 self.host.records().put_many(writes).await?;
             }
         }
+        for &user in &effects.held {
+            let is_in_memory = match cause {
+                Cause::NewMessage | Cause::Replay | Cause::Edit => self.holds.add(user, subject),
+                Cause::Release => true,
+                Cause::FollowUp => false,
+            };
+            // Without a cursor or without memory, one job decides at the end of the hold.
+            effects.checks.extend((!is_in_memory).then_some((subject.at + HOLD_MS, user)));
+        }
         self.schedule_follow_up(subject.room, subject.seq, &effects.checks).await?;
         for user in effects.signals {
             self.host.signal_user(user, inbox::SIGNAL, "");
         }
-        self.start_pushes(subject, effects.pushes).await
+        self.start_pushes(subject, effects.pushes).await?;
+        Ok(Dispatched { is_held: !effects.held.is_empty() })
     }
 
     pub(super) async fn outcomes(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<Stored>, store::Error> {

@@ -1,6 +1,6 @@
 //! Answers "why was I not notified?".
 
-use schema::record::NOTIFY_WEEK_MS;
+use schema::record::{NOTIFY_WEEK_MS, Record, RoomWatcher};
 use schema::rest::{NotifyExplanation, NotifyOutcome as Outcome, NotifyReason as Reason, PushStatus};
 use schema::{ErrorCode, RoomId, UserId};
 
@@ -20,9 +20,10 @@ impl Notifier {
         let recipient = self.recipients(&subject, &[user]).await?.pop().ok_or(ErrorCode::Internal)?;
         let is_too_old = subject.at < self.ready().await?.1.max(expiry::oldest_week(now_ms()) * NOTIFY_WEEK_MS);
         let (outcome, reason) = match stored.reason {
-            Some(reason) => summarize(&stored, reason, now_ms() < subject.at + HOLD_MS),
+            Some(Reason::Active) if stored.sent_for.is_none() => self.explain_active(&subject, &recipient).await?,
+            Some(reason) => summarize(&stored, reason),
             None if is_too_old => (Outcome::Skipped, Reason::Expired),
-            None => infer(&subject, &recipient, is_processed),
+            None => self.infer(&subject, &recipient, is_processed).await?,
         };
         let Stored { reason: recorded, mut deliveries, .. } = stored;
         for delivery in &mut deliveries {
@@ -35,28 +36,45 @@ impl Notifier {
         }
         Ok(NotifyExplanation { outcome, reason, recorded: recorded.is_some(), deliveries })
     }
+
+    /// Nothing watches a held push, so a read or a deletion shows only in the current state.
+    async fn explain_active(&self, subject: &Subject, recipient: &Recipient) -> Result<(Outcome, Reason), Error> {
+        let now = now_ms();
+        if now >= subject.at + HOLD_MS {
+            return Ok((Outcome::Skipped, Reason::Active));
+        }
+        let has_read = self.has_read(subject, recipient.situation.user).await?;
+        let situation = Situation { has_read, is_active: true, ..recipient.situation };
+        let (Ok(reason) | Err(reason)) = decide(subject, &recipient.profile.account.preferences, &situation, now);
+        Ok((if reason == Reason::Active { Outcome::Pending } else { Outcome::Skipped }, reason))
+    }
+
+    /// An ordinary post stores nothing for members who are active or did not ask for it.
+    async fn infer(&self, subject: &Subject, recipient: &Recipient, is_processed: bool) -> Result<(Outcome, Reason), Error> {
+        // What the user is doing now says nothing about the time of the message.
+        let has_device = recipient.subscriptions.iter().any(|live| live.device.created_at <= subject.at);
+        let situation =
+            Situation { has_device, has_read: false, is_active: false, is_busy: false, is_connected: false, ..recipient.situation };
+        let reason = match decide(subject, &recipient.profile.account.preferences, &situation, subject.at) {
+            Ok(reason) => reason,
+            Err(reason) => return Ok((Outcome::Skipped, reason)),
+        };
+        let watcher = self.host.records().get(RoomWatcher { room: subject.room, user: situation.user }.key()).await?;
+        let was_watching = watcher.is_some_and(|row| row.stamp <= subject.at);
+        if was_watching && (is_processed || recipient.situation.is_active || recipient.was_active(subject)) {
+            return self.explain_active(subject, recipient).await;
+        }
+        Ok(if is_processed { (Outcome::Skipped, Reason::NotSubscribed) } else { (Outcome::Pending, reason) })
+    }
 }
 
-fn summarize(stored: &Stored, reason: Reason, may_be_held: bool) -> (Outcome, Reason) {
+fn summarize(stored: &Stored, reason: Reason) -> (Outcome, Reason) {
     let outcome = match reason {
         _ if stored.sent_for.is_some() => Outcome::Sent,
-        Reason::Active if may_be_held => Outcome::Pending,
         Reason::Expired if !stored.deliveries.is_empty() => Outcome::Failed,
         _ if !notifies(reason) => Outcome::Skipped,
         _ if stored.is_open() => Outcome::Pending,
         _ => Outcome::Failed,
     };
     (outcome, stored.sent_for.unwrap_or(reason))
-}
-
-/// An ordinary post stores nothing for members who did not ask for it.
-fn infer(subject: &Subject, recipient: &Recipient, is_processed: bool) -> (Outcome, Reason) {
-    // What the user is doing now says nothing about the time of the message.
-    let has_device = recipient.subscriptions.iter().any(|live| live.device.created_at <= subject.at);
-    let situation = Situation { has_device, has_read: false, is_active: false, is_busy: false, is_connected: false, ..recipient.situation };
-    match decide(subject, &recipient.profile.account.preferences, &situation, subject.at) {
-        Err(reason) => (Outcome::Skipped, reason),
-        Ok(_) if is_processed => (Outcome::Skipped, Reason::NotSubscribed),
-        Ok(reason) => (Outcome::Pending, reason),
-    }
 }

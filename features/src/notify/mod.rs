@@ -1,10 +1,12 @@
 //! Notifications: who is told about a message, and a record of why.
 //!
 //! The feed `consumer` finds a message's candidates. `dispatch` applies `decide` to each, and `send` pushes in the background. A
-//! follow-up job is stored only for a push that is held, slow or failing. Neither the feed nor a job waits for a push service.
+//! follow-up job is stored only for a push that is slow or failing. Neither the feed nor a job waits for a push service. A push to an
+//! active user is `held` in memory until `release` sends or drops it.
 
 mod accounts;
 mod attempted;
+mod attention;
 mod claim;
 mod clear;
 mod consumer;
@@ -15,6 +17,7 @@ mod dispatch;
 mod email;
 mod expiry;
 mod explain;
+mod held;
 mod inbox;
 mod keywords;
 mod outbox;
@@ -27,6 +30,7 @@ mod profiles;
 mod purpose;
 mod quiet_hours;
 mod recipients;
+mod release;
 mod ring;
 mod send;
 mod subject;
@@ -100,6 +104,8 @@ pub struct Notifier {
     names: Expiring<UserId, Option<Arc<User>>>,
     attempted: Arc<attempted::Attempted>,
     unstored: unstored::Unstored,
+    attention: attention::AttentionCache,
+    holds: release::Holds,
 }
 
 impl Notifier {
@@ -110,6 +116,8 @@ impl Notifier {
             outbox: outbox::Outbox::new(&host),
             watchers: cache::Cache::new(host.clone(), watchers::Watchers),
             attempted: attempted::Attempted::new(&host),
+            attention: attention::AttentionCache::new(&host),
+            holds: release::Holds::new(),
             host,
             config,
             blocks,
@@ -131,6 +139,9 @@ impl Notifier {
         }
         send::register_metrics();
         tasks.spawn(notifier.clone().consume().boxed());
+        tasks.spawn(notifier.clone().follow_attention(notifier.host.subscribe(attention::TOPIC)).boxed());
+        tasks.spawn(notifier.clone().announce_attention().boxed());
+        tasks.spawn(notifier.clone().run_holds().boxed());
         tasks.spawn(clear::run(notifier.clone()).boxed());
         tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())).boxed());
         if notifier.config.mailer.is_some() {

@@ -37,8 +37,7 @@ impl PersonalData for Notifier {
             self.release_address(user).await?;
             self.release_devices(user, &self.account(user).await?.devices, &[]).await?;
             self.host.records().delete(NotifyAccount::key_of(user)).await?;
-            let revision = Write::delete(NotifyRevision { user }.key(), self.next_revision(user).await?);
-            self.host.records().put_many(vec![revision]).await?;
+            self.revise_with(user, |stamp| Write::delete(NotifyRevision { user }.key(), stamp)).await?;
             self.host.delete_time_stamped(&[Attention::key_of(user)]).await?;
             for week in expiry::oldest_week(now_ms())..=now_ms() / NOTIFY_WEEK_MS {
                 self.delete_week(user, week).await?;

@@ -32,6 +32,7 @@ pub struct Plan {
     /// Deliveries to store, each with the subscription to push to, if any.
     pub deliveries: Vec<(PushDelivery, Option<Subscription>)>,
     pub check_at: Option<u64>,
+    pub is_held: bool,
 }
 
 impl Stored {
@@ -55,8 +56,7 @@ impl Stored {
 
 pub fn plan(reason: Reason, stored: &Stored, subscriptions: &[Subscription], posted: u64, now: u64) -> Plan {
     if !notifies(reason) {
-        let is_held = reason == Reason::Active && now < posted + HOLD_MS;
-        return Plan { deliveries: Vec::new(), check_at: is_held.then(|| check_after(posted, now).min(posted + HOLD_MS)) };
+        return Plan { is_held: reason == Reason::Active && now < posted + HOLD_MS, ..Plan::default() };
     }
     let mut deliveries = Vec::new();
     let mut checks = Vec::new();
@@ -77,7 +77,7 @@ pub fn plan(reason: Reason, stored: &Stored, subscriptions: &[Subscription], pos
             deliveries.push((finish(earlier.clone(), Err(Failure::Gone("the subscription ended".into())), now), None));
         }
     }
-    Plan { deliveries, check_at: checks.into_iter().min() }
+    Plan { deliveries, check_at: checks.into_iter().min(), is_held: false }
 }
 
 /// When to look at the delivery again. `None` if it is final.

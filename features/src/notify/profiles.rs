@@ -1,28 +1,31 @@
 //! Caches each recipient's account and logins.
 //!
-//! A change of either is followed by a new `NotifyRevision`. That row shares a partition with the user's attention report, which every
-//! decision reads anyway, so each use of an entry is validated without a further read or a notice.
+//! A change of either is followed by a new `NotifyRevision`. That row shares a partition with the user's attention report, so the
+//! user's `AttentionState` validates each use of an entry.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use schema::UserId;
-use schema::record::{Attention, Login, NotifyAccount, NotifyAccountExtra, NotifyRevision, Record, StoredNotifyAccount};
-use store::records::decode;
-use store::{Error, Range, Write};
+use schema::record::{Login, NotifyAccount, NotifyAccountExtra, NotifyRevision, StoredNotifyAccount};
+use store::{Error, Write};
 use tokio::time::Instant;
 
 use super::Notifier;
+use super::attention::AttentionState;
 use crate::now_ms;
 use crate::platform::rows;
 
 /// Bounds the delay if a node fails between a change and its revision.
-pub const LIFETIME: Duration = Duration::from_secs(300);
+const TRUSTED_FOR: Duration = Duration::from_secs(300);
+/// An older profile can still hold a push, because a held push is decided again before it is sent.
+pub const LIFETIME: Duration = Duration::from_secs(1_800);
 /// Lower than the stamp of any change or erasure.
 const FIRST_REVISION: u64 = 1;
 
 pub struct Profile {
     revision: Option<u64>,
+    read_at: Instant,
     pub account: NotifyAccount,
     pub extra: NotifyAccountExtra,
     /// The logins of the account's devices.
@@ -30,19 +33,26 @@ pub struct Profile {
 }
 
 impl Notifier {
-    /// The user's current profile and last attention report.
-    pub(super) async fn profile(&self, user: UserId) -> Result<(Arc<Profile>, Option<Attention>), Error> {
+    /// The user's profile and attention as this node knows them, without a read.
+    pub(super) fn cached_profile(&self, user: UserId) -> Option<(Arc<Profile>, AttentionState)> {
+        let attention = self.attention.get(user)?;
+        let profile = self.profiles.get(&user).filter(|profile| profile.revision == attention.revision)?;
+        Some((profile, attention))
+    }
+
+    /// The user's current profile and attention.
+    pub(super) async fn profile(&self, user: UserId) -> Result<(Arc<Profile>, AttentionState), Error> {
         let read_at = Instant::now();
-        let found = self.host.records().scan(Range::all(Attention::key_of(user), 2)).await?;
-        let attention = found.iter().find(|row| row.key.sort.is_empty()).map(decode::<Attention>).transpose()?;
-        let revision = found.iter().find(|row| !row.key.sort.is_empty()).map(|row| row.stamp);
-        if let Some(profile) = self.profiles.get(&user).filter(|profile| profile.revision == revision) {
+        let attention = self.read_attention(user).await?;
+        let revision = attention.revision;
+        let cached = self.profiles.get(&user).filter(|profile| profile.revision == revision && profile.read_at.elapsed() < TRUSTED_FOR);
+        if let Some(profile) = cached {
             return Ok((profile, attention));
         }
         let StoredNotifyAccount { record: account, extra } = self.stored_account(user).await?;
         let keys = account.devices.iter().map(|device| Login::key_of(user, device.login)).collect();
         let logins = rows::get_all::<Login>(&self.host, keys).await?.into_iter().flatten().collect();
-        let profile = Arc::new(Profile { revision, account, extra, logins });
+        let profile = Arc::new(Profile { revision, read_at, account, extra, logins });
         if revision.is_none() && !profile.account.devices.is_empty() {
             // An account from an earlier release. Without a revision, its erasure would go unnoticed.
             // A read-only store refuses the write, which only leaves the profile uncached.
@@ -55,13 +65,17 @@ impl Notifier {
 
     /// Invalidates the user's profile on every node. The caller must store its change first.
     pub(super) async fn revise(&self, user: UserId) -> Result<(), Error> {
-        let stamp = self.next_revision(user).await?;
-        self.host.records().put_many(vec![Write::put(&NotifyRevision { user }, stamp)]).await
+        self.revise_with(user, |stamp| Write::put(&NotifyRevision { user }, stamp)).await
     }
 
-    pub(super) async fn next_revision(&self, user: UserId) -> Result<u64, Error> {
-        let last = self.host.records().get(NotifyRevision { user }.key()).await?;
-        Ok(now_ms().max(last.map_or(0, |row| row.stamp + 1)))
+    /// `write` stores or deletes the revision's row with the given stamp.
+    pub(super) async fn revise_with(&self, user: UserId, write: impl FnOnce(u64) -> Write + Send) -> Result<(), Error> {
+        let mut state = self.read_attention(user).await?;
+        let stamp = now_ms().max(state.revision.map_or(0, |last| last + 1));
+        self.host.records().put_many(vec![write(stamp)]).await?;
+        state.revision = Some(stamp);
+        self.announce_revision(user, state);
+        Ok(())
     }
 
     /// Stops the pushes to the devices of ended logins. A sign-out must succeed regardless, so a failure is only logged.

@@ -10,10 +10,11 @@ use schema::rest::NotifyReason;
 use store::RecordsExt;
 
 use super::Notifier;
+use super::attention::AttentionState;
 use super::decide::{Situation, Subject, decide};
 use super::devices::is_live;
 use super::dispatch::Cause;
-use super::plan::Stored;
+use super::plan::{HOLD_MS, Stored};
 use super::profiles::Profile;
 use super::subscription::Subscription;
 use crate::platform::batches::in_batches;
@@ -21,8 +22,6 @@ use crate::{Error, now_ms};
 
 /// A new message of this age is taken to be unread by a user who is not active, which saves a read.
 const UNREAD_FOR_MS: u64 = 2_000;
-/// After this long without an attention report, presence decides whether a user is active.
-const REPORTS_TRUSTED_MS: u64 = 24 * 3600 * 1000;
 const CONCURRENT_USERS: usize = 16;
 
 pub struct Recipient {
@@ -30,24 +29,70 @@ pub struct Recipient {
     /// Those of devices that are still signed in.
     pub subscriptions: Vec<Subscription>,
     pub situation: Situation,
-    reports_attention: bool,
-    /// The user has reported attention for a time after the message.
-    was_active: bool,
+    attention: AttentionState,
+    /// The profile and the attention were not compared with the store.
+    is_cached: bool,
+}
+
+impl Recipient {
+    fn new(situation: Situation, (profile, attention): (Arc<Profile>, AttentionState), is_cached: bool) -> Self {
+        let now = now_ms();
+        let live = profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now));
+        let subscriptions: Vec<Subscription> =
+            live.map(|device| Subscription::new(situation.user, device.clone(), &profile.extra)).collect();
+        let has_device = !subscriptions.is_empty();
+        let situation = Situation { has_device, is_active: has_device && attention.is_active(now), ..situation };
+        Self { profile, subscriptions, situation, attention, is_cached }
+    }
+
+    /// Whether the user has reported attention for a time after the message.
+    pub fn was_active(&self, subject: &Subject) -> bool {
+        subject.at < self.attention.until
+    }
+
+    /// Whether the user has reported attention for a time after the message's hold had ended.
+    pub fn has_outlasted_hold(&self, subject: &Subject) -> bool {
+        subject.at + HOLD_MS <= self.attention.last_active()
+    }
+
+    fn needs_presence(&self) -> bool {
+        self.situation.has_device && !self.attention.is_reported(now_ms())
+    }
+
+    fn apply_presence(&mut self, status: Option<Status>) {
+        let Some(status) = status else { return };
+        self.situation.is_connected = status != Status::Offline;
+        self.situation.is_active |= self.needs_presence() && status == Status::Online;
+    }
+
+    /// Cached state may hold a push, but must not send or refuse one.
+    fn needs_read(&self, subject: &Subject) -> bool {
+        self.is_cached && decide(subject, &self.profile.account.preferences, &self.situation, now_ms()) != Err(NotifyReason::Active)
+    }
 }
 
 impl Notifier {
     /// One recipient for each user, in the same order. `has_read` is left to `load_reads`.
     pub(super) async fn recipients(&self, subject: &Subject, users: &[UserId]) -> Result<Vec<Recipient>, Error> {
+        self.load_recipients(subject, users, false).await
+    }
+
+    /// With `may_hold`, nothing is read for a user whose push the cached state holds.
+    pub(super) async fn load_recipients(&self, subject: &Subject, users: &[UserId], may_hold: bool) -> Result<Vec<Recipient>, Error> {
         let access = self.access(subject, users).await?;
-        let loads: Vec<_> = users.iter().zip(access).map(|(user, has_access)| self.recipient(subject, *user, has_access)).collect();
+        let loads: Vec<_> = users.iter().zip(access).map(|(user, access)| self.recipient(subject, *user, access, may_hold)).collect();
         let mut recipients = in_batches(CONCURRENT_USERS, loads).await?;
-        if subject.mentions_here || recipients.iter().any(|recipient| recipient.situation.has_device && !recipient.reports_attention) {
-            let statuses = self.host.presence_in(subject.room, users).await;
-            for (recipient, status) in recipients.iter_mut().zip(statuses) {
-                recipient.situation.is_connected = status != Status::Offline;
-                recipient.situation.is_active |= !recipient.reports_attention && status == Status::Online;
+        let needs_presence = subject.mentions_here || recipients.iter().any(Recipient::needs_presence);
+        let statuses = if needs_presence { self.host.presence_in(subject.room, users).await } else { Vec::new() };
+        let mut reads = Vec::new();
+        for (index, recipient) in recipients.iter_mut().enumerate() {
+            let status = statuses.get(index).copied();
+            recipient.apply_presence(status);
+            if recipient.needs_read(subject) {
+                reads.push(self.reread_recipient(recipient, status));
             }
         }
+        in_batches(CONCURRENT_USERS, reads).await?;
         Ok(recipients)
     }
 
@@ -60,13 +105,14 @@ impl Notifier {
     ) -> Result<(), store::Error> {
         let is_recent = cause == Cause::NewMessage && now_ms() < subject.at + UNREAD_FOR_MS;
         let mut loads = Vec::new();
-        for Recipient { situation, was_active, .. } in recipients.iter_mut() {
-            if situation.has_device && (!is_recent || situation.is_active || *was_active) {
-                loads.push(self.load_marker(subject, situation));
+        for recipient in recipients.iter_mut() {
+            // An active user gets no push, read or not.
+            if recipient.situation.has_device && !recipient.situation.is_active && (!is_recent || recipient.was_active(subject)) {
+                loads.push(self.load_marker(subject, &mut recipient.situation));
             }
         }
         in_batches(CONCURRENT_USERS, loads).await?;
-        self.load_recent_reads(subject, recipients, stored).await;
+        self.load_recent_reads(subject, recipients, stored, cause).await;
         Ok(())
     }
 
@@ -76,7 +122,7 @@ impl Notifier {
     }
 
     /// Sessions store read markers a few seconds late, so a held or retried push asks the session before it starts.
-    async fn load_recent_reads(&self, subject: &Subject, recipients: &mut [Recipient], stored: &[Stored]) {
+    async fn load_recent_reads(&self, subject: &Subject, recipients: &mut [Recipient], stored: &[Stored], cause: Cause) {
         // A thread's marker is stored at once.
         if subject.thread.is_some_and(|thread| !thread.broadcast) {
             return;
@@ -85,7 +131,8 @@ impl Notifier {
         let mut lookups = Vec::new();
         for (recipient, stored) in recipients.iter_mut().zip(stored) {
             // Retries during a provider outage must not wake the sessions of offline users.
-            let may_have_read = recipient.was_active
+            let may_have_read = cause == Cause::Release
+                || recipient.was_active(subject)
                 || stored.reason.is_some_and(|reason| reason == NotifyReason::Active || recipient.situation.is_connected);
             if may_have_read && decide(subject, &recipient.profile.account.preferences, &recipient.situation, now).is_ok() {
                 lookups.push(self.ask_session(subject, &mut recipient.situation));
@@ -119,21 +166,27 @@ impl Notifier {
         Ok(marker.is_some_and(|(marker, _)| marker.seq >= subject.seq))
     }
 
-    async fn recipient(&self, subject: &Subject, user: UserId, has_access: bool) -> Result<Recipient, Error> {
+    async fn recipient(&self, subject: &Subject, user: UserId, has_access: bool, may_hold: bool) -> Result<Recipient, Error> {
         let blocks_author = self.blocks.silences(user, subject.author, subject.room).await?;
-        let (profile, attention) = self.profile(user).await?;
-        let now = now_ms();
-        let active_until = attention.map_or(0, |attention| attention.until);
-        let live = profile.account.devices.iter().filter(|device| is_live(device, &profile.logins, now));
-        let subscriptions: Vec<Subscription> = live.map(|device| Subscription::new(user, device.clone(), &profile.extra)).collect();
-        let mut situation = Situation { user, has_access, blocks_author, has_device: !subscriptions.is_empty(), ..Situation::default() };
-        if situation.has_device {
-            let chosen = self.host.records().fetch::<ChosenStatus>(ChosenStatus::key_of(user)).await?;
-            situation.is_busy = chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy);
-            situation.is_active = now < active_until;
+        let situation = Situation { user, has_access, blocks_author, ..Situation::default() };
+        match self.cached_profile(user).filter(|_| may_hold) {
+            Some(cached) => Ok(Recipient::new(situation, cached, true)),
+            None => self.read_recipient(situation).await,
         }
-        let reports_attention = now < active_until + REPORTS_TRUSTED_MS;
-        let was_active = subject.at < active_until;
-        Ok(Recipient { profile, subscriptions, situation, reports_attention, was_active })
+    }
+
+    async fn reread_recipient(&self, recipient: &mut Recipient, status: Option<Status>) -> Result<(), Error> {
+        *recipient = self.read_recipient(recipient.situation).await?;
+        recipient.apply_presence(status);
+        Ok(())
+    }
+
+    async fn read_recipient(&self, situation: Situation) -> Result<Recipient, Error> {
+        let mut recipient = Recipient::new(situation, self.profile(situation.user).await?, false);
+        if recipient.situation.has_device {
+            let chosen = self.host.records().fetch::<ChosenStatus>(ChosenStatus::key_of(situation.user)).await?;
+            recipient.situation.is_busy = chosen.is_some_and(|(chosen, _)| chosen.status == Status::Busy);
+        }
+        Ok(recipient)
     }
 }

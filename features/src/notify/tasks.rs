@@ -39,7 +39,7 @@ impl Handler for Runner {
     async fn run(&self, job: &Job) -> anyhow::Result<()> {
         match serde_json::from_slice::<Task>(&job.payload)? {
             Task::FollowUp { room, seq, users } => match self.0.subject(room, seq).await? {
-                Some(subject) => self.0.dispatch(&subject, &users, Cause::FollowUp).await,
+                Some(subject) => self.0.dispatch(&subject, &users, Cause::FollowUp).await.map(drop),
                 None => Ok(()),
             },
             Task::Digest { user, until } => self.0.queue_digest(user, until).await,

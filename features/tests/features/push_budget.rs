@@ -8,19 +8,20 @@ use std::sync::atomic::{AtomicU16, AtomicUsize, Ordering::SeqCst};
 use aws_lc_rs::agreement::{ECDH_P256, PrivateKey};
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use cluster::{Kind, slot_of};
 use features::notify::Notifier;
-use features::now_ms;
+use features::{jobs, now_ms};
 use schema::client::RoomCommand;
-use schema::record::{JobMigration, Login, NOTIFY_WEEK_MS, OutcomeRow, Table};
-use schema::rest::{NotifyReason, PushStatus};
+use schema::record::{FeedCursor, JobMigration, Login, Marker, NOTIFY_WEEK_MS, OutcomeRow, Table};
+use schema::rest::{NotifyOutcome, NotifyReason, PushStatus};
 use schema::{DeviceId, LoginId, RoomId, UserId};
 use serde_json::json;
-use store::{Expect, Range, RecordsExt};
+use store::{Expect, Range, RecordsExt, Write};
 use tokio::task::JoinSet;
 
 use crate::chat::{self, user};
 use crate::counting::Counting;
-use crate::fixture::{Cluster, Process, until};
+use crate::fixture::{Cluster, Process, SLOTS, until};
 
 const ANN: UserId = UserId::from_bytes([1; 16]);
 const BOB: UserId = UserId::from_bytes([2; 16]);
@@ -123,6 +124,34 @@ impl World {
 
     fn until_status(&self, user: UserId, room: RoomId, seq: u64, status: PushStatus) {
         self.until_outcome(user, room, seq, |row| row.delivery.as_ref().is_some_and(|delivery| delivery.status == status));
+    }
+
+    /// `node` indexes the notifiers, and only that node hears of the report.
+    fn report(&self, node: usize, user: UserId, active: bool) {
+        self.node().runtime.block_on(self.notifiers[node].report_attention(user, LoginId(user.0), active)).unwrap();
+    }
+
+    fn explain(&self, user: UserId, room: RoomId, seq: u64) -> (NotifyOutcome, NotifyReason) {
+        let explanation = self.node().runtime.block_on(self.notifiers[0].explain(user, room, seq)).unwrap();
+        (explanation.outcome, explanation.reason)
+    }
+
+    fn stored_cursor(&self, room: RoomId) -> Option<u64> {
+        let key = FeedCursor::key_of("notify", slot_of(Kind::Room, room.as_bytes(), SLOTS), room);
+        self.node().runtime.block_on(self.counting.inner.fetch::<FeedCursor>(key)).unwrap().map(|(cursor, _)| cursor.seq)
+    }
+
+    /// Holds an ordinary message and a mention for `BOB`, until the feed has stored its cursors.
+    fn hold_past_a_checkpoint(&self, service: &Service) -> (RoomId, [u64; 2]) {
+        self.subscribe(BOB, service);
+        self.report(0, BOB, true);
+        let room = chat::direct(self.node(), ANN, BOB);
+        let seqs = ["hello".to_owned(), format!("<@{BOB}>")].map(|text| chat::post(self.node(), ANN, room, &text));
+        self.cluster.settle("notify");
+        let later_room = chat::direct(self.node(), ANN, user(9));
+        until("the cursors are stored", || self.stored_cursor(later_room).is_some());
+        assert_eq!((self.stored_cursor(room), service.requests.load(SeqCst)), (Some(seqs[0] - 1), 0));
+        (room, seqs)
     }
 
     fn push(&self, user: UserId, room: RoomId) {
@@ -251,4 +280,105 @@ fn slow_and_failed_pushes_get_jobs_and_delay_no_other_room() {
     failing.status.store(201, SeqCst);
     world.until_status(cy, failed, seq, PushStatus::Sent);
     world.until_outcome(BOB, stuck, seqs[0], |row| row.delivery.as_ref().is_some_and(|delivery| delivery.retry_at.is_some()));
+}
+
+#[test]
+fn held_pushes_cost_nothing_until_their_user_leaves() {
+    const MESSAGES: usize = 30;
+    let (world, service) = (World::start(), Service::start(201));
+    let members: Vec<UserId> = (2..7).map(user).collect();
+    for &member in &members {
+        world.subscribe(member, &service);
+        world.report(0, member, true);
+    }
+    let room = chat::group(world.node(), ANN, members.clone());
+    world.cluster.settle("notify");
+    let mut seqs = vec![chat::post(world.node(), ANN, room, "loads the profiles")];
+    world.cluster.settle("notify");
+    world.counting.take();
+    seqs.extend((1..MESSAGES).map(|_| chat::post(world.node(), ANN, room, "hello")));
+    world.cluster.settle("notify");
+
+    let mut counts = world.counting.take();
+    counts
+        .reads
+        .retain(|table| [Table::NotifyAttention, Table::NotifyOutcomes, Table::Statuses, Table::Markers, Table::Logins].contains(table));
+    counts.writes.retain(|table| table.name().starts_with("Notify"));
+    counts.conditional.retain(|table| *table == Table::Jobs);
+    assert!(counts.reads.is_empty() && counts.writes.is_empty() && counts.conditional.is_empty(), "{counts:?}");
+    assert_eq!(service.requests.load(SeqCst), 0);
+
+    let (reader, last) = (members[1], seqs[MESSAGES - 1]);
+    let marker = Write::put(&Marker { user: reader, room, seq: last, ordinal: MESSAGES as u64 }, last);
+    world.node().runtime.block_on(world.node().host.records().put_many(vec![marker])).unwrap();
+    assert_eq!(world.explain(BOB, room, last), (NotifyOutcome::Pending, NotifyReason::Active));
+    assert_eq!(world.explain(reader, room, last), (NotifyOutcome::Skipped, NotifyReason::AlreadyRead));
+    world.counting.take();
+    [reader, BOB].into_iter().for_each(|user| world.report(0, user, false));
+    seqs.iter().for_each(|seq| world.until_status(BOB, room, *seq, PushStatus::Sent));
+    let counts = world.counting.take();
+    assert_eq!(counts.reads.iter().filter(|table| **table == Table::NotifyOutcomes).count(), MESSAGES, "none for the reader");
+    assert!(!counts.conditional.contains(&Table::Jobs));
+    assert_eq!(service.requests.load(SeqCst), MESSAGES);
+}
+
+#[test]
+fn a_held_push_survives_a_kill() {
+    let (mut world, service) = (World::start(), Service::start(201));
+    let (room, seqs) = world.hold_past_a_checkpoint(&service);
+    world.cluster.kill(0);
+    world.report(1, BOB, false);
+    world.cluster.assign([1; 4]);
+    seqs.into_iter().for_each(|seq| world.until_status(BOB, room, seq, PushStatus::Sent));
+    assert_eq!(service.requests.load(SeqCst), seqs.len());
+}
+
+#[test]
+fn a_held_push_follows_its_slot_and_is_sent_once() {
+    let (mut world, service) = (World::start(), Service::start(201));
+    let (room, seqs) = world.hold_past_a_checkpoint(&service);
+    world.cluster.assign([1; 4]);
+    let next_owner = &world.cluster.nodes[1];
+    until("the next owner holds them", || next_owner.runtime.block_on(features::feed::barrier(&next_owner.host, "notify")).is_ok());
+    assert_eq!(service.requests.load(SeqCst), 0);
+    (0..2).for_each(|node| world.report(node, BOB, false));
+    seqs.into_iter().for_each(|seq| world.until_status(BOB, room, seq, PushStatus::Sent));
+    until("the cursor moves on", || world.stored_cursor(room) == Some(seqs[1]));
+    assert_eq!(service.requests.load(SeqCst), seqs.len());
+}
+
+#[test]
+fn a_lost_notice_of_leaving_holds_pushes_only_until_a_revalidation() {
+    let (world, service) = (World::start(), Service::start(201));
+    world.subscribe(BOB, &service);
+    world.report(1, BOB, true);
+    let room = chat::direct(world.node(), ANN, BOB);
+    let post = || {
+        let seq = chat::post(world.node(), ANN, room, "hello");
+        world.cluster.settle("notify");
+        seq
+    };
+    let before = post();
+    world.report(1, BOB, false);
+    let missed = post();
+    assert_eq!(service.requests.load(SeqCst), 0, "the owner has not heard of it");
+    world.node().runtime.block_on(async { world.node().host.start_revalidation() });
+    [before, missed, post()].into_iter().for_each(|seq| world.until_status(BOB, room, seq, PushStatus::Sent));
+}
+
+#[test]
+fn a_follow_up_job_of_an_earlier_release_sends_its_held_push() {
+    let (world, service) = (World::start(), Service::start(201));
+    let room = chat::direct(world.node(), ANN, BOB);
+    let seq = chat::post(world.node(), ANN, room, "hello");
+    world.cluster.settle("notify");
+    world.subscribe(BOB, &service);
+    let (host, now) = (&world.node().host, now_ms());
+    let held = OutcomeRow { user: BOB, week: now / NOTIFY_WEEK_MS, room, seq, reason: NotifyReason::Active, delivery: None };
+    let task = json!({ "follow_up": { "room": room, "seq": seq, "users": [BOB] } }).to_string();
+    world.node().runtime.block_on(async {
+        host.records().put_many(vec![Write::put(&held, now)]).await.unwrap();
+        jobs::Queue::new(host.clone(), "notify").schedule(now, task.into()).await.unwrap();
+    });
+    world.until_status(BOB, room, seq, PushStatus::Sent);
 }

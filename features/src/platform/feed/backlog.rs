@@ -3,7 +3,7 @@
 //! Invariant: a room's `cursor` never passes an event that the consumer wants and has not processed.
 //! Invariant: if a slot is `ScanState::Complete`, each of its rooms that is not tracked has been processed up to its head.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -66,6 +66,8 @@ pub struct Work {
 struct Room {
     slot: SlotId,
     cursor: Option<u64>,
+    /// The highest cursor that was stored while the room has been tracked.
+    stored: Option<u64>,
     head: u64,
     /// Set while the room is queued or being processed.
     waiting_since: Option<u64>,
@@ -181,8 +183,17 @@ impl Backlog {
         if self.rooms.is_empty() {
             self.tracked_since = now;
         }
-        let new =
-            Room { slot, cursor, head: 0, waiting_since: None, grew_at: None, has_unsaved_work: false, failures: 0, is_damaged: false };
+        let new = Room {
+            slot,
+            cursor,
+            stored: None,
+            head: 0,
+            waiting_since: None,
+            grew_at: None,
+            has_unsaved_work: false,
+            failures: 0,
+            is_damaged: false,
+        };
         Some(self.rooms.entry(id).or_insert(new))
     }
 
@@ -259,6 +270,16 @@ impl Backlog {
     pub fn abandoned(&mut self, work: Work) {
         self.rooms.remove(&work.room);
         self.request_scan(work.slot);
+    }
+
+    /// Like `abandoned`, for a room without work. Returns false if the room is queued or being processed.
+    pub fn forget(&mut self, slot: SlotId, id: RoomId) -> bool {
+        let is_idle = self.rooms.get(&id).is_none_or(|room| room.waiting_since.is_none());
+        if is_idle {
+            self.rooms.remove(&id);
+            self.request_scan(slot);
+        }
+        is_idle
     }
 
     /// This node has taken the slot over. The caller must then report the rooms of the blocks above `watermark` as `found`.
@@ -375,6 +396,15 @@ impl Backlog {
         due.filter_map(|(id, room)| Some((room.slot, *id, room.cursor?))).collect()
     }
 
+    /// Keeps the cursors before their rooms' first deferred events, and removes those that are then already stored.
+    pub fn hold_back(&self, cursors: &mut Vec<Cursor>, deferred: &HashMap<RoomId, u64>) {
+        cursors.retain_mut(|(_, id, seq)| {
+            let Some(first) = deferred.get(id).filter(|first| **first <= *seq) else { return true };
+            *seq = first - 1;
+            self.rooms.get(id).is_some_and(|room| room.stored < Some(*seq))
+        });
+    }
+
     pub fn is_tracked(&self, id: RoomId) -> bool {
         self.rooms.contains_key(&id)
     }
@@ -386,6 +416,7 @@ impl Backlog {
 
     pub fn saved(&mut self, cursors: &[Cursor]) {
         for (_, id, seq) in cursors {
+            self.rooms.entry(*id).and_modify(|room| room.stored = room.stored.max(Some(*seq)));
             match self.rooms.get_mut(id).filter(|room| room.cursor == Some(*seq)) {
                 Some(room) if room.waiting_since.is_some() => room.has_unsaved_work = false,
                 Some(_) => _ = self.rooms.remove(id),

@@ -1,9 +1,11 @@
 //! Stores a consumer's cursors and reports its lag: once a second while it has work, and not at all while it is idle.
 
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use metrics::gauge;
+use schema::RoomId;
 use tokio::time::sleep;
 
 use super::Consumer;
@@ -68,6 +70,12 @@ impl<C: Consumer> Feed<C> {
         let now = self.now();
         let with_skipped = self.backlog.lock().skipped_due().is_some_and(|due| due <= now);
         let mut cursors = self.backlog.lock().unsaved(with_skipped);
+        // Read after the cursors, so that it covers their events, and before the flush, which covers the work that has left it.
+        let deferred = self.consumer.deferred();
+        if !deferred.is_empty() {
+            self.abandon_moved(&deferred);
+            self.backlog.lock().hold_back(&mut cursors, &deferred);
+        }
         if !self.consumer.flush().await? {
             return Ok(false);
         }
@@ -79,6 +87,16 @@ impl<C: Consumer> Feed<C> {
             self.backlog.lock().saved_skipped(now);
         }
         Ok(true)
+    }
+
+    fn abandon_moved(&self, deferred: &HashMap<RoomId, u64>) {
+        let slots = deferred.keys().map(|room| (self.host.slot_of(*room), *room));
+        let moved: Vec<_> = slots.filter(|(slot, _)| !self.host.serves(*slot)).collect();
+        // Both forget under one lock, so that a slot that returns cannot defer new work in between.
+        let mut backlog = self.backlog.lock();
+        let forgotten: HashSet<RoomId> =
+            moved.into_iter().filter(|(slot, room)| backlog.forget(*slot, *room)).map(|(_, room)| room).collect();
+        self.consumer.abandon(&forgotten);
     }
 
     /// Each row also covers the other consumers that have reached the same seq by skipping events, and saves them a write.

@@ -14,6 +14,7 @@ mod scan;
 mod seek;
 mod worker;
 
+use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -102,6 +103,17 @@ pub trait Consumer: Send + Sync + 'static {
     fn flush(&self) -> impl Future<Output = anyhow::Result<bool>> + Send {
         async { Ok(true) }
     }
+
+    /// For each room, the first handled event whose remaining work exists only in memory. The stored cursor stays before it, so the
+    /// room's next owner receives it again.
+    #[doc(hidden)]
+    fn deferred(&self) -> HashMap<RoomId, u64> {
+        HashMap::new()
+    }
+
+    /// Drops the deferred work of rooms that have moved away. The consumer must not drop it earlier. It must not block.
+    #[doc(hidden)]
+    fn abandon(&self, _rooms: &HashSet<RoomId>) {}
 
     /// Makes buffered effects readable on other nodes, durable or not. It runs before the node answers a [`barrier()`].
     fn publish(&self) -> impl Future<Output = anyhow::Result<()>> + Send {
