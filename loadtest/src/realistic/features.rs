@@ -1,5 +1,6 @@
 //! Enables features on running nodes, waits for their background work, and collects evidence of it.
 
+use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
@@ -23,6 +24,8 @@ use crate::users::{self, TestUser};
 
 const BLOCKED_PHRASE: &str = "free spins";
 const CONCURRENT_REQUESTS: usize = 32;
+/// As in the web client.
+const ATTENTION_EVERY: Duration = Duration::from_secs(60);
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Each poll of the node costs it CPU time that counts in the result.
 const NODE_POLL_INTERVAL: Duration = Duration::from_millis(500);
@@ -59,7 +62,7 @@ impl Features<'_> {
             self.save_rules().await.context("cannot save the moderation rules")?;
         }
         if self.enabled.contains(&Feature::Notifications) {
-            self.subscribe_offline_users().await.context("cannot create a push subscription")?;
+            self.subscribe_users().await.context("cannot create a push subscription")?;
         }
         if self.enabled.contains(&Feature::Webhook) {
             let webhook = json!({ "url": self.receiver.webhook_url(), "events": ["message.created"] });
@@ -81,15 +84,67 @@ impl Features<'_> {
         Ok(())
     }
 
-    async fn subscribe_offline_users(&self) -> Result<()> {
+    async fn subscribe_users(&self) -> Result<()> {
         // The server derives a new key for every push, so sharing one subscription key saves it no work.
         let public_key = URL_SAFE_NO_PAD.encode(rcgen::KeyPair::generate()?.public_key_raw());
         let keys = &json!({ "p256dh": public_key, "auth": URL_SAFE_NO_PAD.encode(rand::random::<[u8; 16]>()) });
-        let requests = self.dataset.offline.iter().map(|user| async move {
-            let subscription = json!({ "endpoint": self.receiver.push_url(&user.name), "keys": keys });
+        let offline = self.dataset.offline.iter().map(|user| (user, self.receiver.push_url(&user.name)));
+        // Online users get pushes once their attention lapses, which must not make up for missing pushes to offline users.
+        let online = self.dataset.online.iter().map(|user| (user, self.receiver.uncounted_push_url(&user.name)));
+        let subscribers: Vec<_> = offline.chain(online).collect();
+        let requests = subscribers.into_iter().map(|(user, endpoint)| async move {
+            let subscription = json!({ "endpoint": endpoint, "keys": keys });
             send::<Value>(&self.api(user), Method::POST, "/v1/push/subscriptions", &subscription).await.map(drop)
         });
         Ok(stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).try_collect().await?)
+    }
+
+    /// Makes the online users active, so that their pushes are held. [`Self::while_attending`] must follow within half a minute.
+    pub async fn begin_attention(&self) -> Result<()> {
+        if !self.enabled.contains(&Feature::Notifications) {
+            return Ok(());
+        }
+        self.report_attention(&self.dataset.online, |_| Instant::now()).await.context("cannot report attention")
+    }
+
+    /// Runs `work` while the online users repeat their attention reports.
+    pub async fn while_attending<T>(&self, work: impl Future<Output = Result<T>>) -> Result<T> {
+        tokio::select! {
+            result = work => result,
+            Err(error) = self.repeat_attention(), if self.enabled.contains(&Feature::Notifications) => Err(error),
+        }
+    }
+
+    async fn repeat_attention(&self) -> Result<Infallible> {
+        let mut users = self.dataset.online.clone();
+        let spacing = ATTENTION_EVERY / users.len() as u32;
+        let mut round = Instant::now();
+        loop {
+            let at = move |index: usize| round + spacing * index as u32;
+            if let Err(error) = self.report_attention(&users, at).await {
+                let is_expired = matches!(&error, Error::Problem(problem) if problem.status == 401);
+                ensure!(is_expired, "cannot report attention: {error}");
+                // A long load outlasts the access tokens, and the connections use up the refresh tokens.
+                users = users::add_all(self.nodes[0], users.iter().map(|user| user.name.clone()).collect(), true, &|_| {}).await?;
+                self.report_attention(&users, at).await.context("cannot report attention")?;
+            }
+            round += ATTENTION_EVERY;
+        }
+    }
+
+    /// `at` gives the time of each user's report, by index.
+    async fn report_attention(&self, users: &[TestUser], at: impl Fn(usize) -> Instant) -> Result<(), Error> {
+        let mut requests = Vec::new();
+        for (index, user) in users.iter().enumerate() {
+            let api = self.api(user);
+            let due = at(index);
+            requests.push(async move {
+                tokio::time::sleep_until(due.into()).await;
+                let report = schema::wire::to_json(&json!({ "active": true }));
+                api.send(Method::PUT, "/v1/push/attention", Some(("application/json", report)), None).await.map(drop)
+            });
+        }
+        stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS).try_collect().await
     }
 
     /// Waits until the receiver has all webhook events and pushes of the load.

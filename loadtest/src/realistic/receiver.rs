@@ -16,6 +16,8 @@ use parking_lot::Mutex;
 use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
+const UNCOUNTED_PATH: &str = "/push/uncounted/";
+
 #[derive(Default)]
 struct Received {
     /// Delivery is at least once, so repeated ids count once.
@@ -46,6 +48,11 @@ impl Receiver {
 
     pub fn push_url(&self, user: &str) -> String {
         format!("http://{}/push/{user}", self.address)
+    }
+
+    /// Pushes to this address are accepted, but not counted.
+    pub fn uncounted_push_url(&self, user: &str) -> String {
+        format!("http://{}{UNCOUNTED_PATH}{user}", self.address)
     }
 
     /// Distinct events that arrived with a signature.
@@ -80,7 +87,7 @@ async fn respond(request: Request<Incoming>, received: Arc<Mutex<Received>>) -> 
         received.lock().webhook_ids.insert(header("webhook-id").to_owned());
         StatusCode::OK
     } else if has_body && is_push {
-        received.lock().pushes += 1;
+        received.lock().pushes += u64::from(!head.uri.path().starts_with(UNCOUNTED_PATH));
         StatusCode::CREATED
     } else {
         StatusCode::BAD_REQUEST

@@ -143,6 +143,7 @@ async fn measure(
     let connected = Connected::new(&scenario, &run_options, prepared, run::unix_us(), &on_event).await?;
     progress.stage("counting idle statements");
     features.wait_until_idle().await?;
+    features.begin_attention().await?;
     tokio::time::sleep(SETTLE).await;
     let before_idle = Statements::sent_by(&nodes).await?;
     tokio::time::sleep(IDLE).await;
@@ -150,7 +151,14 @@ async fn measure(
     let started = Instant::now();
     let idle_per_second = before.minus(before_idle).times(1.0 / IDLE.as_secs_f64());
 
-    let loaded = connected.load().await?;
+    let half = Duration::from_secs_f64(dataset.workload.seconds() / 2.0);
+    let count_at_half = async {
+        tokio::time::sleep(half).await;
+        Statements::sent_by(&nodes).await
+    };
+    let (loaded, at_half) = tokio::try_join!(features.while_attending(connected.load()), count_at_half)?;
+    let second_half = Statements::sent_by(&nodes).await?.minus(at_half);
+    print_second_half(second_half.minus(idle_per_second.times((started.elapsed() - half).as_secs_f64())), dataset.workload.posts);
     progress.stage("waiting for deferred work");
     features.wait_until_delivered().await?;
     tokio::time::sleep(SETTLE).await;
@@ -173,6 +181,12 @@ async fn measure(
         per_post: total.minus(idle_per_second.times(elapsed_s)).times(1.0 / posts as f64),
         evidence,
     })
+}
+
+/// The first half includes most first uses of a room or user. Posts arrive at a constant rate, so each half has about as many.
+fn print_second_half(statements: Statements, posts: u64) {
+    let Statements { conditional, reads, writes } = statements.times(2.0 / posts as f64);
+    eprintln!("second half of the load, per post: {conditional:.2} conditional statements, {reads:.2} reads, {writes:.2} plain writes");
 }
 
 impl Benchmark for StatementReport {

@@ -63,11 +63,12 @@ async fn measure(
     let connected = Connected::new(&scenario, &options, prepared, run::unix_us(), &on_event).await?;
     progress.stage("waiting for start-up work");
     features.wait_until_idle().await?;
+    features.begin_attention().await?;
 
     let writes_before = node.metric(WRITES_METRIC).await?;
     let lock_times = run::lock_times::Sample::take(node).await;
     let cpu_before_us = node.cpu_us()?;
-    let loaded = connected.load().await?;
+    let loaded = features.while_attending(connected.load()).await?;
     let load_cpu_us = node.cpu_us()? - cpu_before_us;
     let load_ended = Instant::now();
     if let Some(before) = lock_times {
