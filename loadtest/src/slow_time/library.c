@@ -50,7 +50,10 @@ static const struct control *shared(void) {
 
 __attribute__((constructor)) static void map_before_main(void) { shared(); }
 
-static int64_t to_ns(const struct timespec *time) { return time->tv_sec >= FOREVER / SECOND ? FOREVER : time->tv_sec * SECOND + time->tv_nsec; }
+static int64_t to_ns(const struct timespec *time) {
+    return time->tv_sec >= FOREVER / SECOND ? FOREVER : time->tv_sec * SECOND + time->tv_nsec;
+}
+
 static struct timespec from_ns(int64_t ns) { return (struct timespec){ns / SECOND, ns % SECOND}; }
 static int64_t multiply(int64_t ns, double factor) { return ns <= 0 ? 0 : ns * factor >= FOREVER ? FOREVER : ns * factor; }
 
@@ -123,7 +126,10 @@ int nanosleep(const struct timespec *request, struct timespec *remaining) {
     return result;
 }
 
-int epoll_wait(int poller, struct epoll_event *events, int count, int ms) { return NEXT(epoll_wait)(poller, events, count, stretch_ms(ms)); }
+int epoll_wait(int poller, struct epoll_event *events, int count, int ms) {
+    return NEXT(epoll_wait)(poller, events, count, stretch_ms(ms));
+}
+
 int poll(struct pollfd *files, nfds_t count, int ms) { return NEXT(poll)(files, count, stretch_ms(ms)); }
 
 int epoll_pwait(int poller, struct epoll_event *events, int count, int ms, const sigset_t *mask) {
@@ -178,7 +184,8 @@ static void finish_sync(int64_t start_ns) {
     if (rest.tv_nsec > 0) NEXT(nanosleep)(&rest, NULL);
 }
 
-#define SYNC(call) ({ int64_t start_ns = real_now(CLOCK_MONOTONIC); __auto_type result = call; if (result >= 0) finish_sync(start_ns); result; })
+#define SYNC(call) \
+    ({ int64_t start_ns = real_now(CLOCK_MONOTONIC); __auto_type result = call; if (result >= 0) finish_sync(start_ns); result; })
 
 int fsync(int file) { return SYNC(NEXT(fsync)(file)); }
 int fdatasync(int file) { return SYNC(NEXT(fdatasync)(file)); }
