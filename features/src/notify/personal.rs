@@ -42,6 +42,7 @@ impl PersonalData for Notifier {
             for week in expiry::oldest_week(now_ms())..=now_ms() / NOTIFY_WEEK_MS {
                 self.delete_week(user, week).await?;
             }
+            self.watchers.erase(user);
             Ok(())
         })
     }

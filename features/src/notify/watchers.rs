@@ -55,7 +55,7 @@ impl Source for Watchers {
     type Value = Vec<Watcher>;
     const TOPIC: &'static str = "notify.watchers";
     const BOUNDS: Bounds = Bounds { bytes_min: 8 << 20, ..Bounds::up_to(256 << 20) };
-    /// A new watcher evicts the entry. One who has stopped watching stays this long, which costs only a decision not to notify.
+    /// A new watcher or an erasure evicts the entry. One who has stopped watching stays, which costs only a decision not to notify.
     const RELOAD_AFTER_MS: u64 = 6 * 3_600_000;
     const IN_USE_MS: u64 = 60_000;
     const SERVES_OLD: bool = false;
@@ -63,6 +63,10 @@ impl Source for Watchers {
     fn heap_bytes(watchers: &Vec<Watcher>) -> usize {
         let keywords = watchers.iter().flat_map(|watcher| &watcher.keywords);
         size_of_val(&watchers[..]) + keywords.map(|keyword| size_of::<String>() + keyword.len()).sum::<usize>()
+    }
+
+    fn has_data_of(watchers: &Vec<Watcher>, user: UserId) -> bool {
+        watchers.iter().any(|watcher| watcher.user == user)
     }
 
     async fn load(&self, host: &Host, room: Uuid) -> Result<Vec<Watcher>, crate::Error> {

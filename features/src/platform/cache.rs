@@ -9,6 +9,7 @@ use std::time::Duration;
 use arc_swap::ArcSwap;
 use futures_util::StreamExt;
 use futures_util::future::BoxFuture;
+use schema::UserId;
 use schema::timing::{Backoff, jitter};
 use store::memory::{self, Bounds};
 use tokio::sync::broadcast::Receiver;
@@ -27,6 +28,8 @@ const REVALIDATIONS_AT_ONCE: usize = 8;
 const REVALIDATION_BACKOFF: Backoff = Backoff::new(Duration::from_secs(2), Duration::from_secs(30));
 /// Spares most uses a write to memory that all threads share.
 const USED_AT_RESOLUTION_MS: u64 = 1_000;
+/// Precedes the user's ID in a notice. Release 0.5.0 does not know it, and evicts all entries.
+const ERASED_PREFIX: &str = "erased:";
 
 pub trait Source: Send + Sync + 'static {
     type Value: Send + Sync + 'static;
@@ -45,6 +48,12 @@ pub trait Source: Send + Sync + 'static {
     /// Estimates what a value owns outside its own type.
     fn heap_bytes(_value: &Self::Value) -> usize {
         0
+    }
+
+    /// Whether the value holds data of this user, although its key is not the user's. An erasure then evicts it.
+    #[doc(hidden)]
+    fn has_data_of(_value: &Self::Value, _user: UserId) -> bool {
+        false
     }
 
     /// Runs on every node after a change has evicted the key, and after [`Cache::peek_or_load`] or a revalidation has loaded it.
@@ -164,6 +173,18 @@ impl<S: Source> Cache<S> {
         self.host.broadcast(S::TOPIC, key.to_string());
     }
 
+    /// Evicts the values with data of this user on every node. Each node scans its entries for that.
+    pub(crate) fn erase(&self, user: UserId) {
+        self.host.broadcast(S::TOPIC, format!("{ERASED_PREFIX}{}", user.0));
+    }
+
+    /// Returns false if the notice is not from `erase`.
+    fn apply_erasure(&self, notice: &str) -> bool {
+        let Some(Ok(user)) = notice.strip_prefix(ERASED_PREFIX).map(Uuid::try_parse) else { return false };
+        self.entries.entries().retain(|_, entry| !S::has_data_of(&entry.value.load(), UserId(user)));
+        true
+    }
+
     /// Makes every node apply the change in place, so that nobody waits for a reload.
     pub fn update(&self, change: String) {
         self.source.apply(&change);
@@ -249,7 +270,7 @@ impl<S: Source> Cache<S> {
                     cache.entries.remove(&key);
                     cache.source.changed(&cache.host, key);
                 }
-                Ok(Err(change)) if cache.source.apply(&change) => {}
+                Ok(Err(change)) if cache.apply_erasure(&change) || cache.source.apply(&change) => {}
                 Ok(Err(_)) | Err(RecvError::Lagged(_)) => cache.entries.clear(),
                 Err(RecvError::Closed) => return,
             }

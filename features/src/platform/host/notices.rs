@@ -119,6 +119,10 @@ mod tests {
         const RELOAD_AFTER_MS: u64 = 60_000;
         const IN_USE_MS: u64 = 10_000;
 
+        fn has_data_of(value: &u32, user: UserId) -> bool {
+            user.0.as_u128() == u128::from(*value)
+        }
+
         async fn load(&self, _host: &Host, _key: Uuid) -> Result<u32, Error> {
             match self.0.fetch_add(1, Ordering::Relaxed) {
                 2 => Err(ErrorCode::Unavailable.into()),
@@ -186,6 +190,15 @@ mod tests {
         assert_eq!(cache.peek(Uuid::nil(), now_ms()).as_deref(), Some(&1));
         tokio::time::sleep(Duration::from_secs(2)).await; // poll: paused time
         assert_eq!(cache.peek(Uuid::nil(), now_ms()).as_deref(), Some(&3));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn an_erasure_evicts_only_the_values_with_that_users_data() {
+        let (_host, cache) = loaded_cache().await;
+        for (user, expected) in [(2, Some(1)), (1, None)] {
+            cache.erase(UserId(Uuid::from_u128(user)));
+            assert_eq!(value_after_use(&cache, now_ms()).await, expected);
+        }
     }
 
     #[tokio::test(start_paused = true)]
