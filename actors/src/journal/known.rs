@@ -74,7 +74,7 @@ impl KnownRoom {
 pub(crate) struct Ticket {
     pub tenure: u64,
     /// From the slot's `HeadCache`, in which each event changes the room's head, and each eviction the generation.
-    pub(super) head: Option<u64>,
+    pub head: Option<u64>,
     pub(super) generation: u64,
 }
 

@@ -150,7 +150,7 @@ impl Actor for RoomActor {
         state.tenure = ticket.map(|ticket| ticket.tenure);
         let mut tries = 0;
         let loaded = loop {
-            if let Some(dormant) = state.ctx.memory.dormant.take(state.room, state.tenure) {
+            if let Some(dormant) = state.ctx.memory.dormant.take(state.room, ticket) {
                 break Some(dormant);
             }
             match load::load_room(&state.ctx.reader, state.room).await {

@@ -11,6 +11,7 @@ use schema::{Cmid, RoomId};
 use store::memory::{Bounds, Cache};
 
 use super::state::State;
+use crate::journal::Ticket;
 
 const BOUNDS: Bounds = Bounds::up_to(1 << 30);
 /// The counts of the `Arc`, the control bytes of the members' table, and the allocator's rounding.
@@ -42,10 +43,14 @@ impl DormantRooms {
         }
     }
 
-    pub fn take(&self, room: RoomId, current_tenure: Option<u64>) -> Option<State> {
+    pub fn take(&self, room: RoomId, ticket: Option<Ticket>) -> Option<State> {
         let (_, dormant) = self.0.remove(&room)?;
         let DormantRoom { tenure, mut state, cmids } = Arc::into_inner(dormant)?;
+        let ticket = ticket.filter(|ticket| ticket.tenure == tenure)?;
+        // An outdated state would assign a seq twice, so it is compared with the tail's head wherever the tail still has that.
+        let is_current = ticket.head.is_none_or(|head| head == state.head);
+        debug_assert!(is_current, "room {room} is dormant at seq {}, but its head is {:?}", state.head, ticket.head);
         state.restore_index(&cmids);
-        (Some(tenure) == current_tenure).then_some(state)
+        is_current.then_some(state)
     }
 }

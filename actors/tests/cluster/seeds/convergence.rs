@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use schema::client::{Delivered, Status};
+use schema::mention::Mentions;
 use schema::server::RoomState;
 use schema::{ClientEvent, RoomId, UserId};
 
@@ -23,6 +24,7 @@ const SETTLE_TIME: Duration = Duration::from_secs(65);
 struct TrueRoom {
     head: u64,
     members: BTreeSet<UserId>,
+    mentions: Vec<Mentions>,
 }
 
 type TrueRooms = BTreeMap<RoomId, TrueRoom>;
@@ -104,7 +106,8 @@ impl Run {
                 });
             }
             self.check_remembered(room, head, &members).await?;
-            rooms.insert(room, TrueRoom { head, members });
+            let mentions = events.iter().filter_map(|event| Mentions::of(event)).collect();
+            rooms.insert(room, TrueRoom { head, members, mentions });
         }
         Ok(rooms)
     }
@@ -141,6 +144,7 @@ impl Run {
                 check_room_list(sim_user.user, listed.iter().map(|state| state.room), rooms).map_err(|error| format!("{name} {error}"))?;
                 for state in &listed {
                     self.check_acknowledged(user_index, state).map_err(|error| format!("{name} {error}"))?;
+                    check_mentions(sim_user.user, state, &rooms[&state.room]).map_err(|error| format!("{name} {error}"))?;
                     clients
                         .iter()
                         .try_for_each(|(name, client)| check_agreement(client, state).map_err(|error| format!("{name} {error}")))?;
@@ -250,6 +254,16 @@ fn check_room_list(user: UserId, listed: impl Iterator<Item = RoomId>, rooms: &T
         Some((room, _)) => Err(format!("does not list {room}")),
         None => Ok(()),
     }
+}
+
+/// Only the first room has mentions, and all its members date from its first event.
+fn check_mentions(user: UserId, state: &RoomState, room: &TrueRoom) -> Result<(), String> {
+    let unread = room.mentions.iter().filter(|mentions| mentions.seq > state.read_seq && mentions.includes(user, 1));
+    let expected: Vec<u64> = unread.map(|mentions| mentions.seq).collect();
+    if state.mentions != expected {
+        return Err(format!("has the mentions {:?} in {}, expected {expected:?}", state.mentions, state.room));
+    }
+    Ok(())
 }
 
 /// A device may be ahead of the server by a marker that a crash has lost.

@@ -20,7 +20,8 @@ const DEVICES_MAX: usize = 3;
 impl Run {
     pub fn post(&mut self, room: RoomId, node: u64) {
         self.record(format!("0 posts in {room} at {node}"));
-        drop(self.cluster.node(node).submit(self.users[0].user, header(room, 1), post("hello")));
+        let text = if room == self.rooms[0] { "hello <@channel>" } else { "hello" };
+        drop(self.cluster.node(node).submit(self.users[0].user, header(room, 1), post(text)));
     }
 
     /// Has the room's creator remove the user (`false`) or add them (`true`), each as soon as the previous change has a response.
