@@ -382,7 +382,7 @@ fn plan_uses_measurements_and_reports_when_there_are_none() {
     let mut on_database = workdir.command(&with_report(&[]));
     on_database.env("HUBBUB_CQL_CONTACT_POINTS", "127.0.0.1:9042").env("HUBBUB_CLUSTER_SLOTS", "16");
     let text = String::from_utf8(on_database.output().unwrap().stdout).unwrap();
-    assert!(text.contains("about 282 lightweight transactions, 4,250 writes and 950 reads"), "{text}");
+    assert!(text.contains("about 282 lightweight transactions, 2,798 writes and 950 reads"), "{text}");
     assert!(text.contains("takes up to 4,700 reads"), "{text}");
     workdir.json(&["plan", "--run", "run.json", "--check", "run.json"]);
     let inaccurate = workdir.run(&["plan", "--run", "run.json", "--check", "dearer.json"]);

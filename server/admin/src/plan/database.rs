@@ -3,8 +3,12 @@
 
 use super::estimate::{Estimate, number};
 
-/// A lone post. Posts that share a room or a slot need fewer.
-const WRITES_PER_POST: f64 = 4.0;
+/// The history row.
+const OWN_WRITES_PER_POST: f64 = 1.0;
+/// The heads, the watermark and the feed cursors, which the posts of one slot share.
+const SHARED_WRITES: f64 = 3.0;
+/// Fitted to 1.05 writes per post at 65 posts a second in a slot.
+const SHARING_SECONDS: f64 = 1.0;
 /// A room's receipts share a batch. Assumed: one for the delivery receipts, and a later one for the read receipts.
 const RECEIPT_WRITES_PER_POST: f64 = 2.0;
 const WRITES_PER_READ_MARKER: f64 = 1.0;
@@ -27,9 +31,11 @@ const SECONDS_BETWEEN_CONNECTS: f64 = 3_600.0;
 pub fn database_remarks(estimate: &Estimate, slots: u16, append_gap_ms: u32) -> [String; 2] {
     let posts = estimate.asked.messages_per_second;
     let connections = estimate.asked.users * estimate.asked.online_percent / 100.0;
-    let posts_per_gap = posts / f64::from(slots) * f64::from(append_gap_ms) / 1_000.0;
+    let posts_per_slot = posts / f64::from(slots);
+    let posts_per_gap = posts_per_slot * f64::from(append_gap_ms) / 1_000.0;
     let transactions = number(posts * appends_per_post(posts_per_gap));
-    let writes = number(posts * (WRITES_PER_POST + RECEIPT_WRITES_PER_POST + READ_MARKERS_PER_POST * WRITES_PER_READ_MARKER));
+    let post_writes = OWN_WRITES_PER_POST + SHARED_WRITES * appends_per_post(posts_per_slot * SHARING_SECONDS);
+    let writes = number(posts * (post_writes + RECEIPT_WRITES_PER_POST + READ_MARKERS_PER_POST * WRITES_PER_READ_MARKER));
     let connect_reads = |cold_share: f64| connections * (READS_PER_CONNECT + cold_share * DORMANT_ROOMS * READS_PER_DORMANT_ROOM);
     let post_reads = posts * (FEATURE_READS_PER_POST + COLD_ROOM_SHARE * READS_PER_ROOM_LOAD);
     let reads = number(post_reads + connect_reads(COLD_ROOM_SHARE) / SECONDS_BETWEEN_CONNECTS);
