@@ -17,6 +17,7 @@ mod initial_sync;
 mod limits;
 mod ownership;
 mod page_cache;
+mod paged_store;
 mod periodic_store;
 mod power_cut;
 mod presence;

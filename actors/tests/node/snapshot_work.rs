@@ -15,6 +15,7 @@ use store::sim::{Fault, SimCore};
 use store::{Error, Expect, Journal, Range, Records, RecordsExt, SimStore, Write};
 use uuid::Uuid;
 
+use super::paged_store::PagedStore;
 use super::recording::{Recording, commit, empty_journal, header_at_head, tables_with_text};
 use super::snapshot::{create, events_of, expire_first_message, rename};
 use crate::support::{TestNode, post, user};
@@ -139,17 +140,25 @@ fn room_rows(store: &SimStore) -> BTreeMap<Key, Bytes> {
 }
 
 async fn resume(store: &SimStore, options: ResumeOptions<'_>) -> Result<(Outcome, ResumeWork), Error> {
+    resume_through(store, store, options).await
+}
+
+async fn resume_paged(store: &SimStore, page_rows: usize) -> (Outcome, ResumeWork) {
+    resume_through(store, &PagedStore { inner: store.clone(), page_rows }, ResumeOptions::default()).await.unwrap()
+}
+
+async fn resume_through(store: &SimStore, records: &dyn Records, options: ResumeOptions<'_>) -> Result<(Outcome, ResumeWork), Error> {
     store.with(SimCore::restart);
-    let resumption =
-        Resumption { journal: store, records: store, epoch: store.grant() << 16, keeps_edit_history: true, on_progress: &|_, _, _| {} };
+    let epoch = store.grant() << 16;
+    let resumption = Resumption { journal: store, records, epoch, keeps_edit_history: true, on_progress: &|_, _, _| {} };
     let (resumed, work) = resumption.run_with(options).await?;
     Ok((Outcome { lost_events: resumed.lost_events, uncertain_members: resumed.uncertain_members, rows: room_rows(store) }, work))
 }
 
-/// Resumes two copies of a store. Returns whether the default run changed any row.
+/// Resumes two copies of a store. Returns whether the default run changed any row. In that run, both audits must fail a damaged room.
 async fn assert_same_as_full(store: &SimStore, copy: &SimStore) -> bool {
     let before = room_rows(store);
-    let (outcome, work) = resume(store, ResumeOptions::default()).await.unwrap();
+    let (outcome, work) = resume_paged(store, 3).await;
     let (full, full_work) = resume(copy, ResumeOptions { is_full: true, ..ResumeOptions::default() }).await.unwrap();
     assert_eq!((full_work.skipped_rooms, full_work.rebuilt_rooms), (0, work.skipped_rooms + work.rebuilt_rooms));
     let keys = outcome.rows.keys().chain(full.rows.keys());
@@ -166,6 +175,45 @@ async fn intact_rooms_are_skipped() {
     let (outcome, work) = resume(&store, ResumeOptions::default()).await.unwrap();
     assert_eq!((work.skipped_rooms, work.rebuilt_rooms), (ROOMS, 0));
     assert_eq!(outcome, Outcome { lost_events: Vec::new(), uncertain_members: Vec::new(), rows: before });
+}
+
+/// Returns the rooms, each of which has two events.
+async fn record_small_rooms(count: usize) -> (Recording, Vec<RoomId>) {
+    let (recording, node) = Recording::start().await;
+    let rooms: Vec<RoomId> = (0..count).map(|_| RoomId(Uuid::now_v7())).collect();
+    for &room in &rooms {
+        commit_each(&node, room, [create(RoomKind::Group, None, &[user(2)]), post("message")]).await;
+    }
+    (recording, rooms)
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_intact_small_room_costs_no_read_beyond_the_table_scans() {
+    let mut reads = Vec::new();
+    for count in [10, 100] {
+        let (recording, _) = record_small_rooms(count).await;
+        let store = restore(&recording, |_, _| true);
+        let (_, work) = resume_paged(&store, 3).await;
+        assert_eq!((work.skipped_rooms, work.rebuilt_rooms), (count, 0));
+        assert_eq!(store.scan_count(Table::History), 0);
+        reads.push(REPAIRED_TABLES.map(|table| store.scan_count(table) + store.get_count(table)));
+    }
+    assert_eq!(reads[0], reads[1]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_room_is_not_skipped_if_its_history_continues_on_a_later_page() {
+    let (recording, rooms) = record_small_rooms(1).await;
+    for page_rows in 1..=3 {
+        let store = restore(&recording, |_, _| true);
+        let (HistoryRow(mut event), _) = store.fetch::<HistoryRow>(HistoryRow::key_of(rooms[0], 2)).await.unwrap().unwrap();
+        event.seq += 1;
+        event.ordinal += 1;
+        event.at += 1;
+        store.put_many(vec![Write::put(&HistoryRow(event), 3)]).await.unwrap();
+        let (outcome, work) = resume_paged(&store, page_rows).await;
+        assert_eq!((work.rebuilt_rooms, outcome.lost_events), (1, Vec::new()));
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -319,6 +367,17 @@ async fn a_checkpoint_does_not_apply_to_another_restore() {
         let (outcome, work) = resume(&store, with_checkpoint(&path)).await.unwrap();
         assert!(!work.is_continued && outcome.rows.contains_key(&RoomRow::key_of(group)));
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_missing_directory_is_created_and_an_unusable_path_does_not_stop_the_run() {
+    let (recording, _) = record_small_rooms(1).await;
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("absent/checkpoint");
+    assert!(interrupt(&restore(&recording, |_, _| true), &path, 20).await && path.exists());
+    // A directory can be neither read, replaced nor removed as a file.
+    let (_, work) = resume(&restore(&recording, |_, _| true), with_checkpoint(path.parent().unwrap())).await.unwrap();
+    assert_eq!((work.is_continued, work.skipped_rooms), (false, 1));
 }
 
 #[tokio::test(start_paused = true)]

@@ -80,6 +80,10 @@ impl Audit {
         true
     }
 
+    pub fn has_reached_end(&self) -> bool {
+        self.last >= self.extent.end().seq
+    }
+
     /// Returns `None` if the room needs a rebuild, and otherwise the indexes that may lack rows.
     pub fn finish(&mut self) -> Option<Vec<Table>> {
         if self.last != self.extent.end().seq || !self.is_summary_right() {

@@ -31,6 +31,7 @@ const ITEMS_PER_FRAME: usize = 1_024;
 #[derive(Default)]
 pub struct Progress {
     pub surveyed_tables: usize,
+    pub has_scanned_history: bool,
     /// The rooms that are not finished.
     pub rooms: BTreeMap<RoomId, Extent>,
     pub skipped_rooms: usize,
@@ -46,6 +47,7 @@ struct Header {
     number: u64,
     is_full: bool,
     surveyed_tables: usize,
+    has_scanned_history: bool,
     skipped_rooms: usize,
     rebuilt_rooms: usize,
 }
@@ -61,6 +63,8 @@ pub struct Checkpoints<'a> {
     /// Covers the writes since the last checkpoint.
     barrier: Option<Barrier<'a>>,
     due: Instant,
+    /// Whether the file belongs to this run. Another run's file may stay, as in a read-only directory.
+    owns_file: bool,
 }
 
 impl<'a> Checkpoints<'a> {
@@ -86,7 +90,8 @@ impl<'a> Checkpoints<'a> {
         });
         let run = run.filter(|_| progress.is_some()).unwrap_or_else(Uuid::now_v7);
         let barrier = retry_bulk(|| records.write_barrier()).await?;
-        Ok((Self { records, options, receipt, run, number, barrier, due: Instant::now() + options.checkpoint_interval }, progress))
+        let due = Instant::now() + options.checkpoint_interval;
+        Ok((Self { records, options, receipt, run, number, barrier, due, owns_file: progress.is_some() }, progress))
     }
 
     pub fn is_due(&self) -> bool {
@@ -102,8 +107,11 @@ impl<'a> Checkpoints<'a> {
         self.barrier.take().unwrap_or_else(|| records.sync()).await?;
         self.barrier = retry_bulk(|| records.write_barrier()).await?;
         // Nothing else runs in this process, so the file may block it.
-        if let Err(error) = self.write(path, progress) {
-            tracing::warn!(%error, path = %path.display(), "cannot save a checkpoint; an interrupted run would start again");
+        match self.write(path, progress) {
+            Ok(()) => self.owns_file = true,
+            Err(error) => {
+                tracing::warn!(%error, path = %path.display(), "cannot save a checkpoint; an interrupted run would start again");
+            }
         }
         let interval = (self.due.elapsed() * WORK_PER_SAVE).min(INTERVAL_MAX);
         self.due = Instant::now() + interval.max(self.options.checkpoint_interval);
@@ -119,23 +127,27 @@ impl<'a> Checkpoints<'a> {
         let Some(path) = self.options.checkpoint else { return Ok(()) };
         let _ = fs::remove_file(path.with_extension("new"));
         match fs::remove_file(path) {
-            Err(error) if path.exists() => Err(Error::Unusable(format!("cannot remove {}: {error}", path.display()))),
+            Err(error) if self.owns_file && path.exists() => Err(Error::Unusable(format!("cannot remove {}: {error}", path.display()))),
             _ => Ok(()),
         }
     }
 
     fn write(&self, path: &Path, progress: &Progress) -> io::Result<()> {
-        let Progress { surveyed_tables, skipped_rooms, rebuilt_rooms, .. } = *progress;
+        let Progress { surveyed_tables, has_scanned_history, skipped_rooms, rebuilt_rooms, .. } = *progress;
         let header = Header {
             release: env!("CARGO_PKG_VERSION").into(),
             run: self.run,
             number: self.number,
             is_full: self.options.is_full,
             surveyed_tables,
+            has_scanned_history,
             skipped_rooms,
             rebuilt_rooms,
         };
         let new = path.with_extension("new");
+        if let Some(folder) = path.parent() {
+            fs::create_dir_all(folder)?;
+        }
         let mut file = BufWriter::new(File::create(&new)?);
         write_frame(&mut file, &header)?;
         write_list(&mut file, progress.rooms.iter())?;
@@ -154,6 +166,7 @@ fn read(path: &Path, belongs: impl Fn(&Header) -> bool) -> io::Result<Progress> 
     }
     Ok(Progress {
         surveyed_tables: header.surveyed_tables,
+        has_scanned_history: header.has_scanned_history,
         skipped_rooms: header.skipped_rooms,
         rebuilt_rooms: header.rebuilt_rooms,
         rooms: read_list::<(RoomId, Extent), _>(&mut file)?,

@@ -9,6 +9,7 @@ mod audit;
 mod checkpoint;
 mod checksum;
 mod erasures;
+mod history_scan;
 mod journals;
 mod members;
 mod messages;
@@ -101,6 +102,11 @@ impl<'a> Resumption<'a> {
             survey::read_table(records, table, &mut progress.rooms, || (self.on_progress)("reading tables", done, survey::TABLES.len()))
                 .await?;
             progress.surveyed_tables += 1;
+            checkpoints.save_if_due(&progress).await?;
+        }
+        if !options.is_full && !progress.has_scanned_history {
+            history_scan::skip_small_rooms(self, &old, &mut progress).await?;
+            progress.has_scanned_history = true;
             checkpoints.save_if_due(&progress).await?;
         }
         while !progress.rooms.is_empty() {

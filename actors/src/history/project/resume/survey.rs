@@ -61,6 +61,9 @@ pub struct Extent {
     pub summary_stamp: u64,
     /// The checksum of the summary's content.
     pub summary: u32,
+    /// Provisional until the scan of history has ended.
+    #[serde(skip)]
+    pub has_passed_scan: bool,
 }
 
 // The manual states the memory per room.
@@ -184,7 +187,7 @@ fn last_row(partition: Key) -> Range {
 }
 
 /// The room whose ID starts this part of a key.
-fn room_in(part: &[u8]) -> Option<RoomId> {
+pub fn room_in(part: &[u8]) -> Option<RoomId> {
     Uuid::from_slice(part.get(..size_of::<RoomId>())?).ok().map(RoomId)
 }
 

@@ -42,8 +42,7 @@ async fn read(repair: Repair<'_>, extent: Extent) -> Result<Option<Audit>, Error
         let last = if first + PAGE_EVENTS > end { (HistoryRow::bucket(first) + 1) * HISTORY_BUCKET } else { first + PAGE_EVENTS - 1 };
         let Some(mut events) = dropped_events(room, first, extent.floor).await? else { return Ok(None) };
         for (event, stamp) in room.events(first, last).await? {
-            // An interrupted run replaced this event, and the rebuild reports that again.
-            if event.user == UserId::SYSTEM && event.cmid == repair.placeholder_cmid(event.seq) {
+            if is_placeholder(repair, &event) {
                 return Ok(None);
             }
             events.insert(event.seq, (event, stamp));
@@ -53,6 +52,11 @@ async fn read(repair: Repair<'_>, extent: Extent) -> Result<Option<Audit>, Error
         }
     }
     Ok(Some(audit))
+}
+
+/// Whether an interrupted run replaced this event. The rebuild reports that again.
+pub fn is_placeholder(repair: Repair<'_>, event: &Event) -> bool {
+    event.user == UserId::SYSTEM && event.cmid == repair.placeholder_cmid(event.seq)
 }
 
 /// The placeholders of a page's events up to the floor, by seq. `None` if some are not described.
