@@ -106,7 +106,7 @@ impl Run {
                 });
             }
             self.check_remembered(room, head, &members).await?;
-            let mentions = events.iter().filter_map(|event| Mentions::of(event)).collect();
+            let mentions = events.iter().filter_map(Mentions::of).collect();
             rooms.insert(room, TrueRoom { head, members, mentions });
         }
         Ok(rooms)
