@@ -9,18 +9,16 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use futures_util::future::{join, join_all, try_join_all};
-use futures_util::stream::{self, FuturesUnordered, StreamExt};
-use schema::RoomId;
+use futures_util::future::{join, join_all};
+use futures_util::stream::{self, StreamExt};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::batches::{self, Batch, Dataset, SignedIn, WORKERS_PER_BATCH, first_target};
+use super::batches::{self, Batch, Dataset, SignedIn, WORKERS_PER_BATCH};
 use super::hold;
 use super::monitor::Monitor;
+use super::probe::Probe;
 use super::results::{Results, clients_back, memory_figures, new_node_figures, nodes_busy};
-use crate::client::Client;
 use crate::cluster::CpuSnapshot;
-use crate::history::{Clock, Recorder};
 use crate::modes::node::{self, TargetNodes};
 use crate::modes::run::ScenarioOptions;
 use crate::modes::{output, user_limit};
@@ -34,8 +32,6 @@ use crate::scenario::{Scenario, Span};
 use crate::slow_time;
 use crate::view::View;
 
-/// Enough that the killed node almost certainly owns some.
-const PROBE_ROOMS_PER_NODE: usize = 8;
 /// Limits each wait of a stage: for the probe's posts, the new node, the users' responses and their deliveries.
 const RECOVERY_TIMEOUT: Duration = Duration::from_secs(120);
 const CONCURRENT_DATASETS: usize = 3;
@@ -194,10 +190,8 @@ impl Run<'_> {
 
     async fn measure(&self, results: &mut Results) -> Result<()> {
         let (victim, survivors) = self.cluster.nodes.split_last().context("the cluster has no nodes")?;
-        let user = survivors[0].create_users("probe", 1, &|_| {}).await?.remove(0);
-        let probe = Client::start(user.settings(first_target(self.cluster)?), Clock::start(), Recorder::disabled());
-        let rooms = try_join_all((0..self.cluster.nodes.len() * PROBE_ROOMS_PER_NODE).map(|_| probe.create_group("probe", Vec::new())));
-        let rooms = timeout(RECOVERY_TIMEOUT, rooms).await.context("the cluster is too slow to create rooms")??;
+        let probe = Probe::create(self.cluster, victim, survivors);
+        let probe = timeout(RECOVERY_TIMEOUT, probe).await.context("the cluster is too slow to create rooms")??;
 
         let batches = batches::split(self.scenario, self.cluster, survivors);
         let mut connected = Vec::new();
@@ -220,7 +214,7 @@ impl Run<'_> {
         let phases = &self.scenario.phase;
         let kill_at = self.scenario.fault[0].at.duration();
         if self.settings.hold.is_none() {
-            let kill = self.kill(victim, kill_at, probe, &rooms);
+            let kill = self.kill(victim, kill_at, probe);
             return self.stage("kill", 0..phases.len(), kill, &mut connected, results).await;
         }
         let join_phase = phases.len() - 1;
@@ -231,7 +225,7 @@ impl Run<'_> {
             (count.map(|count| Figure::cost("elections", count, "terms").with_detail("during the hold")), Ok(()))
         };
         self.stage("hold", 0..kill_phase, elections, &mut connected, results).await?;
-        let kill = self.kill(victim, kill_at.saturating_sub(held), probe, &rooms);
+        let kill = self.kill(victim, kill_at.saturating_sub(held), probe);
         self.stage("kill", kill_phase..join_phase, kill, &mut connected, results).await?;
         self.stage("join", join_phase..phases.len(), self.add_node(), &mut connected, results).await
     }
@@ -370,23 +364,18 @@ impl Run<'_> {
     }
 
     /// Kills `victim` after `delay`, and measures the time until each of the probe's rooms has acknowledged a post.
-    async fn kill(&self, victim: &MonitoredNode, delay: Duration, probe: Client, rooms: &[RoomId]) -> Measurement {
+    async fn kill(&self, victim: &MonitoredNode, delay: Duration, probe: Probe) -> Measurement {
         sleep(delay).await;
         self.killed_us.set(Some(run::unix_us()));
         let killed_at = Instant::now();
-        let mut served = 0;
+        let mut times = Vec::new();
         let recovery = async {
             victim.process().await?.kill()?;
-            let mut posts: FuturesUnordered<_> = rooms.iter().map(|room| probe.post(*room, "probe")).collect();
-            while let Some(posted) = posts.next().await {
-                posted?;
-                served += 1;
-            }
-            anyhow::Ok(())
+            probe.post(killed_at, &mut times).await
         };
         let outcome = timeout(RECOVERY_TIMEOUT, recovery).await.context("not all rooms were served within two minutes").flatten();
         let seconds = killed_at.elapsed().as_secs_f64();
-        let detail = format!("{served} of {} rooms acknowledged a post", rooms.len());
+        let detail = probe.describe(&times);
         self.print(format!("{seconds:.2} s after the kill, {detail}"));
         (Some(Figure::cost("failover", seconds, "s").with_detail(detail)), outcome)
     }

@@ -4,6 +4,7 @@ mod batches;
 mod failover;
 mod hold;
 mod monitor;
+mod probe;
 mod results;
 
 use std::cell::OnceCell;
