@@ -67,8 +67,14 @@ struct reading { int64_t virtual_ns; double factor; };
 
 static struct reading read_clock(void) {
     const struct control *clock = shared();
-    int64_t real_ns = real_now(CLOCK_MONOTONIC);
-    struct change change = clock->changes[__atomic_load_n(&clock->latest, __ATOMIC_ACQUIRE)];
+    uint8_t latest;
+    int64_t real_ns;
+    // A thread that is preempted here must not apply a much later change to its earlier reading.
+    do {
+        latest = __atomic_load_n(&clock->latest, __ATOMIC_ACQUIRE);
+        real_ns = real_now(CLOCK_MONOTONIC);
+    } while (latest != __atomic_load_n(&clock->latest, __ATOMIC_ACQUIRE));
+    struct change change = clock->changes[latest];
     double factor = real_ns < change.real_ns ? change.before : change.after;
     return (struct reading){change.virtual_ns + (int64_t)((real_ns - change.real_ns) / factor), factor};
 }
@@ -83,9 +89,17 @@ static int stretch_ms(int ms) {
     return real_ms > INT_MAX ? INT_MAX : real_ms;
 }
 
+// On a saturated machine, the harness may publish a change after it was due. The clock then pauses instead of stepping back.
+static int64_t never_earlier(int64_t ns) {
+    static int64_t highest_ns;
+    int64_t seen_ns = __atomic_load_n(&highest_ns, __ATOMIC_RELAXED);
+    while (seen_ns < ns && !__atomic_compare_exchange_n(&highest_ns, &seen_ns, ns, 1, __ATOMIC_RELAXED, __ATOMIC_RELAXED)) {}
+    return seen_ns < ns ? ns : seen_ns;
+}
+
 static int64_t virtual_now(clockid_t clock) {
     int is_wall = clock == CLOCK_REALTIME || clock == CLOCK_REALTIME_COARSE;
-    return read_clock().virtual_ns + (is_wall ? shared()->wall_offset_ns : 0);
+    return never_earlier(read_clock().virtual_ns) + (is_wall ? shared()->wall_offset_ns : 0);
 }
 
 static struct timespec real_deadline(clockid_t clock, const struct timespec *deadline) {
