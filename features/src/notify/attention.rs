@@ -1,9 +1,8 @@
-//! Attention reports, and each node's copy of the recent ones.
+//! Attention reports, and this node's copy of those that it has read or that the `relay` has brought.
 //!
 //! The copy is used only to hold a push. A push is sent or refused only after a read of the store, so a lost notice can delay it until
 //! the last known report lapses, but cannot lose it.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -13,33 +12,30 @@ use serde::{Deserialize, Serialize};
 use store::memory::Bounds;
 use store::records::decode;
 use store::{Range, Write};
-use tokio::sync::broadcast::Receiver;
-use tokio::sync::broadcast::error::RecvError;
-use tokio::sync::{Notify, watch};
-use tokio::time::{Instant, sleep};
+use tokio::sync::watch;
+use tokio::time::Instant;
 
 use super::Notifier;
 use crate::platform::cache::Expiring;
 use crate::platform::host::take_revalidation;
 use crate::{Error, Host, now_ms};
 
-pub const TOPIC: &str = "notify.attention";
 /// How long a report of attention lasts, and how long a node keeps its copy.
 pub const ATTENTION_MS: u64 = 90_000;
 /// After this long without an attention report, presence decides whether a user is active.
 const REPORTS_TRUSTED_MS: u64 = 24 * 3600 * 1000;
-/// Every active user reports once a minute, so reports share their notices.
-const ANNOUNCE_EVERY: Duration = Duration::from_secs(1);
-const STATES_PER_NOTICE: usize = 256;
+/// For a small entry per active user.
+pub const BOUNDS: Bounds = Bounds::up_to(128 << 20);
 
 /// A user's last attention report and profile revision, which share a partition. Notices carry it between nodes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AttentionState {
     /// The stamp of the report, or 0.
-    stamp: u64,
+    pub stamp: u64,
     pub until: u64,
+    /// A report that was stored without a read has none.
     pub revision: Option<u64>,
-    /// When the store was read.
+    /// When the store was read or written.
     read_at: u64,
 }
 
@@ -72,19 +68,21 @@ struct Known {
 
 pub struct AttentionCache {
     known: Mutex<Known>,
-    unannounced: Mutex<Vec<(UserId, AttentionState)>>,
-    reported: Notify,
 }
 
 impl AttentionCache {
     pub fn new(host: &Host) -> Self {
-        let states = Expiring::new(Bounds::LARGE, Duration::from_millis(ATTENTION_MS), |_, _| 0);
+        let states = Expiring::new(BOUNDS, Duration::from_millis(ATTENTION_MS), |_, _| 0);
         let known = Known { states, revalidations: host.revalidations() };
-        Self { known: Mutex::new(known), unannounced: Mutex::default(), reported: Notify::new() }
+        Self { known: Mutex::new(known) }
     }
 
     pub fn get(&self, user: UserId) -> Option<AttentionState> {
         self.with_states(|states| states.get(&user))
+    }
+
+    pub fn clear(&self) {
+        self.with_states(|states| states.clear());
     }
 
     fn merge(&self, user: UserId, state: AttentionState) {
@@ -105,18 +103,20 @@ impl AttentionCache {
 
 impl Notifier {
     pub async fn report_attention(&self, user: UserId, login: LoginId, active: bool) -> Result<(), Error> {
-        let (last, state) = self.stored_attention(user).await?;
+        // Only leaving depends on the last report. If a skewed clock hides a report of activity, pushes are sent until the next one.
+        let (last, known_stamp) = if active {
+            (None, self.attention.get(user).map_or(0, |state| state.stamp))
+        } else {
+            self.stored_attention(user).await.map(|(last, state)| (last, state.stamp))?
+        };
         let now = now_ms();
         if !active && last.is_some_and(|last| last.login != login && now < last.until) {
             return Ok(());
         }
         let until = if active { now + ATTENTION_MS } else { now };
-        let stamp = now.max(state.stamp + 1);
+        let stamp = now.max(known_stamp + 1);
         self.host.records().put_many(vec![Write::put(&Attention { user, login, until }, stamp)]).await?;
-        let state = AttentionState { stamp, until, read_at: now, ..state };
-        self.apply_attention(user, state);
-        self.attention.unannounced.lock().push((user, state));
-        self.attention.reported.notify_one();
+        self.announce_report(user, AttentionState { stamp, until, revision: None, read_at: now });
         Ok(())
     }
 
@@ -143,42 +143,9 @@ impl Notifier {
         Ok((report, state))
     }
 
-    /// Tells every node at once, because the change applies to the next message.
-    pub(super) fn announce_revision(&self, user: UserId, state: AttentionState) {
-        self.apply_attention(user, state);
-        self.broadcast_attention(&[(user, state)]);
-    }
-
-    fn broadcast_attention(&self, states: &[(UserId, AttentionState)]) {
-        self.host.broadcast(TOPIC, serde_json::json!(states).to_string());
-    }
-
-    fn apply_attention(&self, user: UserId, state: AttentionState) {
+    pub(super) fn apply_attention(&self, user: UserId, state: AttentionState) {
         self.attention.merge(user, state);
         self.holds.check_at(user, 0);
-    }
-
-    pub(super) async fn announce_attention(self: Arc<Self>) {
-        loop {
-            self.attention.reported.notified().await;
-            let states = std::mem::take(&mut *self.attention.unannounced.lock());
-            states.chunks(STATES_PER_NOTICE).for_each(|chunk| self.broadcast_attention(chunk));
-            sleep(ANNOUNCE_EVERY).await;
-        }
-    }
-
-    pub(super) async fn follow_attention(self: Arc<Self>, mut notices: Receiver<String>) {
-        loop {
-            match notices.recv().await {
-                Ok(notice) => {
-                    for (user, state) in serde_json::from_str::<Vec<(UserId, AttentionState)>>(&notice).unwrap_or_default() {
-                        self.apply_attention(user, state);
-                    }
-                }
-                Err(RecvError::Lagged(_)) => self.attention.with_states(|states| states.clear()),
-                Err(RecvError::Closed) => return,
-            }
-        }
     }
 }
 

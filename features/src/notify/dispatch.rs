@@ -155,6 +155,7 @@ impl Notifier {
             }
         }
         for &user in &effects.held {
+            self.follow_attention(user, subject.room);
             let is_in_memory = match cause {
                 Cause::NewMessage | Cause::Replay | Cause::Edit => self.holds.add(user, subject),
                 Cause::Release => true,

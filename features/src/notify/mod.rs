@@ -30,6 +30,7 @@ mod profiles;
 mod purpose;
 mod quiet_hours;
 mod recipients;
+mod relay;
 mod release;
 mod ring;
 mod send;
@@ -105,6 +106,7 @@ pub struct Notifier {
     attempted: Arc<attempted::Attempted>,
     unstored: unstored::Unstored,
     attention: attention::AttentionCache,
+    relay: relay::Relay,
     holds: release::Holds,
 }
 
@@ -117,6 +119,7 @@ impl Notifier {
             watchers: cache::Cache::new(host.clone(), watchers::Watchers),
             attempted: attempted::Attempted::new(&host),
             attention: attention::AttentionCache::new(&host),
+            relay: relay::Relay::new(),
             holds: release::Holds::new(),
             host,
             config,
@@ -139,8 +142,8 @@ impl Notifier {
         }
         send::register_metrics();
         tasks.spawn(notifier.clone().consume().boxed());
-        tasks.spawn(notifier.clone().follow_attention(notifier.host.subscribe(attention::TOPIC)).boxed());
-        tasks.spawn(notifier.clone().announce_attention().boxed());
+        tasks.spawn(notifier.clone().receive_attention_notices(notifier.host.subscribe(relay::TOPIC)).boxed());
+        tasks.spawn(notifier.clone().send_attention_notices().boxed());
         tasks.spawn(notifier.clone().run_holds().boxed());
         tasks.spawn(clear::run(notifier.clone()).boxed());
         tasks.spawn(jobs::run(notifier.jobs.clone(), tasks::Runner(notifier.clone())).boxed());

@@ -98,6 +98,7 @@ impl Notifier {
     /// Returns until when the user counts as active, if they are.
     async fn check_holds(self: &Arc<Self>, user: UserId) -> anyhow::Result<Option<u64>> {
         let Some(message) = self.served_holds(user).first().copied() else { return Ok(None) };
+        self.follow_attention(user, message.room);
         let now = now_ms();
         let state = match self.attention.get(user).filter(|state| state.is_active(now) || !state.is_reported(now)) {
             Some(state) => state,

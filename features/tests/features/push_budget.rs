@@ -323,6 +323,23 @@ fn held_pushes_cost_nothing_until_their_user_leaves() {
 }
 
 #[test]
+fn a_repeated_report_of_activity_reads_nothing_and_keeps_the_cached_profile() {
+    let (world, service) = (World::start(), Service::start(201));
+    world.subscribe(BOB, &service);
+    let room = chat::direct(world.node(), ANN, BOB);
+    let report_and_post = || {
+        world.report(0, BOB, true);
+        chat::post(world.node(), ANN, room, "hello");
+        world.cluster.settle("notify");
+        world.counting.take()
+    };
+    report_and_post();
+    let counts = report_and_post();
+    assert!(!counts.reads.contains(&Table::NotifyAttention), "{counts:?}");
+    assert_eq!(service.requests.load(SeqCst), 0);
+}
+
+#[test]
 fn a_held_push_survives_a_kill() {
     let (mut world, service) = (World::start(), Service::start(201));
     let (room, seqs) = world.hold_past_a_checkpoint(&service);

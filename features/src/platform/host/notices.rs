@@ -30,8 +30,12 @@ impl Host {
 
     /// Sends `data` to the topic's subscribers on the nodes that own these users' sessions.
     pub(crate) fn send_to_session_owners(&self, users: impl IntoIterator<Item = UserId>, topic: &str, data: &str) {
-        let slots: Vec<SlotId> = users.into_iter().map(|user| self.node.reader().session_slot(user)).collect();
+        let slots: Vec<SlotId> = users.into_iter().map(|user| self.session_slot(user)).collect();
         self.node.send_notice_to_owners(&slots, topic, data);
+    }
+
+    pub(crate) fn session_slot(&self, user: UserId) -> SlotId {
+        self.node.reader().session_slot(user)
     }
 
     pub fn subscribe(&self, topic: &'static str) -> broadcast::Receiver<String> {
